@@ -63,7 +63,7 @@ holdfast_module(kv       DEPENDS base resp script collection json search
                          LINK Boost::boost absl::btree absl::int128 fmt::fmt APART commands)
 holdfast_module(health   DEPENDS base LINK fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
-holdfast_module(replica  DEPENDS base raft kv search storage resp wire)
+holdfast_module(replica  DEPENDS base raft kv search storage resp wire LINK fmt::fmt)
 holdfast_module(config   DEPENDS base kv replica tls LINK fmt::fmt)
 holdfast_module(frontend DEPENDS base script kv resp replica config health search
                          LINK OpenSSL::Crypto fmt::fmt)

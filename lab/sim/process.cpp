@@ -5,6 +5,7 @@
 
 #include "base/check.hpp"
 #include "kv/state/script_guard.hpp"
+#include "replica/local_reads.hpp"
 #include "sim/monitor.hpp"
 
 namespace holdfast::sim {
@@ -359,6 +360,9 @@ void Process::write_log(std::vector<raft::Persist> batches) {
 // In the server, timing decides whether the node's own thread writes the log, so it is random here.
 // While that thread waits for the disk, another one may run turns of the node.
 bool Process::write_log_now(std::vector<raft::Persist>& batches, Duration patience) {
+  const node::Node* running = program_->node();
+  if (running != nullptr && now() < running->replica().local_reads().lease_end())
+    throw Monitor::Violation("a node with a lease would let its reads wait for its disk");
   if (is_writing_now_ || log_->is_busy() || disk_speed_.hangs || rng_.chance(0.3)) return false;
   const Duration time = log_->draw_time();
   if (time > patience) return false;

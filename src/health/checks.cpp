@@ -60,6 +60,7 @@ class Examination {
       const Facts* facts = member.current();
       if (facts == nullptr) continue;
       replication(member.id, facts->raft, facts->indexes);
+      lease(member.id, facts->raft);
       links(member.id, facts->raft);
       disk(member.id, *facts);
       memory(member.id, *facts);
@@ -183,6 +184,17 @@ class Examination {
           fmt::format("Node {} {}. Its searches wait.", id.value(), rebuilding_text(indexes)),
           "Stop no other node until `holdfast wait` returns.");
     }
+  }
+
+  // A node that is cut off or behind has no lease either, but other checks name those causes.
+  void lease(NodeId id, const RaftFacts& raft) {
+    if (raft.lease_lost_ms == 0 || !raft.has_majority || !raft.is_caught_up) return;
+    add("lease_lost", kWarning, id,
+        fmt::format("Node {} lost its lease {} ago, so its reads take a round trip in spite of "
+                    "read-mode local.",
+                    id.value(), time_text(raft.lease_lost_ms)),
+        "The leader's log says why. Check the node's limit for processor time, its machine and "
+        "its network. The lease returns when the node has kept up for a while.");
   }
 
   void links(NodeId id, const RaftFacts& raft) {

@@ -28,7 +28,7 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
      "paused",          "address",        "backup",          "archive",    "shard_down",
      "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved",
      "uneven",          "shared_machine", "lost_writes",     "busy",       "runaway_script",
-     "shard_stopped",   "index_memory",   "lost_files",      "old_shard"});
+     "shard_stopped",   "index_memory",   "lost_files",      "old_shard",  "lease_lost"});
 
 // Returns the problems of the view's own cluster, the critical ones first. See also judge().
 std::vector<Problem> examine_cluster(const View& view);

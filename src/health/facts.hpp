@@ -27,6 +27,8 @@ struct RaftFacts {
   std::string snapshot_trouble = {};
   std::uint64_t rules = 0;
   std::uint64_t rules_known = 0;
+  bool has_lease = false;
+  std::uint64_t lease_lost_ms = 0;  // since the node lost its lease of `read-mode local`, or zero
 
   // The node knows newer rules than those in force, which it always knows.
   bool awaits_upgrade() const { return rules != rules_known; }
@@ -337,6 +339,8 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("lost_files", facts.disk.lost_files);
   visit("claiming_shard", facts.obstacles.claiming_shard);
   visit("rebuilds_indexes", facts.indexes.is_rebuilding);
+  visit("has_lease", facts.raft.has_lease);
+  visit("lease_lost_ms", facts.raft.lease_lost_ms);
 }
 
 struct Member {

@@ -129,6 +129,8 @@ void write_raft(Exposition& out, const Sample& sample) {
           raft.is_caught_up);
   out.one("raft_behind_seconds", "How long the oldest committed entry has waited to be applied.",
           seconds_of_ms(raft.behind_ms));
+  out.one("raft_has_lease", "1 if this node may answer reads without a round trip.",
+          raft.has_lease);
   out.one("raft_term", "The current term.", raft.term);
   out.one("raft_last_index", "The last entry of this node's log.", log.last_index);
   out.one("raft_commit_index", "The last entry that is known to be committed.", raft.commit_index);

@@ -88,6 +88,7 @@ void HealthCollector::end_turn(Instant now) {
     snapshot_unix_ms_ = node_.unix_ms();
   }
   scripts_.end_turn(now);
+  lease_.end_turn(now);
   if (now < due_) return;
   // The others learn soon that a node which has just started is ready.
   due_ = now + (catch_up_.is_caught_up() ? kFactsInterval : kFactsInterval / 5);
@@ -200,7 +201,9 @@ health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status
                          .snapshot_total_bytes = status.snapshot_total,
                          .snapshot_trouble = status.snapshot_trouble,
                          .rules = status.rules,
-                         .rules_known = status.rules_known};
+                         .rules_known = status.rules_known,
+                         .has_lease = status.has_lease,
+                         .lease_lost_ms = whole_ms(lease_.lost_for(now))};
   // A follower's commit index ends with its own log, so only the others can tell what it lacks.
   Index committed = std::max(status.commit_index, status.applied_index);
   for (const raft::Member& member : status.membership.members) {

@@ -3,6 +3,7 @@
 #include "health/catch_up.hpp"
 #include "health/metrics.hpp"
 #include "node/exchange/backup_watch.hpp"
+#include "node/lease_watch.hpp"
 #include "node/lifecycle/shutdown.hpp"
 #include "node/script_watch.hpp"
 
@@ -45,6 +46,7 @@ class HealthCollector {
   health::CatchUp catch_up_;
   BackupWatch backups_{node_};
   ScriptWatch scripts_{node_};
+  LeaseWatch lease_{node_};
   // The cluster time of the import's last step, and when this node has first seen it.
   std::pair<std::uint64_t, Instant> import_step_;
   bool has_been_current_ = false;  // see replica::Replica::is_current()

@@ -222,7 +222,8 @@ bool Node::write_log() {
   std::vector<raft::Persist> batches = std::exchange(unwritten_, {});
   // An announcement for a waiting client may follow the entry at once.
   const bool awaits_announcement = !node_.raft().is_leader() && shared_.waiters.size() > 0;
-  const bool is_free = node_.replica.is_free() && !awaits_announcement;
+  const bool is_free =
+      node_.replica.is_free() && !awaits_announcement && !node_.replica.local_reads().uses_lease();
   if (is_free && node_.environment.write_log_now(batches, patience)) {
     log_persisted(last);
     return true;

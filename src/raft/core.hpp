@@ -143,6 +143,9 @@ class Core {
   // While there is a limit, this leader commits no entry after it, holds no entries back from a
   // peer, and does not complete a transfer. The limit ends with the leadership.
   void limit_commits(std::optional<Index> last);
+  // The peer has the entries up to `received`, maybe not on disk. Their requests no longer count
+  // for Config::window_messages, so that its disk does not hold up further entries.
+  void note_receipt(NodeId peer, Index received);
   // The target of a failed transfer may still be elected at any moment, so its leader has no lease
   // for the rest of the term. If that is the case, this node campaigns for the next term.
   void renew_void_lease(Instant now);
@@ -182,6 +185,8 @@ class Core {
   // The last entry that this node, or an earlier process on its disk, has known to be committed.
   Position last_committed() const;
   Index durable_index() const { return durability_.durable_index(); }
+  // While this is false, all messages of this node wait for its disk.
+  bool is_term_durable() const { return durability_.is_durable(durability_.hard_state_ticket()); }
   Duration write_time() const { return durability_.write_time(); }  // of the disk, on average
   // Follower: the log equals the leader's up to here, maybe not yet on disk.
   Index verified_index() const { return verified_; }

@@ -277,6 +277,13 @@ void Core::limit_commits(std::optional<Index> last) {
   if (leader->transfer) maybe_finish_transfer(leader->transfer->target);
 }
 
+void Core::note_receipt(NodeId peer, Index received) {
+  auto* leader = std::get_if<Leader>(&role_);
+  if (!leader) return;
+  if (const auto found = leader->peers.find(peer); found != leader->peers.end())
+    found->second.note_receipt(received);
+}
+
 void Core::maybe_advance_commit() {
   if (!is_leader()) return;
   Index majority = stored_index();

@@ -18,12 +18,16 @@ constexpr int kAnswerTimeoutFactor = 8;
 
 bool Progress::may_send(const Config& config) const {
   if (probing_) return !probe_under_way_;
-  return in_flight_.size() < config.window_messages && bytes_in_flight_ < config.window_bytes;
+  const auto without_receipt = std::ranges::upper_bound(in_flight_, receipt_, {}, &InFlight::last);
+  const auto messages = static_cast<std::size_t>(in_flight_.end() - without_receipt);
+  return messages < config.window_messages && bytes_in_flight_ < config.window_bytes;
 }
 
 void Progress::sent(Index last, std::size_t bytes, Instant now) {
   least_sent_ = std::min(least_sent_, last);
-  if (probing_ ? !probe_under_way_ : in_flight_.empty()) progressed_at_ = now;
+  asks_again_ = false;
+  const bool was_idle = probing_ ? !probe_under_way_ : in_flight_.empty() || has_receipt_for_all();
+  if (was_idle) progressed_at_ = now;
   if (probing_) {
     probe_under_way_ = true;
     bytes_in_flight_ = bytes;
@@ -79,7 +83,11 @@ void Progress::heard(Instant now, Index received) {
   progressed_at_ = now;
   const int growth_max = bytes_in_flight_ > kSmall ? 64 : 8;
   resend_after_ = std::min(resend_after_ * 2, resend_first_ * growth_max);
-  send_again_from(std::max(match_, std::min(received, next_.prev())).next());
+  // If all entries have arrived, an empty request replaces the probe, which would hold back further
+  // entries until the peer has synced. If a full window has kept that request back, the probe
+  // follows.
+  asks_again_ = !asks_again_ && has_receipt_for_all();
+  if (!asks_again_) send_again_from(std::max(match_, std::min(received, next_.prev())).next());
 }
 
 void Progress::heartbeat_sent(Round round, Instant now) {
@@ -122,6 +130,7 @@ void Progress::probe_from(Index next) {
   next_ = next;
   probing_ = true;
   probe_under_way_ = false;
+  receipt_ = Index();
   in_flight_.clear();
   bytes_in_flight_ = 0;
 }

@@ -43,7 +43,7 @@ class Progress {
   bool may_send(const Config& config) const;
   // The peer may have entries whose acknowledgement was lost. The leader must ask for it, even if
   // it has no entry to send.
-  bool wants_answer() const { return probing_ && match_ < next_.prev(); }
+  bool wants_answer() const { return (probing_ || asks_again_) && match_ < next_.prev(); }
   void sent(Index last, std::size_t bytes, Instant now);
   // The peer gets a snapshot that ends with this entry or a later one.
   void needs_snapshot(Index last) {
@@ -58,6 +58,8 @@ class Progress {
   // time grows with their bytes and doubles with each repetition, because large entries on a slow
   // connection are only late.
   void heard(Instant now, Index received);
+  // See Core::note_receipt().
+  void note_receipt(Index received) { receipt_ = std::max(receipt_, received); }
   void is_alive(Instant now) { heard_ = now; }
   // The connection broke, so everything in flight may be lost.
   void link_reset();
@@ -91,7 +93,7 @@ class Progress {
     visit(lease_until, spare_until, commit_sent, snapshot_sent, loaded, round_confirmed_,
           round_sent_, round_sent_at_, answer_time_, match_, next_, least_sent_, received_,
           probing_, probe_under_way_, in_flight_, bytes_in_flight_, has_answered_, heard_,
-          progressed_at_, resend_first_, resend_after_);
+          progressed_at_, resend_first_, resend_after_, receipt_, asks_again_);
   }
 
  private:
@@ -100,6 +102,7 @@ class Progress {
     std::size_t bytes;
     bool operator==(const InFlight&) const = default;
   };
+  bool has_receipt_for_all() const { return !probing_ && receipt_ && receipt_ >= next_.prev(); }
   void send_again_from(Index next);
   void probe_from(Index next);
 
@@ -113,6 +116,8 @@ class Progress {
   // requests. It may come from before the peer lost its disk and was added again.
   Index least_sent_ = Index(UINT64_MAX);
   Index received_;
+  Index receipt_;            // see note_receipt()
+  bool asks_again_ = false;  // all entries have arrived, but their acknowledgement may be lost
   bool probing_ = true;
   bool probe_under_way_ = false;
   std::deque<InFlight> in_flight_;

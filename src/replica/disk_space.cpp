@@ -83,6 +83,8 @@ void DiskSpace::maybe_refuse_reads(const raft::Core& core, ReadQueue& reads) con
   if (can_write() || core.is_leader()) return;
   reads.refuse_above(core.commit_index(),
                      refusal("this node lacks the newest writes; read from another node"));
+  if (core.is_term_durable()) return;
+  reads.refuse_unconfirmed(refusal("this node can't follow a new leader; read from another node"));
 }
 
 kv::Reply DiskSpace::refusal(const char* consequence) const {

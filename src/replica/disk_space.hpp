@@ -39,7 +39,7 @@ class DiskSpace {
   // called in each turn.
   void step(Instant now, raft::Core& core);
   // Follower: while nothing can be written, refuses the reads that need entries which this node
-  // does not have. Otherwise they would wait until there is room.
+  // does not have, or a request in a term that it could not store. They would wait for room.
   void maybe_refuse_reads(const raft::Core& core, ReadQueue& reads) const;
 
  private:

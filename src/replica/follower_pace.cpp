@@ -9,39 +9,55 @@ namespace {
 
 constexpr Duration kProbationMin = std::chrono::seconds(5);
 constexpr Duration kProbationMax = std::chrono::minutes(1);
+constexpr int kDrainDivisor = 100;  // a stall is forgiven after this multiple of its duration
 
 }  // namespace
 
 void FollowerPace::note_progress(Instant now, Index stored, Index received) {
   received_ = std::max(received_, received);
   if (debt_) {
-    longest_debt_ = std::max(longest_debt_, now - debt_->since);
-    if (now - debt_->since > stall_max()) distrust(now);
-    if (received_ >= debt_->index) debt_.reset();
+    if (is_stalled(now)) distrust(now, Fault::kStalls);
+    if (received_ >= debt_->index) {
+      // A follower that has never had a lease has delayed nobody, and may just have caught up.
+      const bool has_held = is_holder_ || probation_ > Duration();
+      if (has_held) drained_at_ = now + std::min(stalls(now), stall_max()) * kDrainDivisor;
+      debt_.reset();
+    }
   }
   if (!debt_ && received_ < stored) debt_ = Debt{stored, now};
+}
+
+// Returns the level of the bucket. An open debt counts if it is older than distance can explain.
+Duration FollowerPace::stalls(Instant now) const {
+  const Duration earlier = std::max(drained_at_ - now, Duration()) / kDrainDivisor;
+  const Duration late = debt_ ? now - debt_->since - usual_trip_ : Duration();
+  return late > lateness_max() ? earlier + late : earlier;
+}
+
+bool FollowerPace::is_stalled(Instant now) const {
+  return stalls(now) > stall_max() || (debt_ && now - debt_->since > stall_max());
 }
 
 // The silence of a holder counts only if it has delayed a commit, because the leader may have been
 // the busy one.
 void FollowerPace::note_request(Instant now, Duration round_trip) {
   const Duration silence = now - std::exchange(asked_at_, now);
-  if (!is_holder_ && silence > config_.heartbeat_interval + stall_max()) distrust(now);
+  if (!is_holder_ && silence > config_.heartbeat_interval + stall_max())
+    distrust(now, Fault::kStalls);
   round_trip_ = round_trip;
 }
 
 // A holder may be twice as far away as the quorum. One late answer alone is never too much.
 void FollowerPace::judge(Instant now, Duration usual_trip) {
   if (round_trip_ <= Duration()) return;
-  const Duration delay = std::max(round_trip_ - usual_trip, std::exchange(longest_debt_, {}));
-  const Duration late = std::clamp(delay - usual_trip, Duration(), 3 * lateness_max());
+  usual_trip_ = usual_trip;
+  const Duration late = std::clamp(round_trip_ - 2 * usual_trip, Duration(), 3 * lateness_max());
   lateness_ = (3 * lateness_.value_or(late) + late) / 4;
-  if (*lateness_ > lateness_max()) distrust(now);
+  if (*lateness_ > lateness_max()) distrust(now, Fault::kTooFar);
 }
 
 bool FollowerPace::keeps_up(Instant now) const {
-  const bool is_stalled = debt_ && now - debt_->since > stall_max();
-  return lateness_ && *lateness_ <= lateness_max() && !is_stalled && now >= trusted_from_;
+  return lateness_ && *lateness_ <= lateness_max() && !is_stalled(now) && now >= trusted_from_;
 }
 
 std::optional<Duration> FollowerPace::round_trip(Instant now) const {
@@ -50,11 +66,12 @@ std::optional<Duration> FollowerPace::round_trip(Instant now) const {
 }
 
 // The probation doubles for a follower that fails again soon after it.
-void FollowerPace::distrust(Instant now) {
+void FollowerPace::distrust(Instant now, Fault fault) {
   if (std::exchange(is_holder_, false)) {
     const bool is_repeated = now - trusted_from_ < kProbationMax;
     probation_ =
         std::clamp(is_repeated ? 2 * probation_ : Duration(), kProbationMin, kProbationMax);
+    loss_ = Loss{fault, probation_};
   }
   trusted_from_ = now + probation_;
 }

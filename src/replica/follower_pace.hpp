@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "raft/types.hpp"
 
@@ -9,8 +11,17 @@ namespace holdfast::replica {
 // A leader's judgement of whether a follower is fast enough for a lease. Commits wait for each
 // holder, so one that has been slow gets no lease until it has kept up for a while. Safety does not
 // depend on this class.
+//
+// A follower is too slow if its round trips are too long on average, or if it stalls commits too
+// often. The stalls fill a leaky bucket, which drains by a hundredth of the time that passes.
 class FollowerPace {
  public:
+  enum class Fault : std::uint8_t { kTooFar, kStalls };
+  struct Loss {
+    Fault fault;
+    Duration probation;  // the follower must keep up for this long
+  };
+
   explicit FollowerPace(const raft::Config& config) : config_(config) {}
 
   // To be called whenever one of the indexes may have risen. A majority has the log up to `stored`
@@ -24,6 +35,8 @@ class FollowerPace {
 
   bool keeps_up(Instant now) const;
   std::optional<Duration> round_trip(Instant now) const;  // nullopt unless it is recent
+  // Returns a value once for each time that a holder has become too slow.
+  std::optional<Loss> take_loss() { return std::exchange(loss_, {}); }
 
  private:
   struct Debt {
@@ -33,18 +46,22 @@ class FollowerPace {
 
   Duration lateness_max() const { return config_.heartbeat_interval / 4; }
   Duration stall_max() const { return config_.election_timeout_min / 3; }
-  void distrust(Instant now);
+  Duration stalls(Instant now) const;
+  bool is_stalled(Instant now) const;
+  void distrust(Instant now, Fault fault);
 
   const raft::Config& config_;
   Index received_;
   std::optional<Debt> debt_;
-  Duration longest_debt_{};  // since the last request
+  Instant drained_at_;  // the bucket of stalls is empty from then on
   Instant asked_at_;
   Duration round_trip_{};
+  Duration usual_trip_{};
   std::optional<Duration> lateness_;  // a moving average
   bool is_holder_ = false;            // it has got a lease since it was last distrusted
   Duration probation_{};
   Instant trusted_from_;
+  std::optional<Loss> loss_;
 };
 
 }  // namespace holdfast::replica

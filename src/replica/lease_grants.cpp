@@ -1,5 +1,7 @@
 #include "replica/lease_grants.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <ranges>
@@ -12,6 +14,16 @@ namespace {
 
 // A leader steps down if it can commit nothing for twice this time.
 constexpr Duration kGrantMax = std::chrono::seconds(5);
+
+std::string loss_text(NodeId holder, FollowerPace::Loss loss) {
+  const char* cause = loss.fault == FollowerPace::Fault::kTooFar
+                          ? "its round trips take too long"
+                          : "writes have waited for it too long or too often";
+  return fmt::format(
+      "node {} loses its lease, because {}. Its reads take a round trip until it has kept up for "
+      "{} s",
+      holder.value(), cause, loss.probation / std::chrono::seconds(1));
+}
 
 }  // namespace
 
@@ -32,6 +44,7 @@ void LeaseGrants::receive(Instant now, NodeId from, const wire::LeaseRequest& re
     held->second.received = std::max(held->second.received, request.received);
     if (request.returned_at >= held->second.asked_at) leases_.erase(held);
   }
+  core_.note_receipt(from, request.received);
   FollowerPace& pace = paces_.try_emplace(from, core_.config()).first->second;
   pace.note_progress(now, Index(), request.received);
   if (request.asked_at > Duration()) {
@@ -39,8 +52,8 @@ void LeaseGrants::receive(Instant now, NodeId from, const wire::LeaseRequest& re
     pace.judge(now, usual_round_trip(now));
     const Duration lasts = grant(now, holder, request);
     const Index index = std::max(core_.commit_index(), core_.membership_index());
-    outbox_.push_back({from, wire::LeaseGrant{term_, request.process, request.asked_at, lasts,
-                                              index, cluster_ms}});
+    output_.messages.push_back({from, wire::LeaseGrant{term_, request.process, request.asked_at,
+                                                       lasts, index, cluster_ms}});
   }
   limit_commits();
 }
@@ -86,11 +99,17 @@ void LeaseGrants::step(Instant now) {
   if (!term_ || (!is_on_ && leases_.empty())) return;
   const bool is_all_committed = core_.commit_index() == core_.log().last_index();
   const Index stored = is_all_committed ? core_.commit_index() : core_.stored_index();
-  for (auto& [node, pace] : paces_) pace.note_progress(now, stored, core_.match_of(node));
+  for (auto& [node, pace] : paces_) {
+    pace.note_progress(now, stored, core_.match_of(node));
+    const auto loss = pace.take_loss();
+    if (loss && is_on_ && core_.membership().is_voter(node))
+      output_.warnings.push_back(loss_text(node, *loss));
+  }
   std::erase_if(leases_, [&](const auto& held) { return held.second.end <= now; });
   for (auto& [holder, lease] : leases_) {
     if (may_hold(now, holder.first) || std::exchange(lease.is_recalled, true)) continue;
-    outbox_.push_back({holder.first, wire::LeaseGrant{.term = term_, .process = holder.second}});
+    output_.messages.push_back(
+        {holder.first, wire::LeaseGrant{.term = term_, .process = holder.second}});
   }
   limit_commits();
   if (is_on_) core_.renew_void_lease(now);

@@ -2,7 +2,6 @@
 
 #include <map>
 #include <utility>
-#include <vector>
 
 #include "raft/core.hpp"
 #include "replica/follower_pace.hpp"
@@ -15,7 +14,7 @@ namespace holdfast::replica {
 class LeaseGrants {
  public:
   // The arguments must outlive this object.
-  LeaseGrants(raft::Core& core, std::vector<Outgoing>& outbox) : core_(core), outbox_(outbox) {}
+  LeaseGrants(raft::Core& core, Output& output) : core_(core), output_(output) {}
 
   // While this is off, no lease is granted, and those that exist are recalled.
   void set_on(bool is_on) { is_on_ = is_on; }
@@ -43,7 +42,7 @@ class LeaseGrants {
   void limit_commits();
 
   raft::Core& core_;
-  std::vector<Outgoing>& outbox_;
+  Output& output_;
   bool is_on_ = false;
   Term term_;  // of the leadership that the maps belong to
   std::map<Holder, Lease> leases_;

@@ -7,12 +7,12 @@
 namespace holdfast::replica {
 
 LocalReads::LocalReads(raft::Core& core, const kv::StateMachine& machine, ClusterClock& clock,
-                       std::vector<Outgoing>& outbox, std::uint64_t nonce)
+                       Output& output, std::uint64_t nonce)
     : core_(core),
       machine_(machine),
       clock_(clock),
-      grants_(core, outbox),
-      held_(core, outbox, nonce),
+      grants_(core, output),
+      held_(core, output.messages, nonce),
       unapplied_(core, machine),
       has_leader_lease_(core.config().lease_reads) {}
 
@@ -28,19 +28,30 @@ void LocalReads::before_effects(Instant now) {
   grants_.step(now);
 }
 
+bool LocalReads::wants_lease() const {
+  return is_on() && !is_stopping_ && core_.membership().is_voter(core_.id());
+}
+
+std::optional<Freshness> LocalReads::freshness(Instant now) {
+  if (!is_on() || now >= lease_end()) return std::nullopt;
+  if (core_.is_leader())
+    return Freshness{core_.commit_index(), now, clock_.read(now, machine_.cluster_time_ms())};
+  // Any of a follower's entries may be committed already.
+  return Freshness{core_.log().last_index(), now, held_.earliest_ms(now)};
+}
+
 std::optional<std::uint64_t> LocalReads::admit(Instant now, const kv::Call& read, bool is_barrier) {
   constexpr Duration kUseLasts = std::chrono::seconds(10);
   const bool leads = core_.is_leader();
-  if (!is_on() || now >= lease_end()) return std::nullopt;
+  const std::optional<Freshness> fresh = freshness(now);
+  if (!fresh) return std::nullopt;
   if (!leads && !is_barrier) used_until_ = now + kUseLasts;
-  // Any of a follower's entries may be committed already.
-  const Index last = leads ? core_.commit_index() : core_.log().last_index();
+  const Index last = fresh->index;
   const bool is_complete = last <= machine_.applied_index();
   if (is_barrier && !is_complete) return std::nullopt;
   if (unapplied_.may_change(read, last)) return std::nullopt;
 
-  const std::uint64_t earliest_ms =
-      leads ? clock_.read(now, machine_.cluster_time_ms()) : held_.earliest_ms(now);
+  const std::uint64_t earliest_ms = fresh->cluster_ms;
   const std::uint64_t latest_ms =
       std::max(leads ? earliest_ms : held_.latest_ms(now), unapplied_.time_ms());
   // A barrier also stands for the invalidations of keys that expire.

@@ -2,11 +2,11 @@
 
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 #include "replica/cluster_clock.hpp"
 #include "replica/held_lease.hpp"
 #include "replica/lease_grants.hpp"
+#include "replica/read_queue.hpp"
 #include "replica/unapplied_writes.hpp"
 
 namespace holdfast::replica {
@@ -16,8 +16,8 @@ namespace holdfast::replica {
 class LocalReads {
  public:
   // The references must outlive this object. `nonce` is that of the Replica.
-  LocalReads(raft::Core& core, const kv::StateMachine& machine, ClusterClock& clock,
-             std::vector<Outgoing>& outbox, std::uint64_t nonce);
+  LocalReads(raft::Core& core, const kv::StateMachine& machine, ClusterClock& clock, Output& output,
+             std::uint64_t nonce);
 
   void set_leader_lease(bool is_on) { has_leader_lease_ = is_on; }  // `read-mode lease`
   void stop() { is_stopping_ = true; }  // returns the lease, so that no write waits for its end
@@ -33,6 +33,13 @@ class LocalReads {
   Instant next_deadline() const { return grants_.next_deadline(); }
 
   bool is_on() const { return machine_.request_limits().reads_locally; }
+  // Whether this node should have a lease for local reads now.
+  bool wants_lease() const;
+  // Whether this node answers reads by a lease, or soon may. Its thread must then not wait for the
+  // disk, because reads and receipts would wait too.
+  bool uses_lease() const { return wants_lease() || (has_leader_lease_ && core_.is_leader()); }
+  // Returns what this node's lease proves at this moment; nullopt without a lease for local reads.
+  std::optional<Freshness> freshness(Instant now);
   // If the present state and all later ones give a linearizable reply to this read, returns the
   // cluster time for it. `is_barrier`: its client also relies on the state having all committed
   // entries. REQUIRES: the clock showed `now` after the read had arrived.

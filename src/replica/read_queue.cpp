@@ -116,6 +116,12 @@ void ReadQueue::granted(Instant now, const raft::ReadGranted& grant) {
   if (now - group->asked < config_.resend_interval) resend_after_ = config_.resend_interval;
 }
 
+// An earlier index is kept, because under steady writes the newest one is never applied yet.
+void ReadQueue::note_freshness(const Freshness& freshness) {
+  if (!unapplied_freshness_ || freshness.index <= unapplied_freshness_->index)
+    unapplied_freshness_ = freshness;
+}
+
 void ReadQueue::refused(std::uint64_t read_id) {
   const auto group = std::ranges::find(groups_, read_id, &Group::read_id);
   if (group != groups_.end() && !group->index) asks_again_ = true;
@@ -128,6 +134,11 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
   replied_bytes_ = 0;
   is_postponed_ = false;
   notes_keys_ = notes_keys;
+  if (unapplied_freshness_ && unapplied_freshness_->index <= state.applied_index()) {
+    fresh_at_ = std::max(fresh_at_.value_or(Instant()), unapplied_freshness_->at);
+    cluster_time_ms_ = std::max(cluster_time_ms_, unapplied_freshness_->cluster_ms);
+    unapplied_freshness_.reset();
+  }
   for (Read& read : std::exchange(ready_, {})) answer(read, state, {}, {});
   while (!groups_.empty()) {
     Group& group = groups_.front();
@@ -299,18 +310,26 @@ void ReadQueue::end_expiry_round(std::uint64_t round) {
 
 void ReadQueue::refuse_above(Index index, const kv::Reply& refusal) {
   for (Group& group : groups_) {
-    if (group.index <= index) continue;
-    drop_if(group.reads, [&](const Read& read) {
-      completions_.push_back({read.key, refusal});
-      return true;
-    });
+    if (group.index > index) refuse_all(group.reads, refusal);
   }
+  drop_empty_groups();
+}
+
+void ReadQueue::refuse_unconfirmed(const kv::Reply& refusal) {
+  for (Group& group : groups_) {
+    if (!group.index) refuse_all(group.reads, refusal);
+  }
+  refuse_all(unrequested_, refusal);
   drop_empty_groups();
 }
 
 void ReadQueue::refuse_ready(const kv::Reply& refusal) {
   is_postponed_ = false;
-  drop_if(ready_, [&](const Read& read) {
+  refuse_all(ready_, refusal);
+}
+
+void ReadQueue::refuse_all(std::vector<Read>& reads, const kv::Reply& refusal) {
+  drop_if(reads, [&](const Read& read) {
     completions_.push_back({read.key, refusal});
     return true;
   });

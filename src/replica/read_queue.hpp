@@ -16,6 +16,13 @@
 
 namespace holdfast::replica {
 
+// The log up to `index` has every write that was acknowledged before the moment `at`.
+struct Freshness {
+  Index index;
+  Instant at;
+  std::uint64_t cluster_ms = 0;  // the cluster time at that moment
+};
+
 // The reads of this node's clients. They are linearizable: a read is answered from this node's
 // state once the state includes the index that the leader confirmed for the read (Thesis §6.4).
 //
@@ -53,6 +60,9 @@ class ReadQueue {
   std::uint64_t next_read_request(Instant now);
   // The leader has confirmed an index for this request.
   void granted(Instant now, const raft::ReadGranted& grant);
+  // A lease has proved this without a request. Reads with `max_stale` rely on it once it is
+  // applied.
+  void note_freshness(const Freshness& freshness);
   // The leader will not answer this request, so it is repeated.
   void refused(std::uint64_t read_id);
   // Answers the reads whose index is applied. `notes_keys`: see Completion::keys_read.
@@ -81,6 +91,8 @@ class ReadQueue {
   void long_read_done(Completion completion);
   // Completes the reads that need entries after `index` with `refusal`.
   void refuse_above(Index index, const kv::Reply& refusal);
+  // Completes the reads that have no index yet with `refusal`.
+  void refuse_unconfirmed(const kv::Reply& refusal);
   // Instead of answer(): completes the reads that wait for no index with `refusal`.
   void refuse_ready(const kv::Reply& refusal);
   // Repeats a request without an answer, and completes reads that have waited too long.
@@ -138,6 +150,7 @@ class ReadQueue {
   bool maybe_hold(Read& read, kv::Call& call, const kv::StateMachine& state);
   bool awaits_answer() const { return !groups_.empty() && !groups_.back().index; }
   void put_first(std::vector<Read>& next);
+  void refuse_all(std::vector<Read>& reads, const kv::Reply& refusal);
   void drop_empty_groups();
   static std::size_t cost(const Read& read) { return read.command.size() + kRequestOverheadBytes; }
   template <class Condition>
@@ -158,8 +171,9 @@ class ReadQueue {
   std::vector<Read> ready_;  // may be answered at once: they accept stale data, or were postponed
   // The applied state includes every write that was acknowledged before this time.
   std::optional<Instant> fresh_at_;
-  std::deque<Group> groups_;      // oldest first
-  std::uint64_t next_group_ = 1;  // the number that unrequested_ will get
+  std::optional<Freshness> unapplied_freshness_;  // see note_freshness()
+  std::deque<Group> groups_;                      // oldest first
+  std::uint64_t next_group_ = 1;                  // the number that unrequested_ will get
   // For each client, a group that is not before the one with its last read. Clients share places.
   std::array<std::uint64_t, 1024> last_groups_{};
   Instant asked_at_;         // when the last request was made

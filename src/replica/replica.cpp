@@ -325,6 +325,7 @@ Output Replica::take_output(Instant now) {
   s.run_core();
   s.machine.indexer().step(s.config.turn_work_max);
   s.reads.resume_searches(now);
+  if (const auto fresh = s.local_reads.freshness(now)) s.reads.note_freshness(*fresh);
   if (s.holds_results) {
     s.reads.postpone();
   } else if (s.snapshots.has_keys()) {

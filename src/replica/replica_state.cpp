@@ -46,7 +46,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
       reads(nonce, config),
       members(config),
       proposer(config, disk, machine, core, clock, writes, evictor),
-      local_reads(core, machine, clock, output.messages, nonce),
+      local_reads(core, machine, clock, output, nonce),
       snapshots(config, nonce, initial.snapshot, core, machine, output),
       state_check(config.raft.id),
       now(start),

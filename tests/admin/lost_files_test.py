@@ -108,6 +108,7 @@ def test_LeaderLosesItsFolder_TheOthersGoOnAndItJoinsAgain(holdfast):
         leader.await_log(NOTICED)
         other.await_answer("SET", "k", "v")
         assert cluster.leader() is not leader
+        wait_until("a refused read", lambda: str(leader.ask("GET", "k")).startswith("MISCONF files in the data folder"))
         leader.stop()
         leader.start("--repair")
         await_value(leader, "v")

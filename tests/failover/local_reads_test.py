@@ -13,6 +13,7 @@ import pytest
 from failover.steps import PATIENT_REQUESTS, at_the_keys, built_beside, others
 from harness import Cluster, Error, repeating, wait_until
 from harness.marks import shapeless, started_with
+from monitoring.watching import metrics
 
 
 def await_leases(nodes, held="1"):
@@ -91,6 +92,30 @@ class WithLeases:
         reader.send("GET", "k")
         holder.resume()
         assert reader.read() == "new"
+
+
+@shapeless("it watches one follower of three nodes")
+def test_HolderKeepsStalling_LogGaugeAndDoctorShowTheLostLease(holdfast):
+    with Cluster(holdfast, 3, ["--read-mode=local", PATIENT_REQUESTS], listeners=["http"], steady=False) as cluster:
+        await_leases(cluster)
+
+        def lost_at():
+            problems = json.loads(cluster.tool.run("doctor", "--json").stdout)["problems"]
+            return [row["node"] for row in problems if row["check"] == "lease_lost"]
+
+        def shown_after_a_stall():
+            holder = cluster.followers()[0]
+            holder.suspend()
+            others(cluster, holder)[0].await_answer("INCR", "n")
+            holder.resume()
+            holder.await_answer("EXISTS", "n")
+            is_explained = any(f"node {holder.id} loses its lease" in node.log() for node in cluster)
+            is_shown = holder.id in lost_at() and metrics(holder)["holdfast_raft_has_lease"] == 0
+            return holder if is_explained and is_shown else None
+
+        holder = wait_until("the leader's log, the doctor and the gauge show it", shown_after_a_stall)
+        holder.await_log("has lost its lease")
+        holder.await_log("has a lease now")
 
 
 def record(history, node, client, numbers, connections):

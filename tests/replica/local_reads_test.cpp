@@ -1,9 +1,11 @@
 #include "replica/local_reads.hpp"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "kv/request/transaction.hpp"
 #include "replica/test_cluster.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::replica {
 namespace {
@@ -75,6 +77,16 @@ TEST_F(ReadsInZones, TransactionOfReads_AddsNoEntry) {
   EXPECT_EQ(cluster.at(leader).status().last_index, last);
 }
 
+TEST_F(ReadsInZones, LeaderHasLostItsFilesAndHandsOver_RefusesReadsAtOnce) {
+  cluster.set_disk_room(leader, storage::DiskRoom::kLost);
+  ASSERT_TRUE(cluster.run_until([this] { return !cluster.at(leader).core().is_leader(); }));
+  for (const int ms : {0, 2000}) {
+    cluster.run_for(ms);
+    EXPECT_EQ(read(leader, {"GET", "k"}), 0);
+    EXPECT_TRUE(reply.is_error(resp::ErrorCode::kDiskFull));
+  }
+}
+
 class LocalReadsInZones : public ReadsInZones {
  protected:
   LocalReadsInZones() {
@@ -92,6 +104,22 @@ class LocalReadsInZones : public ReadsInZones {
       passed += taken;
     }
     return {longest, late};
+  }
+
+  // Writes while the follower stalls once in each period. Returns by how many milliseconds the
+  // stalls have delayed the writes.
+  int delay_by_stalls(int stall_ms, int period_ms, int total_ms) {
+    int delay = 0;
+    for (int passed = 0, next_stall = 0; passed < total_ms;) {
+      if (passed >= next_stall) {
+        cluster.stall(follower, stall_ms);
+        next_stall += period_ms;
+      }
+      const int taken = write({"INCR", "n"});
+      delay += std::max(taken - kTripMs - 1, 0);
+      passed += taken + 1;
+    }
+    return delay;
   }
 };
 
@@ -202,6 +230,73 @@ TEST_F(LocalReadsInZones, HolderStallsAgainAndAgain_DelaysOneWrite) {
     late += write_for(2000).second;
   }
   EXPECT_EQ(late, 1);
+}
+
+struct Stutter {
+  int stall_ms;
+  int period_ms;
+};
+class StutteringHolder : public LocalReadsInZones, public testing::WithParamInterface<Stutter> {};
+
+// docs/reads.md states this limit.
+TEST_P(StutteringHolder, LosesItsLeaseAndDelaysWritesWithinTheLimit) {
+  const auto [stall_ms, period_ms] = GetParam();
+  EXPECT_LT(delay_by_stalls(stall_ms, period_ms, 10'000), 800);
+  EXPECT_THAT(cluster.warnings, testing::Contains(testing::HasSubstr("loses its lease")));
+  EXPECT_LT(delay_by_stalls(stall_ms, period_ms, 20'000), 2 * stall_ms);
+  EXPECT_TRUE(has_lease(other));
+  EXPECT_TRUE(cluster.run_until([this] { return all_have_leases(); }, 30'000));
+}
+INSTANTIATE_TEST_SUITE_P(Stalls, StutteringHolder,
+                         testing::Values(Stutter{55, 100}, Stutter{60, 500}, Stutter{95, 2000},
+                                         Stutter{250, 5500}));
+
+TEST_F(LocalReadsInZones, HolderStallsRarely_KeepsItsLease) {
+  EXPECT_GT(delay_by_stalls(70, 6000, 24'000), 100);
+  EXPECT_THAT(cluster.warnings, testing::IsEmpty());
+}
+
+TEST_F(LocalReadsInZones, DiskOfAHolderIsSlow_NoWriteAndNoReadWaitsForIt) {
+  cluster.disk_ms[follower] = 1000;
+  std::uint64_t last = 0;
+  for (int ms = 0; ms < 500; ++ms, cluster.step()) last = cluster.write(leader, {"INCR", "n"});
+  EXPECT_LE(await(last), 2 * kTripMs) << "there are more requests than the window takes";
+  for (int pause_ms = 0; pause_ms < 400; pause_ms += 13) {
+    cluster.run_for(pause_ms);
+    EXPECT_LE(write({"INCR", "n"}), kTripMs + 1) << pause_ms;
+    EXPECT_EQ(read(follower, {"GET", "k"}), 0);
+  }
+}
+
+TEST_F(LocalReadsInZones, AcknowledgementsOfAHolderAreLost_TheLeaderAsksAgain) {
+  cluster.crash(other);
+  cluster.run_for(500);
+  cluster.disk_ms[follower] = 30;
+  const std::uint64_t request = cluster.write(leader, {"INCR", "n"});
+  cluster.run_for(kTripMs);  // the receipt has arrived
+  cluster.cut(follower);
+  cluster.run_for(40);
+  cluster.heal();
+  EXPECT_LT(await(request), kElectionTimeoutMs);
+  EXPECT_EQ(reply, kv::Reply::integer(1));
+}
+
+TEST_F(LocalReadsInZones, OutageAfterSteadyWrites_StaleReadsLastAsLongAsTheClientAllows) {
+  write({"SET", "k", "new", "PX", "100000"});
+  cluster.run_for(20'000);
+  for (int ms = 0; ms < 500; ++ms, cluster.step()) cluster.write(leader, {"INCR", "n"});
+  cluster.crash(leader);
+  cluster.crash(other);
+  cluster.run_for(3000);
+  await(cluster.read(follower, {"PTTL", "k"}, std::chrono::milliseconds(3200)));
+  EXPECT_NEAR(static_cast<double>(std::get<std::int64_t>(reply.value)), 79'500, 500);
+  await(cluster.read(follower, {"GET", "k"}, std::chrono::milliseconds(2500)));
+  EXPECT_TRUE(reply.is_error(resp::ErrorCode::kClusterDown));
+}
+
+TEST_F(LocalReadsInZones, StaleReadOfAKeyThatIsBeingWritten_TakesNoRoundTrip) {
+  write({"SET", "k", "new"});
+  EXPECT_EQ(await(cluster.read(follower, {"GET", "k"}, std::chrono::milliseconds(500))), 0);
 }
 
 TEST_F(LocalReadsInZones, HolderStops_DelaysNoWrite) {

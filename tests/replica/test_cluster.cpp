@@ -41,8 +41,9 @@ std::uint64_t TestCluster::write(std::uint64_t node, std::vector<std::string_vie
   return next_request_;
 }
 
-std::uint64_t TestCluster::read(std::uint64_t node, std::vector<std::string_view> args) {
-  at(node).submit_read(now_, {1, ++next_request_}, kv::parse_logged_call(args), {}, encoder);
+std::uint64_t TestCluster::read(std::uint64_t node, std::vector<std::string_view> args,
+                                Duration max_stale) {
+  at(node).submit_read(now_, {1, ++next_request_}, kv::parse_logged_call(args), max_stale, encoder);
   return next_request_;
 }
 
@@ -63,16 +64,22 @@ void TestCluster::run_for(int ms) {
 void TestCluster::step() {
   now_ += milliseconds(1);
   for (auto& [id, node] : nodes_) {
-    if (node.replica) complete_disk(node);
+    if (node.replica && now_ >= node.stalled_until) complete_disk(node);
   }
+  std::vector<Flight> waiting;
   while (!network_.empty() && network_.begin()->first <= now_) {
     Flight flight = std::move(network_.begin()->second);
     network_.erase(network_.begin());
     Node& to = nodes_.at(flight.to);
-    if (to.replica) to.replica->receive(now_, NodeId(flight.from), std::move(flight.message));
+    if (now_ < to.stalled_until) {
+      waiting.push_back(std::move(flight));
+    } else if (to.replica) {
+      to.replica->receive(now_, NodeId(flight.from), std::move(flight.message));
+    }
   }
+  for (Flight& flight : waiting) network_.emplace(now_, std::move(flight));
   for (auto& [id, node] : nodes_) {
-    if (!node.replica) continue;
+    if (!node.replica || now_ < node.stalled_until) continue;
     read_wall_clocks(id, *node.replica);
     node.replica->tick(now_);
     collect(id, node);
@@ -111,7 +118,8 @@ void TestCluster::collect(std::uint64_t id, Node& node) {
   std::ranges::move(output.warnings, std::back_inserter(warnings));
   for (raft::Persist& batch : output.persist) {
     const Instant earliest = node.writing.empty() ? now_ : node.writing.back().first;
-    const auto delay = milliseconds(prng_.below(static_cast<std::uint64_t>(disk_delay_ms_max) + 1));
+    const auto delay = milliseconds(disk_ms[id]) +
+                       milliseconds(prng_.below(static_cast<std::uint64_t>(disk_delay_ms_max) + 1));
     node.writing.emplace_back(std::max(earliest, now_ + delay), std::move(batch));
   }
   const bool is_complete = now_.time_since_epoch() % wire::kReportInterval == Duration();

@@ -21,7 +21,8 @@ class TestCluster {
 
   // Submits a request to `node` and returns a number, by which answer() finds the reply.
   std::uint64_t write(std::uint64_t node, std::vector<std::string_view> args);
-  std::uint64_t read(std::uint64_t node, std::vector<std::string_view> args);
+  std::uint64_t read(std::uint64_t node, std::vector<std::string_view> args,
+                     Duration max_stale = {});
   std::optional<kv::Reply> answer(std::uint64_t request) const;
 
   Instant now() const { return now_; }
@@ -43,6 +44,10 @@ class TestCluster {
   void set_disk_room(std::uint64_t node, storage::DiskRoom room);
   void fill_disk(std::uint64_t node) { set_disk_room(node, storage::DiskRoom::kNone); }
   void free_disk(std::uint64_t node) { set_disk_room(node, storage::DiskRoom::kEnough); }
+  // The node does nothing for this long. Its messages wait, and its clock goes on.
+  void stall(std::uint64_t node, int ms) {
+    nodes_.at(node).stalled_until = now_ + std::chrono::milliseconds(ms);
+  }
   void cut(std::uint64_t node) { cut_.insert(node); }
   void heal() { cut_.clear(); }
   Replica& at(std::uint64_t node) { return *nodes_.at(node).replica; }
@@ -53,6 +58,7 @@ class TestCluster {
   int delay_ms_max = 2;       // a message takes 1 to this many ms; above 1 they can be reordered
   int disk_delay_ms_max = 2;  // a write takes 0 to this many ms
   std::map<std::uint64_t, int> further_ms;  // the messages from and to a node take so much longer
+  std::map<std::uint64_t, int> disk_ms;     // the writes of a node take so much longer
   ReplyEncoder encoder = nullptr;           // for reads; see Replica::submit_read()
   Config config;
   // The nodes that have a wall clock, and what it showed at the instant zero.
@@ -65,6 +71,7 @@ class TestCluster {
     raft::Restored disk;
     std::deque<std::pair<Instant, raft::Persist>> writing;
     bool disk_is_full = false;
+    Instant stalled_until;
   };
   struct Flight {
     std::uint64_t from;
