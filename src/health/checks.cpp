@@ -254,14 +254,16 @@ class Examination {
           fmt::format("Node {} uses {} of memory, and its maxmemory is {}. {}", id.value(),
                       size_text(used.used_bytes), size_text(used.max_bytes),
                       is_full ? "It refuses writes with OOM." : "It will soon refuse writes."),
-          "Raise maxmemory on all nodes" + or_delete_keys(facts) + ".");
+          fmt::format("Raise {} on all nodes{}.",
+                      used.limit_bytes > used.max_bytes ? "memory-limit" : "maxmemory",
+                      or_delete_keys(facts)));
     }
     if (is_near(used.resident_bytes, used.machine_bytes)) {
       add("memory", kWarning, id,
           fmt::format("Node {} takes {} of the {} of memory that its machine or container has.",
                       id.value(), size_text(used.resident_bytes), size_text(used.machine_bytes)),
           "Delete keys or add memory, before the kernel kills the node. Set memory-limit to "
-          "auto, or maxmemory to two thirds of the memory.");
+          "auto, so that the node refuses writes in time.");
     }
   }
 

@@ -134,10 +134,9 @@ std::optional<std::string> memory_limit_warning(std::uint64_t maxmemory,
   return fmt::format(
       "the cgroup of this process limits its memory to {} MiB, but --maxmemory is {}. If the data "
       "grows that far, the kernel ends this node before it refuses any write. Set --memory-limit "
-      "auto, "
-      "or --maxmemory well below the limit, for example to {}mb",
+      "auto, or --maxmemory well below the limit, for example to {}mb",
       *cgroup_limit >> 20, maxmemory == 0 ? "not set" : fmt::format("{} MiB", maxmemory >> 20),
-      (*cgroup_limit >> 20) * 2 / 3);
+      (*cgroup_limit >> 20) / 2);
 }
 
 }  // namespace holdfast::server
