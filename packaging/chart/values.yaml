@@ -25,8 +25,8 @@ image:
 secretName: ""
 
 memory:
-  request: 2Gi       # what a pod requests: about 1.5 times its data, and at most the limit
-  limit: 4Gi         # what it may use; the node keeps below that
+  request: 2Gi       # what a pod requests: about 1.5 times maxmemory, and at most the limit
+  limit: 4Gi         # what it may use; the node keeps below that. docs/sizing.md tells how much the data needs
   maxmemory: 1300mb  # "" gives the data all that the limit leaves, as does this default under a limit below 2750Mi
 cpu: 500m            # what a pod requests
 

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tomllib
@@ -14,6 +15,20 @@ from harness.marks import shapeless
 from settings.configured import write
 
 RELEASED = pathlib.Path(__file__).with_name("holdfast-0.3.0.toml")
+GIB = 1 << 30
+
+
+def memory_rule():
+    """Returns the factor and the further gigabytes that docs/sizing.md asks for."""
+    rule = re.search(r"\| RAM \| \[(\d+) times the data\]\S+, plus (\d+) GB", (ROOT / "docs/sizing.md").read_text())
+    return int(rule[1]), int(rule[2])
+
+
+@shapeless("it only reads the pages")
+def test_RuleForMemory_IsTheSameWhereItIsRepeated():
+    times, plus = memory_rule()
+    word = {2: "two", 3: "three", 4: "four"}[times]
+    assert f"{word} times the data in memory, plus {plus} GB" in (ROOT / "docs/production.md").read_text()
 
 
 @shapeless("it only reads the file")
@@ -69,6 +84,28 @@ class Package:
                         if name not in own})
         lone.start()
         return lone.node.redis().config_get("redis-mode", "cluster-enabled", "client-eviction")
+
+    def limits_on_a_machine_with(self, ram_bytes, lone):
+        """Returns memory-limit and maxmemory of a new installation, in GiB."""
+        script = f"#!/bin/sh\ncase $1 in _PHYS_PAGES) echo {int(ram_bytes) // 4096} ;; PAGESIZE) echo 4096 ;; esac\n"
+        write(self.folder / "bin/getconf", script).chmod(0o755)
+        self.install_present()
+        self.settings_in_force(lone)
+        limits = lone.node.redis().config_get("memory-limit", "maxmemory")
+        return int(limits["memory-limit"]) / GIB, int(limits["maxmemory"]) / GIB
+
+    # The room is smallest near 7 GiB, where the node's buffers reach their full size.
+    @pytest.mark.parametrize("data_gib", [0.1, 3.19, 6.93, 20, 200])
+    def test_MachineOfTheManualsRule_HoldsTheDataAndASixthMore(self, lone, data_gib):
+        times, plus = memory_rule()
+        reported = 0.95  # The firmware and the kernel keep the rest of a machine's memory.
+        _, maxmemory = self.limits_on_a_machine_with((times * data_gib + plus) * GIB * reported, lone)
+        assert maxmemory >= data_gib * 7 / 6
+
+    @pytest.mark.parametrize("ram_gib", [2, 8, 32, 128])
+    def test_MachineOfTheManualsTable_GetsItsLimits(self, lone, ram_gib):
+        limit, maxmemory = self.limits_on_a_machine_with(ram_gib * GIB, lone)
+        assert f"| {ram_gib} GiB | {limit:g} GiB | {maxmemory:.1f} GiB |" in (ROOT / "docs/sizing.md").read_text()
 
     def test_UpgradeOfTheUneditedRelease_ChangesNothing(self, lone):
         self.install_release()
