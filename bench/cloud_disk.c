@@ -5,7 +5,7 @@
 // delay the sync of another. Meanwhile the real disk is synced too, so that the kernel never has many
 // dirty pages, which it would write at once while it blocks all nodes. Reads come from the page cache.
 //
-// CLOUD_DISK names a file with a `struct Disk`, through which bench/cloud-disk sets and reads it.
+// CLOUD_DISK names a file with a `struct Disk`, through which a benchmark sets and reads it.
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdatomic.h>

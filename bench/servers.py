@@ -80,10 +80,10 @@ def holdfast(binary: str, *settings: str) -> Iterator[Node]:
         yield cluster[1]
 
 
-def holdfast_cluster(binary: str, *settings: str,
-                     route: Callable[[int], int] = lambda port: port) -> contextlib.AbstractContextManager[Cluster]:
+def holdfast_cluster(binary: str, *settings: str, route: Callable[[int], int] = lambda port: port,
+                     **variables: object) -> contextlib.AbstractContextManager[Cluster]:
     """Has three nodes. `route` returns the port at which the others reach a node's peer port."""
-    cluster = Cluster(Program(binary), 3, (QUIET, *PATIENT, *settings), steady=False)
+    cluster = Cluster(Program(binary, **variables), 3, (QUIET, *PATIENT, *settings), steady=False)
     members = ",".join(f"{node.id}={HOST}:{route(node.ports['peer'])}" for node in cluster)
     for node in cluster:
         node.options.append(f"--cluster={members}")

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import timeline
 from harness import Process, wait_until
@@ -36,7 +37,8 @@ Work = Callable[[float], Figures]  # runs a load for so many seconds, and return
 MIXED, PAGE = "mixed", "a page"
 READ_PERCENT = {"SET": 0, "GET": 100, MIXED: 90, PAGE: 98}
 PAGE_REQUESTS = 51
-AT_FOLLOWER = " at a follower"  # follows the name of a system
+# These follow the name of a system. Without the second, a delay also lies between a single server and its clients.
+AT_FOLLOWER, NEARBY = " at a follower", " in the client's zone"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -47,9 +49,13 @@ class Case:
     systems: tuple[str, ...]
     delay_us: int = 0  # in each direction between the servers
     rate: int = 0  # operations per second; zero: as many as the system answers
+    sync_us: int = 0  # zero: as long as the machine's disk takes
+    other_writes: int = 0  # per second, at the nodes that the measured clients don't use
 
     @property
     def name(self) -> str:
+        if self.command == PAGE and self.other_writes:
+            return f"{PAGE}, with syncs of {self.sync_us / 1000:g} ms and {self.other_writes:,} writes a second"
         if self.command == PAGE:
             return PAGE
         if self.rate:
@@ -74,8 +80,11 @@ CASES = {case.name: case for case in (
     Case("SET", 50, 1, ("holdfast", "waitaof"), delay_us=1000),
     Case("GET", 50, 1, ("holdfast",), delay_us=1000),
 )}
-IN_ZONES = Case(PAGE, 1, 1, (*LOCAL, "holdfast", "holdfast" + AT_FOLLOWER, "peer", "etcd", "etcd" + AT_FOLLOWER),
-                delay_us=750)
+BOTH_MODES = (*LOCAL, "holdfast", "holdfast" + AT_FOLLOWER)
+IN_ZONES = {case.name: case for case in (
+    Case(PAGE, 1, 1, (*BOTH_MODES, "peer" + NEARBY, "peer", "etcd", "etcd" + AT_FOLLOWER), delay_us=750),
+    Case(PAGE, 1, 1, BOTH_MODES, delay_us=750, sync_us=3000, other_writes=1000),
+)}
 FIXED_RATES = {case.name: case for case in (
     Case("SET", 50, 1, (*BOTH, PRIMARY, "etcd"), rate=1000),
     Case("SET", 50, 1, (*BOTH, PRIMARY), rate=10_000),
@@ -83,7 +92,7 @@ FIXED_RATES = {case.name: case for case in (
     Case("GET", 50, 1, BOTH, rate=10_000),
 )}
 PERCENTILES = ("p50", "p99", "p999")
-PARTS = {"throughput": list(CASES), "zones": [PAGE], "latency": list(FIXED_RATES),
+PARTS = {"throughput": list(CASES), "zones": list(IN_ZONES), "latency": list(FIXED_RATES),
          "timeline": [timeline.NAME], "workloads": [*WORKLOADS, BULLMQ], "memory": list(SHAPES)}
 
 
@@ -219,22 +228,42 @@ class Measuring:
 
         return work
 
+    def beside_writers(self, system: System, rate: int, measured: Work) -> Work:
+        """The writers share the rate among the other nodes. They run only during a turn, so that they don't disturb
+        other systems. Their pipelines are so long that slow replies don't lower the rate."""
+        others = [server for server in system.servers if server is not system.entry]
+        load = Load("", KEYS, 10, 1000, (f"--rate={rate / len(others)}",))
+
+        def work(seconds: float) -> Figures:
+            with ThreadPoolExecutor(len(others)) as threads:
+                writers = [threads.submit(self.generator.run, other, load, f"--seconds={seconds}") for other in others]
+                found = measured(seconds)
+                for writer in writers:
+                    writer.result()  # raises a writer's failure
+            return found
+
+        return work
+
     def start_cells(self, stack: contextlib.ExitStack, cases: list[Case]) -> list[Cell]:
-        running: dict[tuple[str, int], System] = {}
+        running: dict[tuple[str, int, int], System] = {}
         cells = []
         for case in cases:
             for name in case.systems:
-                kind = name.removesuffix(AT_FOLLOWER)
+                kind = name.removesuffix(AT_FOLLOWER).removesuffix(NEARBY)
                 if kind not in self.systems:
                     continue
-                if (key := (kind, case.delay_us)) not in running:
+                if (key := (kind, case.delay_us, case.sync_us)) not in running:
                     system = running[key] = stack.enter_context(self.programs.start(*key))
                     self.generator.run(system.servers[0], Load("", KEYS, 50, 16), "--fill",
                                        *["--etcd"] * (kind == "etcd"))
                 options = (f"--reads={READ_PERCENT[case.command]}", f"--rate={case.rate}")
                 load = Load("", KEYS, case.clients, case.pipeline, options)
-                loaded = running[key] if kind == name else running[key].at_follower()
-                cells.append(Cell(case.name, name, running[key], self.work_of(loaded, load)))
+                system = running[key]
+                loaded = {kind: system, kind + AT_FOLLOWER: system.at_follower(), kind + NEARBY: system.at_leader()}
+                work = self.work_of(loaded[name], load)
+                if case.other_writes:
+                    work = self.beside_writers(loaded[name], case.other_writes, work)
+                cells.append(Cell(case.name, name, system, work))
         if not cells:
             raise Failed("none of the chosen systems can run here")
         return cells
@@ -261,10 +290,10 @@ class Measuring:
             seconds = self.seconds or THROUGHPUT_SECONDS
             self.found["throughput"] = take_turns(cells, self.rounds, seconds, THROUGHPUT_TURN, "rate", self.tries)
 
-    def zones(self, _: list[str]) -> None:
+    def zones(self, names: list[str]) -> None:
         """A turn is long enough for several pages."""
         with self.step("zones") as stack:
-            cells = self.start_cells(stack, [IN_ZONES])
+            cells = self.start_cells(stack, [IN_ZONES[name] for name in names])
             seconds = self.seconds or THROUGHPUT_SECONDS
             self.found["zones"] = take_turns(cells, self.rounds, seconds, 1.0, "rate", self.tries)
 

@@ -7,7 +7,7 @@ import re
 import shlex
 
 from harness import ROOT
-from measuring import ALONE, BOTH, BULLMQ, CASES, FIXED_RATES, PARTS, PRIMARY, STRETCH_MAX
+from measuring import ALONE, BOTH, BULLMQ, CASES, FIXED_RATES, IN_ZONES, PARTS, PRIMARY, STRETCH_MAX
 
 # The rows that each word of --parts chooses.
 ROWS = PARTS | {"compare": [name for name, case in CASES.items() if not case.delay_us],
@@ -77,7 +77,7 @@ def parse(arguments: list[str], description: str = "") -> argparse.Namespace:
     options.systems = chosen("systems", SYSTEMS)
     if options.against:
         options.systems = options.systems.intersection(BOTH) | {"peer"}
-    rows = chosen("parts", ROWS) - {name for name, case in (CASES | FIXED_RATES).items()
+    rows = chosen("parts", ROWS) - {name for name, case in (CASES | IN_ZONES | FIXED_RATES).items()
                                     if options.systems.isdisjoint(case.systems)}
     if not options.systems >= {"holdfast", PRIMARY}:
         rows -= set(PARTS["timeline"])

@@ -7,7 +7,8 @@ import statistics
 import string
 from collections.abc import Iterable
 
-from measuring import ALONE, AT_FOLLOWER, BOTH, LOCAL, PAGE, PAGE_REQUESTS, PERCENTILES, PRIMARY, SPREAD_MAX, spread_of
+from measuring import (ALONE, AT_FOLLOWER, BOTH, LOCAL, NEARBY, PAGE, PAGE_REQUESTS, PERCENTILES, PRIMARY, SPREAD_MAX,
+                       spread_of)
 from systems import Rounds
 from timeline import CHORES, METHOD, slowest_ms
 
@@ -87,13 +88,13 @@ def throughput(found: dict[str, Rounds], peer: str) -> str:
 
 
 def zones(found: dict[str, Rounds], peer: str) -> str:
-    def page_ms(system: str) -> str:
-        return number(1000 * PAGE_REQUESTS / median(found[PAGE], system, "rate")) if system in found[PAGE] else ""
+    def page_ms(rounds: Rounds, system: str) -> str:
+        return number(1000 * PAGE_REQUESTS / median(rounds, system, "rate")) if system in rounds else ""
 
-    names = {"local": "Holdfast, `read-mode local`", "holdfast": "Holdfast", "etcd": "etcd"}
-    lines = [[name, page_ms(system), page_ms(system + AT_FOLLOWER)] for system, name in names.items()] if found else []
-    if found:
-        lines.append([f"{peer}, which syncs on one disk", "", page_ms("peer")])
+    columns = {"Holdfast, `read-mode local`": LOCAL, "Holdfast": ("holdfast", "holdfast" + AT_FOLLOWER),
+               "etcd": ("etcd", "etcd" + AT_FOLLOWER), f"{peer}, which syncs on one disk": ("peer" + NEARBY, "peer")}
+    lines = [[name + load.removeprefix(PAGE), *(page_ms(rounds, system) for system in systems)]
+             for load, rounds in found.items() for name, systems in columns.items()]
     return table(("milliseconds for a page", "in the leader's zone", "in another zone"),
                  [line for line in lines if any(line[1:])])
 

@@ -2,12 +2,15 @@
 
 import contextlib
 import dataclasses
+import pathlib
 import re
+import struct
+import subprocess
 import tempfile
 import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 
-from harness import HOST, Redis, Server, free_port, wait_until
+from harness import HOST, ROOT, Redis, Server, free_port, wait_until
 from servers import PATIENT, holdfast, holdfast_cluster, start_relay
 
 # The file is never rewritten, because that would slow the server down.
@@ -30,6 +33,9 @@ class System:
     def at_follower(self) -> "System":
         return dataclasses.replace(self, gate=self.servers[-1])
 
+    def at_leader(self) -> "System":
+        return dataclasses.replace(self, gate=None)
+
     def cpu_s(self) -> list[float]:
         return [server.cpu_s() for server in self.servers]
 
@@ -46,8 +52,9 @@ class Programs:
     tools: str  # the folder with bench_load and bench_relay
 
     @contextlib.contextmanager
-    def start(self, name: str, delay_us: int = 0) -> Iterator[System]:
-        """Runs a system, with this delay in each direction between its servers."""
+    def start(self, name: str, delay_us: int = 0, sync_us: int = 0) -> Iterator[System]:
+        """Runs a system, with this delay in each direction between its servers. `sync_us` is the time of a sync,
+        and holds only for a cluster of Holdfast."""
         with contextlib.ExitStack() as stack:
             def route(port: int) -> int:
                 return int(start_relay(stack, f"{self.tools}/bench_relay", delay_us, port)) if delay_us else port
@@ -60,7 +67,8 @@ class Programs:
                 # The nodes share the machine, so threads for sockets would only take each other's cores.
                 settings = ["--io-threads=0", *[f"--read-mode={name}"] * (name in ("lease", "local"))]
                 binary = self.peer if name == "peer" else self.holdfast
-                nodes = stack.enter_context(holdfast_cluster(binary, *settings, route=route)).leader_first()
+                disks = slow_disks(stack, sync_us) if sync_us else {}
+                nodes = stack.enter_context(holdfast_cluster(binary, *settings, route=route, **disks)).leader_first()
                 if name == "local":
                     wait_until("all leases", lambda: all(node.info()["raft_has_lease"] == "1" for node in nodes))
                 yield System(nodes)
@@ -90,6 +98,16 @@ class Programs:
                 yield stack.enter_context(Redis(program=binary))
             else:
                 yield stack.enter_context(holdfast(binary, "--log-memory=64kb", "--snapshot-log-bytes=2gb"))
+
+
+def slow_disks(stack: contextlib.ExitStack, sync_us: int) -> dict[str, pathlib.Path]:
+    """Returns the variables with which each sync of a program takes this long, however much it writes."""
+    folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    library, disk = folder / "cloud_disk.so", folder / "disk"
+    subprocess.run(["gcc", "-O2", "-shared", "-fPIC", "-o", library, ROOT / "bench/cloud_disk.c"], check=True)
+    endless_rate = 1 << 62
+    disk.write_bytes(struct.pack("5q", endless_rate, sync_us * 1000, 0, 0, 0))  # the library's `struct Disk`
+    return {"LD_PRELOAD": library, "CLOUD_DISK": disk}
 
 
 def start_etcd(stack: contextlib.ExitStack, route: Callable[[int], int], size: int = 3) -> list[Server]:

@@ -102,6 +102,13 @@ class Page:
         found = workload([12], [10]) | {"primary": rounds(leader=[16])}
         assert "| a | 12.0 | 10.0 | **1.20** | 16.0 | 0.75 | 0% |" in page.text_of(result(workloads={"a": found}))
 
+    def test_each_load_in_zones_has_its_rows_and_the_single_server_both_columns(self):
+        quiet = {"peer in the client's zone": rounds(rate=[17000]), "peer": rounds(rate=[510])}
+        busy = {"local": rounds(rate=[5100]), "local at a follower": rounds(rate=[2550])}
+        assert ("| Valkey, which syncs on one disk | 3.00 | 100 |\n"
+                "| Holdfast, `read-mode local`, with writes | 10.0 | 20.0 |\n"
+                in page.text_of(result(zones={"a page": quiet, "a page, with writes": busy})))
+
     def test_latencies_of_a_system_that_falls_behind_are_lower_bounds(self):
         found = {name: rounds(p50=[1], p99=[2], p999=[30], offered=[1000], unsent=[unsent])
                  for name, unsent in (("holdfast", 1), ("etcd", 200))}

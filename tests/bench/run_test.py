@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import os
 import socket
 import subprocess
 import time
@@ -11,7 +12,9 @@ import pytest
 import timeline
 from harness import HOST, ask, encode
 from harness.marks import shapeless
+from measuring import AT_FOLLOWER, IN_ZONES, NEARBY, PAGE, Measuring
 from servers import Connection, Refused, set_template, start_relay
+from systems import Programs
 from workloads import SHAPES, WORKLOADS, Failed, Generator, Load
 
 pytestmark = shapeless("these are tests of the benchmarks' tools, which only need something that replies")
@@ -56,6 +59,54 @@ class Loads:
         begin = time.monotonic()
         assert ask(port, "PING") == "PONG"
         assert time.monotonic() - begin >= 0.040
+
+
+class Zones:
+    """Real servers run. A stand-in for bench_load notes where each load would go."""
+
+    @pytest.fixture(autouse=True)
+    def prepare(self, holdfast, tools, cleanup, monkeypatch):
+        monkeypatch.setenv("ASAN_OPTIONS", os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+        self.programs, self.cleanup = Programs(str(holdfast), "redis-server", False, str(tools)), cleanup
+        self.loads, self.broken_port = [], None
+
+    def run(self, server, load, *_):
+        if server.port == self.broken_port:
+            raise Failed("a write got an error")
+        self.loads.append((server.port, load.options))
+        return {"misses": 0}
+
+    def cells(self, system, case):
+        measuring = Measuring(self.programs, {system}, 1, 1, 1)
+        measuring.generator = self
+        return {cell.name: cell for cell in measuring.start_cells(self.cleanup, [case])}
+
+    def turn_of(self, cell):
+        self.loads.clear()
+        cell.work(1)
+        return dict(self.loads)
+
+    def test_the_nearby_server_is_reached_without_the_relay(self):
+        cells = self.cells("peer", IN_ZONES[PAGE])
+        system = cells["peer"].system
+        assert list(self.turn_of(cells["peer" + NEARBY])) == [system.servers[0].port]
+        assert list(self.turn_of(cells["peer"])) == [system.gate.port] != [system.servers[0].port]
+
+    def test_the_other_nodes_share_the_writes_and_a_failed_write_fails_the_turn(self):
+        cells = self.cells("local", IN_ZONES["a page, with syncs of 3 ms and 1,000 writes a second"])
+        leader, first, second = (server.port for server in cells["local"].system.servers)
+        page, writes = ("--reads=98", "--rate=0"), ("--rate=500.0",)
+        assert self.turn_of(cells["local"]) == {leader: page, first: writes, second: writes}
+        assert self.turn_of(cells["local" + AT_FOLLOWER]) == {leader: writes, first: writes, second: page}
+        self.broken_port = first
+        with pytest.raises(Failed, match="a write"):
+            self.turn_of(cells["local"])
+
+    def test_a_write_waits_for_the_slow_sync(self):
+        cells = self.cells("holdfast", dataclasses.replace(IN_ZONES[PAGE], sync_us=100_000))
+        begin = time.monotonic()
+        assert cells["holdfast"].system.entry.ask("SET", "k", "v") == "OK"
+        assert time.monotonic() - begin >= 0.1
 
 
 class Timeline:
