@@ -13,6 +13,10 @@ from systems import Rounds
 from timeline import CHORES, METHOD, slowest_ms
 
 PICTURE = "benchmarks/timeline.svg"
+OTHER_RUN = string.Template("""
+
+This table is from another run: `$command` measured **$holdfast** on $date, with $peer and $etcd installed.
+The machine was: $machine. Other work took $others of the CPUs.""")
 
 
 @dataclasses.dataclass
@@ -23,6 +27,7 @@ class Result:
     peer: str  # the heading of the system that Holdfast is compared with
     failures: list[str]
     found: dict[str, dict[str, Rounds]]  # by part and load
+    other_runs: dict[str, dict[str, str]] = dataclasses.field(default_factory=dict)  # parts with facts of their own
 
     def as_json(self) -> str:
         """Has one line for each load."""
@@ -30,14 +35,23 @@ class Result:
 
 
 def together(results: list[Result]) -> Result:
-    """Takes each row from the last run that has it, because a ratio is valid only within one run."""
+    """Takes each row from the last run that has it, because a ratio is valid only within one run. Each part keeps the
+    facts of the runs that its rows come from, and the page gets those of the most parts."""
     def all_of(texts: Iterable[str]) -> str:
         return "; ".join(dict.fromkeys(texts))
 
-    return Result({name: all_of(each.facts[name] for each in results) for name in results[0].facts},
-                  all_of(each.peer for each in results), [failure for each in results for failure in each.failures],
-                  {part: {load: rounds for each in results for load, rounds in each.found.get(part, {}).items()}
-                   for result in results for part in result.found})
+    found: dict[str, dict[str, Rounds]] = {}
+    facts_by_part = {}
+    for part in dict.fromkeys(part for each in results for part in each.found):
+        sources = {load: each for each in results for load in each.found.get(part, {})}
+        found[part] = {load: each.found[part][load] for load, each in sources.items()}
+        if runs := [each.other_runs.get(part, each.facts) for each in sources.values()]:
+            facts_by_part[part] = {name: all_of(run[name] for run in runs) for name in runs[0]}
+    all_facts = list(facts_by_part.values())
+    usual = max(all_facts, key=all_facts.count, default=results[0].facts)
+    return Result(usual, all_of(each.peer for each in results),
+                  [failure for each in results for failure in each.failures], found,
+                  {part: facts for part, facts in facts_by_part.items() if facts != usual})
 
 
 def number(value: float) -> str:
@@ -174,8 +188,11 @@ def for_terminal(result: Result) -> str:
 def text_of(result: Result, note: str = "") -> str:
     failures = "".join(f"- {failure}\n" for failure in result.failures)
     template = string.Template(pathlib.Path(__file__).with_name("page.template").read_text())
+    texts = tables(result)
+    for part, facts in result.other_runs.items():
+        texts[part] += OTHER_RUN.substitute(facts)
     return template.substitute(
-        result.facts | tables(result), kind=result.peer, steadiness=steadiness(result), note=note and f" {note}",
-        method=METHOD,
+        result.facts | texts, kind=result.peer, steadiness=steadiness(result), note=note and f" {note}",
+        method=METHOD, exception=", except for the tables that name another run" * bool(result.other_runs),
         picture=f"![The latency of writes over time]({PICTURE})\n\n" * bool(result.found.get("timeline")),
         failures=failures and f"**These measurements failed** and are missing below:\n\n{failures}\n")

@@ -138,3 +138,17 @@ class Page:
         old, new = workload([1], [1]), workload([2], [1])
         both = page.together([result(["it broke"], workloads={"a": old, "b": old}), result(workloads={"b": new})])
         assert both == result(["it broke"], workloads={"a": old, "b": new})
+
+    def test_a_table_that_is_renewed_alone_names_its_own_build(self):
+        def run(build, **found):
+            return page.Result(FACTS | {"holdfast": build}, "Valkey", [], result(**found).found)
+
+        zones = {"a page": {"local": rounds(rate=[5100])}}
+        merged = run("first", throughput={"a": {"holdfast": rounds(rate=[1])}}, zones=zones,
+                     workloads={"a": workload([1], [1])})
+        for build in ("second", "third"):
+            merged = page.Result(**json.loads(page.together([merged, run(build, zones=zones)]).as_json()))
+        head, *sections = page.text_of(page.together([merged])).split("\n## ")
+        assert "three nodes of first with" in head and "except for the tables that name another run" in head
+        (renewed,) = (section for section in sections if "another run" in section)
+        assert renewed.startswith("A page across three zones") and "measured **third** on" in renewed
