@@ -80,6 +80,9 @@ def main() -> None:
             (folder / "benchmarks.md").write_text(page.text_of(result, options.note))
             if timeline := result.found.get("timeline"):
                 (folder / page.PICTURE).write_text(picture.draw(timeline, result.peer))
+            if options.publish:
+                readme = TREE / "README.md"
+                readme.write_text(page.readme_with(result, readme.read_text()))
             print(f"written: {os.path.relpath(folder / 'benchmarks.md')}")
     if result.failures:
         sys.exit("bench: these measurements failed: " + "; ".join(result.failures))

@@ -47,7 +47,7 @@ def new_parser(description: str) -> argparse.ArgumentParser:
     add("--data", metavar="DIR", help="a folder on a disk for the servers (default: $TMPDIR)")
     add("--out", metavar="DIR", type=pathlib.Path,
         help="write the page and results.json here (default: build/bench); with --against, there is no page")
-    add("--publish", action="store_true", help="write the page to docs instead")
+    add("--publish", action="store_true", help="write the page to docs instead, and the README's table of zones")
     add("--note", metavar="TEXT", default="", help="a remark for the page, for example on other work on the machine")
     add("--report", metavar="FILE", nargs="+", type=argparse.FileType(),
         help="measure nothing, but take each row from the last of these results.json that has it")

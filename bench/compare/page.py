@@ -13,6 +13,8 @@ from systems import Rounds
 from timeline import CHORES, METHOD, slowest_ms
 
 PICTURE = "benchmarks/timeline.svg"
+README_BEGIN, README_END = "<!-- scripts/bench writes from here -->\n", "<!-- to here -->\n"
+OLD_ETCD = "**etcd 3.4 is out of support.** It is the version of Debian 12, and a current one may be faster.\n\n"
 OTHER_RUN = string.Template("""
 
 This table is from another run: `$command` measured **$holdfast** on $date, with $peer and $etcd installed.
@@ -193,6 +195,14 @@ def text_of(result: Result, note: str = "") -> str:
         texts[part] += OTHER_RUN.substitute(facts)
     return template.substitute(
         result.facts | texts, kind=result.peer, steadiness=steadiness(result), note=note and f" {note}",
+        old_etcd=OLD_ETCD * result.facts["etcd"].startswith("etcd 3.4."),
         method=METHOD, exception=", except for the tables that name another run" * bool(result.other_runs),
         picture=f"![The latency of writes over time]({PICTURE})\n\n" * bool(result.found.get("timeline")),
         failures=failures and f"**These measurements failed** and are missing below:\n\n{failures}\n")
+
+
+def readme_with(result: Result, readme: str) -> str:
+    """Renews the README's table of zones. It leaves out etcd, because only the page says which version that is."""
+    lines = [line for line in tables(result)["zones"].split("\n") if not line.startswith("| etcd")]
+    before, rest = readme.split(README_BEGIN)
+    return before + README_BEGIN + "\n".join(lines) + "\n" + rest[rest.index(README_END):]
