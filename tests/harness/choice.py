@@ -7,7 +7,7 @@ from typing import Any
 from .shapes import NAMES
 
 # A test that runs in only one shape gets each with this probability, among those in which it has a meaning.
-SHARES = {"single": 25, "follower": 30, "sharded": 20, "moving": 25}
+SHARES = {"single": 25, "follower": 30, "sharded": 45}
 
 
 def shape_of(test: Any) -> str | None:
@@ -20,13 +20,17 @@ def in_shapes(tests: list[Any], shapes: tuple[str, ...]) -> list[Any]:
 
 
 def in_one_shape(tests: list[Any]) -> list[Any]:
-    """The shape follows from the test's name alone, so each run has the same one."""
+    """The shape follows from the test's name alone, so each run has the same one.
+
+    Each run of `moving` has other moves, so a test gets that shape only if the command line leaves it no other.
+    """
     variants = defaultdict(list)
     for test in tests:
         name, _, parameters = test.nodeid.removesuffix("]").partition("[")
         variants[" ".join([name, *(word for word in parameters.split("-") if word != shape_of(test))])].append(test)
     chosen = set()
     for name, all_shapes in variants.items():
-        working = [test for test in all_shapes if not test.get_closest_marker("xfail")] or all_shapes
+        resting = [test for test in all_shapes if shape_of(test) != "moving"] or all_shapes
+        working = [test for test in resting if not test.get_closest_marker("xfail")] or resting
         chosen.add(random.Random(name).choices(working, [SHARES.get(shape_of(test), 1) for test in working])[0])
     return [test for test in tests if test in chosen]

@@ -59,6 +59,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         return
     test = metafunc.definition
     names = [name for name in NAMES if not any(name in mark.args for mark in test.iter_markers("not_in"))]
+    assert names != ["moving"], "CI does not run the shape `moving`, so each test needs another one"
     metafunc.parametrize("shape_name", [
         pytest.param(name, marks=[pytest.mark.xfail(strict=True, **mark.kwargs)
                                   for mark in test.iter_markers("fails_in") if name in mark.args])

@@ -1,11 +1,34 @@
 """Tests that the shapes are what they claim to be."""
 
-from harness.marks import PLAIN, WITH_SHARDS, not_in, started_with
+from types import SimpleNamespace
+
+from harness import choice
+from harness.marks import PLAIN, WITH_SHARDS, not_in, shapeless, started_with
+from harness.shapes import NAMES
 
 
 def keys_at(cluster):
     leader = cluster.leader()
     return leader.ask("KEYS", "*", port=leader.ports.get("shard", leader.port))
+
+
+class Collected:
+    """Stands for a test in one of its shapes."""
+
+    def __init__(self, name, shape):
+        self.nodeid = f"{name}[{shape}]"
+        self.callspec = SimpleNamespace(params={"shape_name": shape})
+
+    def get_closest_marker(self, _):
+        return None
+
+
+@shapeless("no server runs")
+def test_NoShapeIsNamed_EachTestRunsOnceAndNoneInMoving():
+    names = [f"test_{number}" for number in range(100)]
+    chosen = choice.in_one_shape([Collected(name, shape) for name in names for shape in NAMES])
+    assert [test.nodeid.partition("[")[0] for test in chosen] == names
+    assert {choice.shape_of(test) for test in chosen} == {"single", "follower", "sharded"}
 
 
 def test_KeyIsWritten_OnlyTheClusterOfTheShapeHasIt(shape):
@@ -20,12 +43,12 @@ def test_Follower_DoesNotLead(shape):
     assert shape.entry.status()["role"] == "follower"
 
 
-@not_in(*PLAIN, "sharded", reason="no slots move")
-def test_Moving_EachShardGivesTheSlotsAway(shape):
+@not_in(*PLAIN, reason="there are no slots to move")
+def test_MovesAreAwaited_OnlyInMovingAllShardsGiveTheSlotsAway(shape):
     for _ in shape.clusters:
         shape.await_move()
-    for cluster in shape.clusters:
-        assert any("have moved to shard" in node.log() for node in cluster)
+    for cluster in shape.clusters[1:]:  # shard 1 gives them away at the start
+        assert any("have moved to shard" in node.log() for node in cluster) == (shape.name == "moving")
 
 
 @not_in("single", reason="there is no other node")
