@@ -91,7 +91,7 @@ def prepared(linters_of: dict[Path, list[str]]) -> Iterator[list[Check]]:
     def files_of(linter: str) -> list[Path]:
         return [file for file, linters in linters_of.items() if linter in linters]
 
-    subprocess.run(["scripts/setup", "--lint"], check=True)
+    subprocess.run(["scripts/setup", "--lint" if files_of("clang-tidy") else "--text-checks"], check=True)
     with tempfile.TemporaryDirectory(prefix="holdfast-lint-") as scratch:
         checks: list[Check] = []
         if files := files_of("clang-tidy"):

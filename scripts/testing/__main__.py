@@ -3,6 +3,7 @@
 import argparse
 import os
 import signal
+import subprocess
 import sys
 import tempfile
 import time
@@ -26,7 +27,7 @@ def closest_folders(paths: list[Path]) -> set[str] | None:
     return folders
 
 
-def choose_stages() -> list[Stage]:
+def choose_plan() -> Plan:
     parser = argparse.ArgumentParser("test", usage="see scripts/test --help")
     parser.add_argument("--all-shapes", action="store_true")
     extent = parser.add_mutually_exclusive_group()
@@ -40,7 +41,9 @@ def choose_stages() -> list[Stage]:
         parser.error(f"there is no {missing[0]}")
     if options.changed is not None and (folders := closest_folders(options.changed)) is not None:
         plan.add_closest(folders)
-        return plan.stages
+        return plan
+    if options.ci or options.full or options.long:
+        plan.begin_with_text_checks()
     plan.add_quick()
     if options.changed is not None:
         plan.add_heavy("ci", "--weight=heavy")
@@ -52,17 +55,34 @@ def choose_stages() -> list[Stage]:
         plan.add_full()
     if options.long:
         plan.stages.append(Stage("check the release", "scripts/check-release", after=list(plan.stages)))
-    return plan.stages
+    return plan
+
+
+def install(*options: str) -> None:
+    """This is no stage, because it may ask for a password."""
+    if code := subprocess.call(["scripts/setup", *options]):
+        sys.exit(code)
+
+
+def carry_out(plan: Plan, begin: float) -> None:
+    """The first stages need few packages, so they do not wait for the installation of all."""
+    if plan.first_stages:
+        install("--text-checks")
+        run_all(plan.first_stages, begin)
+    if not any(stage.counts["failed"] for stage in plan.first_stages):
+        install(*plan.packages)
+        run_all(plan.stages, begin)
 
 
 def main() -> int:
     begin = time.monotonic()
-    stages = choose_stages()
+    plan = choose_plan()
     # The tests put their temporary folders here, so that they are removed even after an interruption.
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         os.chmod(folder, 0o711)  # some tests act as another user
         os.environ["TMPDIR"] = folder
-        run_all(stages)
+        carry_out(plan, begin)
+    stages = plan.first_stages + plan.stages
     print(f"\n{'stages, which overlap':28}{'time':>8}{'CPU time':>10}")
     for stage in stages:
         result = describe(stage.counts) if stage.counts else "not run"

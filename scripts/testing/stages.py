@@ -105,11 +105,12 @@ class Stage:
         return Counter(map(outcome, self._tests()))
 
 
-def run_all(stages: list[Stage]) -> None:
+def run_all(stages: list[Stage], begin: float) -> None:
+    """The printed times count from `begin`."""
     LOGS.mkdir(parents=True, exist_ok=True)
     waiting = list(stages)
     running: list[Stage] = []
-    begin = shown = time.monotonic()
+    shown = time.monotonic()
 
     def say(text: str) -> None:
         print(f"{time.monotonic() - begin:5.0f} s  {text}", flush=True)

@@ -71,7 +71,9 @@ class Plan:
 
     def __init__(self, shapes: str) -> None:
         """`shapes` is an option of tests/run, or empty."""
+        self.first_stages: list[Stage] = []  # if one of these fails, the others do not run
         self.stages: list[Stage] = []
+        self.packages = ["--light-tests", "--prefer-clang"]  # the options of scripts/setup that `stages` need
         self._shapes = shapes
         self._last_with_servers: list[Stage] = []
         self._last_computing: list[Stage] = []
@@ -89,8 +91,12 @@ class Plan:
     def test_modules(self, name: str, command: str, built: Stage) -> Stage:
         return self.compute(name, command, built, yields=False)  # modules.py chooses each test's priority
 
+    def begin_with_text_checks(self) -> None:
+        self.first_stages = [*text_checks("layers", "format", "docs"), Stage("lint", "scripts/lint --no-tidy")]
+
     def add_quick(self) -> None:
-        self.stages += text_checks("layers")
+        if not self.first_stages:
+            self.stages += text_checks("layers")
         programs = self.compute("build the programs", build("demo", PROGRAMS, CORES + 2), yields=False)
         light_stores = self.serve("light store tests", stores("demo", f"--weight=light {self._shapes}"), programs)
         tests = self.compute("build the tests", build("demo", ["counter", *test_programs(module_folders())]), programs)
@@ -102,6 +108,7 @@ class Plan:
 
     def add_heavy(self, preset: str, options: str) -> Stage:
         """Returns the stage that builds the programs. The options choose the tests."""
+        self.packages.append("--tests")
         programs = self.compute(f"build {preset}", build(preset, PROGRAMS + FURTHER_PROGRAMS), yields=False)
         self.serve(f"store tests in {preset}", stores(preset, f"{options} {self._shapes}"), programs)
         tests = self.compute(f"build the tests in {preset}", build(preset, ["all"]), programs)
@@ -111,24 +118,25 @@ class Plan:
 
     def add_sanitizers(self) -> None:
         """The compiler's warnings are errors in this build."""
+        self.packages.append("--clang")
         built = self.compute("build with sanitizers", build("sanitized", test_programs(module_folders())))
         self.test_modules("sanitized module tests", modules("sanitized", "--weight=light"), built)
 
-    def add_upgrade_and_lint(self, preset: str, programs: Stage) -> None:
+    def add_upgrade_and_tidy(self, preset: str, programs: Stage) -> None:
         """The builds before these stages end with one busy core, so these need not wait for them."""
+        self.packages.append("--lint")
         self._last_computing = self._last_with_servers
         release = self.compute("build the last release", "tests/upgrade/earlier.py", yields=False)
         self.serve("upgrade", stores(preset, self._shapes, ["upgrade"]), programs, release)
-        for name in ("format", "docs"):
-            self.compute(f"check {name}", f"scripts/check-{name}")
-        self.compute("lint", "scripts/lint")
+        self.compute("clang-tidy", "scripts/lint --tidy")
 
     def add_ci(self) -> None:
         programs = self.add_heavy("ci", "--weight=heavy")
         self.add_sanitizers()
-        self.add_upgrade_and_lint("ci", programs)
+        self.add_upgrade_and_tidy("ci", programs)
 
     def add_full(self) -> None:
+        self.packages.append("--libraries")
         self._shapes = "--shapes=all"
         for name in ("minio", "weed"):  # see tests/buckets/conftest.py
             os.environ.setdefault(f"HOLDFAST_{name.upper()}", shutil.which(name) or "")
@@ -140,7 +148,7 @@ class Plan:
                      programs)
         sanitized = self.compute("build with sanitizers", build("debug", ["all"]))
         self.test_modules("sanitized module tests", modules("debug", f"--without '{NOT_SANITIZED}'"), sanitized)
-        self.add_upgrade_and_lint("release", programs)
+        self.add_upgrade_and_tidy("release", programs)
         self.serve("machines", stores("release", "", ["machines"]), programs)
         self.serve("libraries", stores("release", self._shapes, ["libraries"]), programs)
         self.serve("sanitized store tests", stores("debug", "--weight=light", SANITIZED_STORES), sanitized)
@@ -148,6 +156,7 @@ class Plan:
     def add_closest(self, folders: set[str]) -> None:
         """Adds all tests of these folders, the heavy ones too."""
         print("the closest tests are in:", *sorted(folders))
+        self.packages.append("--tests")
         self.stages += text_checks("layers", "format", "docs")
         with_modules = folders & module_folders()
         with_stores = folders & (store_folders() | {"upgrade"})

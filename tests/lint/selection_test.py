@@ -61,6 +61,11 @@ class Selection:
         self.write(dict.fromkeys(["src/kv/a.cpp", "src/kv2/a.cpp", "src/b.cpp", "src/c.cpp"], ""))
         assert list(self.chosen("kv", "b.cpp", folder="src")) == ["src/b.cpp", "src/kv/a.cpp"]
 
+    def test_TidyAndNoTidy_DivideTheFiles(self):
+        self.write(dict.fromkeys(["a.cpp", "a.js", "a.py", "a.sh"], ""))
+        assert list(self.chosen("--tidy")) == ["a.cpp"]
+        assert list(self.chosen("--no-tidy")) == ["a.js", "a.py", "a.sh"]
+
     def test_MissingFileOrWrongOption_IsAnError(self):
         runs = {name: self.lint(name) for name in ("typo.cpp", "..", "--fix")}
         self.exempt("moved.cpp")
