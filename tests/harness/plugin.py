@@ -38,6 +38,7 @@ def pytest_configure(config: pytest.Config) -> None:
     for name in ("started_with", "not_in", "fails_in", "shapeless"):
         config.addinivalue_line("markers", f"{name}: see tests/harness/marks.py")
     config.addinivalue_line("markers", "long: starts early, so that it does not run alone at the end")
+    os.environ["HOLDFAST_TEST_PATIENCE"] = str(PATIENCE_FACTOR)  # for each Program, also in a test's own processes
     logging.getLogger("redis.cluster").disabled = True  # it reports each redirect
     # redis-py would read all of the system's authorities for each connection. The tests bring their own.
     setattr(ssl.SSLContext, "load_default_certs", lambda *_: None)
@@ -111,7 +112,7 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 
 @pytest.fixture(scope="session")
 def holdfast(pytestconfig: pytest.Config) -> Program:
-    return Program(pytestconfig.option.binary, HOLDFAST_TEST_PATIENCE=PATIENCE_FACTOR)
+    return Program(pytestconfig.option.binary)
 
 
 @pytest.fixture(autouse=True)

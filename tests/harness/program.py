@@ -9,6 +9,8 @@ from . import crashes
 from .process import Process
 
 ROOT = Path(__file__).resolve().parents[2]
+# scripts/check-release sets the first of these variables, and plugin.py the second.
+INHERITED = ("HOLDFAST_IO_THREADS", "HOLDFAST_TEST_PATIENCE")
 
 
 class Program:
@@ -29,7 +31,7 @@ class Program:
 
     def environment(self) -> dict[str, str]:
         inherited = {name: value for name, value in os.environ.items()
-                     if not name.startswith("HOLDFAST_") or name == "HOLDFAST_IO_THREADS"}  # see scripts/check-release
+                     if not name.startswith("HOLDFAST_") or name in INHERITED}
         return {name: str(value) for name, value in {**inherited, **self.variables}.items() if value is not None}
 
     def run(self, *words: object, binary: bool = False, **options: Any) -> "subprocess.CompletedProcess[Any]":
