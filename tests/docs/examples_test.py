@@ -9,7 +9,7 @@ import pytest
 
 from docs.page import AT_REST, commands_of, difference, reasons
 from docs.shell import FAILED, Shell, ports_of_the_pages
-from harness import ROOT
+from harness import ROOT, STEADY
 from harness.marks import WITH_SHARDS, not_in, shapeless
 
 # Programs write these pages, and the only commands in them are benchmarks.
@@ -52,11 +52,16 @@ def report(shell, problems):
         pytest.fail("\n\n".join(problems), pytrace=False)
 
 
+def with_steady_leaders(line):
+    """Gives the nodes of `holdfast local` timeouts under which a busy machine causes no election."""
+    return re.sub(r"\bholdfast local [^>]*", rf"\g<0>-- {' '.join(STEADY)} ", line)
+
+
 def problems_of(shell, block, shape_name=None):
     """Runs the block. Returns what is wrong with it or its output, as a list of at most one text."""
     if shape_name in WITH_SHARDS:
         block = block.with_shards()
-    lines = block.commands()
+    lines = [with_steady_leaders(line) for line in block.commands()]
     if shape_name == "single":  # the ports of nodes 2 and 3 become those of node 1
         lines = [re.sub(r"\b(7[0-4]0)[23]\b", r"\g<1>1", line) for line in lines]
     print(block.place, end=" ")

@@ -43,7 +43,7 @@ WITH_SHARDS = re.compile(r"<!-- with shards, `(.+)` is `(.+)` -->")
 OTHER_SHELLS = {"bash", "shell", "console", "shell-session", "zsh"}
 REPLY = "# => "
 # A command prints these notices only if it has to wait, so they depend on the machine's speed.
-DELAY_NOTICE = re.compile(r"holdfast: (no node answers yet|sending again|node \d+: (waiting|[a-z-]+, has ))")
+DELAY_NOTICE = re.compile(r"holdfast: (no node answers yet|sending again|waiting|node \d+: (waiting|[a-z-]+, has ))")
 # With shards, each command for members prints this line.
 SHARD_NOTICE = re.compile(r"holdfast: this concerns shard \d+")
 

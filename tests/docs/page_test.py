@@ -36,7 +36,7 @@ class Output:
 
     def test_with_notices_of_a_delay_passes(self):
         notices = ["holdfast: node 4: learner, has 0 of 9 log entries",
-                   "holdfast: no node answers yet, trying again: x"]
+                   "holdfast: no node answers yet, trying again: x", "holdfast: waiting for the cluster: x"]
         assert difference(self.STATUS, [*notices, "keys 3, of 7 bytes", "id a"]) is None
 
     def test_with_more_lines_fails(self):
