@@ -35,10 +35,18 @@ def revision_of(node, key):
 
 
 def await_log(cluster):
-    """Waits until all running nodes have stored the leader's entries."""
+    """Waits until all running nodes have applied and stored the leader's entries. A follower may apply them first."""
     last = cluster.leader().status()["last_index"]
+
+    def is_stored():
+        leader = cluster.leader()
+        match = leader.status()["match"]
+        stored = dict(zip(match[::2], match[1::2]))
+        return all(stored.get(str(node.id), 0) >= last for node in cluster.running() if node is not leader)
+
     wait_until("the nodes to catch up",
                lambda: all(node.status().get("applied_index", 0) >= last for node in cluster.running()))
+    wait_until("the nodes to store the entries", is_stored)
 
 
 def restart(node):

@@ -4,7 +4,7 @@ and asks again only on a new connection, or after a message on its channel.
 
 import pytest
 
-from clients.steps import cluster_port, needs_other_nodes, read_until_closed, subscribe
+from clients.steps import await_waiting, cluster_port, needs_other_nodes, read_until_closed, subscribe
 from harness import wait_until
 from harness.marks import started_with
 
@@ -69,6 +69,7 @@ def test_ConnectionsThatWaitOrWatch_AreClosedOnlyAfterwards(shape):
     idle, watching, waiting = (misled(node, node.port, LIBRARY) for _ in range(3))
     watching.must("WATCH", "watched")
     waiting.send("BLPOP", "queue", 0)
+    await_waiting(shape)
     make_leader(shape, node)
     assert read_until_closed(idle) == []
     node.ask("RPUSH", "queue", "job")

@@ -111,7 +111,7 @@ class Changes:
             assert survey(node)["largest"] == []
             shape.connect().must_all([["SET", b"\xff\x00\x1b:" + b"k" * 1000, ""], ["SET", "", "x" * 100],
                                       *(["SET", f"{i}:k", ""] for i in range(600))])
-            report = survey(node, holds=lambda report: report["largest"])
+            report = survey(node, holds=lambda report: report["other_keys"] >= 592)  # one that began after the writes
             assert names(report["largest"])[:2] == ["\\xff\\x00\\x1b:" + "k" * 196 + "…", ""]
             assert (len(report["prefixes"]), report["other_keys"]) == (10, 592)
             shape.ask("FLUSHALL")

@@ -64,7 +64,7 @@ class Nodes:
         new.start()
         wait_until("the learner", lambda: new.address in tool.run("member", "list").stdout)
         tool.must("member", "replace", removed.id, new.id, new.peer_address)
-        tool.must("transfer", new.id)
+        wait_until("the new node to lead", lambda: tool.run("transfer", new.id).returncode == 0)
         removed.start()
         assert "was removed from the cluster" in removed.finish()
 

@@ -150,4 +150,7 @@ class Sending:
         values = [["SET", f"c:{number}", os.urandom(10_000)] for number in range(200)]
         small.run("import", stdin=encoded(*values[:10]))
         assert "evict" in small.run("import", stdin=encoded(*values), code=1)
-        small.run("import", stdin=encoded("FLUSHALL", *values[:10]))
+        small.client.must("FLUSHALL")
+        for node in small.shape.nodes:  # after this read, it has counted all evictions that came before
+            node.await_answer("DBSIZE")
+        small.run("import", stdin=encoded(*values[:10]))

@@ -38,11 +38,11 @@ class Configured:
         return Program(self.node.program, **variables).run("server", "--config", self.file, *flags)
 
     def reload(self):
-        """Returns what the server has logged about it."""
+        """Returns what the server has logged about it, without the lines about other events."""
         seen = len(self.node.log())
         self.node.popen.send_signal(signal.SIGHUP)
         wait_until("the reload", lambda: any(end in self.node.log()[seen:] for end in ("reloaded", "stay as they are")))
-        return self.node.log()[seen:]
+        return "\n".join(line for line in self.node.log()[seen:].splitlines() if "SIGHUP: " in line)
 
 
 class ConfiguredEntry(Configured):
