@@ -58,6 +58,7 @@ class ToolProcess::Thread final : public tools::Environment {
   std::vector<std::string> temporary_folders() override { return {"/tmp"}; }
   bool has_terminal() override { return false; }
   void print(std::string_view text) override {
+    if (process_.is_output_closed_) throw tools::OutputClosed();
     if (process_.is_dead() || text.empty()) return;
     process_.cluster_.events().note(checksum(text));
     process_.output_ += text;

@@ -49,6 +49,7 @@ class ToolProcess {
   // REQUIRES: the caller is no task of the tool.
   void strike(Blow blow);
   void suspend_until(Instant when) { suspended_until_ = when; }  // as by SIGSTOP
+  void close_output() { is_output_closed_ = true; }              // as by the end of a pipe's reader
   bool has_ended() const;
   bool has_succeeded() const { return exit_code_ == 0; }
   // It is empty while the tool runs, and if the tool was killed.
@@ -87,6 +88,7 @@ class ToolProcess {
   std::optional<int> exit_code_;
   std::string output_;
   std::string errors_;
+  bool is_output_closed_ = false;
   bool was_struck_ = false;
   bool is_killed_ = false;
   std::uint64_t power_off_at_ = UINT64_MAX;  // an operation of the disk

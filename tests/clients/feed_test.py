@@ -121,9 +121,8 @@ def test_OutputIsClosed_WatchEndsAndDropsItsFeed(shape, start_watch):
     watch = start_watch("{cfg}:")
     assert take(watch, 1) == ["ready"]
     shape.await_move()
-    with shape.at_rest():  # it looks at its output after a wait of 250 ms, which each move begins anew
-        watch.popen.stdout.close()
-        watch.finish()
+    watch.popen.stdout.close()
+    watch.finish()
     assert feeds(shape.redis()) == []
 
 

@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::string_view kOwnFeeds = "holdfast:watch:";
 constexpr auto kRenewalPause = std::chrono::seconds(5);
+constexpr auto kWaitForEntries = std::chrono::milliseconds(250);
 
 struct SlotMoved : Failure {
   using Failure::Failure;
@@ -38,16 +39,31 @@ Nodes::Nodes(Environment& environment, Cluster& cluster, const WatchOptions& opt
       cluster_(cluster),
       prefix_(options.prefix),
       select_{"SELECT", std::to_string(options.database)},
-      patience_(timeout) {}
+      patience_(timeout) {
+  // A request that is under way is not abandoned, because it might create the feed after its drop.
+  cluster_.while_waiting([this](const Address* awaited) {
+    if (awaited == nullptr) stop_if_output_is_closed();
+  });
+}
 
-std::vector<resp::Value> Nodes::exchange(std::vector<Words> commands, Duration patience) {
+Nodes::~Nodes() {
+  cluster_.while_waiting({});
+}
+
+// Only attempts that may go on for ever need this.
+void Nodes::stop_if_output_is_closed() {
+  if (patience_ == Attempts::kForever) environment_.print({});
+}
+
+std::vector<resp::Value> Nodes::exchange(const MakeCommands& make_commands) {
   // Longer than a node waits for a leader by default.
   constexpr auto kReplyTime = std::chrono::seconds(10);
   const bool selects = select_.back() != "0";
-  if (selects) commands.insert(commands.begin(), select_);
-  std::string requests;
-  for (const Words& words : commands) resp::write_request(words, requests);
-  return cluster_.run({Choice::kAny, patience}, [&](Cluster::Node& node) {
+  return cluster_.run({Choice::kAny, patience_}, [&](Cluster::Node& node) {
+    std::vector<Words> commands = make_commands();
+    if (selects) commands.insert(commands.begin(), select_);
+    std::string requests;
+    for (const Words& words : commands) resp::write_request(words, requests);
     node.link.send(requests);
     std::vector<resp::Value> replies;
     for (const Words& words : commands) {
@@ -65,17 +81,18 @@ std::vector<resp::Value> Nodes::exchange(std::vector<Words> commands, Duration p
   });
 }
 
-std::vector<resp::Value> Nodes::exchange_with_owner(const std::vector<Words>& commands,
-                                                    Duration patience) {
+std::vector<resp::Value> Nodes::exchange_with_owner(const MakeCommands& make_commands) {
   constexpr auto kTimeForMapsToAgree = std::chrono::seconds(2);
   const Instant begin = environment_.now();
   for (Duration pause{};; pause = std::chrono::milliseconds(20)) {
     try {
-      return exchange(commands, patience);
+      return exchange(make_commands);
     } catch (const SlotMoved&) {
-      if (environment_.now() - begin > std::max<Duration>(patience, stretched(kTimeForMapsToAgree)))
+      if (environment_.now() - begin >
+          std::max<Duration>(patience_, stretched(kTimeForMapsToAgree)))
         throw;
     }
+    stop_if_output_is_closed();
     environment_.pause(pause);
     follow_slot();
   }
@@ -89,9 +106,15 @@ void Nodes::follow_slot() {
 }
 
 resp::Value Nodes::call(const Words& words) {
-  resp::Value reply = std::move(call_all({words}).front());
+  return call([&] { return words; });
+}
+
+resp::Value Nodes::call(const std::function<Words()>& make_command) {
+  resp::Value reply =
+      std::move(exchange_until_served([&] { return std::vector<Words>{make_command()}; }).front());
   if (!is_error(reply, resp::ErrorCode::kReplyTooLong)) return reply;
-  throw Failure("the cluster refuses " + words[0] + ": " + *error_in(reply), *error_in(reply));
+  throw Failure("the cluster refuses " + make_command()[0] + ": " + *error_in(reply),
+                *error_in(reply));
 }
 
 resp::Value Nodes::call_at_owner(const Words& words) {
@@ -106,8 +129,12 @@ resp::Value Nodes::call_at_owner(const Words& words) {
 }
 
 std::vector<resp::Value> Nodes::call_all(const std::vector<Words>& commands) {
+  return exchange_until_served([&] { return commands; });
+}
+
+std::vector<resp::Value> Nodes::exchange_until_served(const MakeCommands& make_commands) {
   try {
-    auto replies = exchange_with_owner(commands, patience_);
+    auto replies = exchange_with_owner(make_commands);
     patience_ = Attempts::kForever;
     return replies;
   } catch (const Failure&) {
@@ -119,9 +146,10 @@ std::vector<resp::Value> Nodes::call_all(const std::vector<Words>& commands) {
   }
 }
 
-bool Nodes::try_call(const Words& words) {
+bool Nodes::try_last_call(const Words& words) {
+  patience_ = {};
   try {
-    exchange_with_owner({words}, {});
+    exchange_with_owner([&] { return std::vector<Words>{words}; });
     return true;
   } catch (const Failure&) {
     return false;
@@ -136,7 +164,7 @@ FeedReader::FeedReader(Environment& environment, Nodes& node, const WatchOptions
 
 FeedReader::~FeedReader() {
   environment_.forget_interruption();
-  if (!is_created_ || node_.try_call({"FEED", "DROP", key_})) return;
+  if (!is_created_ || node_.try_last_call({"FEED", "DROP", key_})) return;
   environment_.notice("can't drop the feed " + key_ + "; the cluster does that after a minute");
 }
 
@@ -202,12 +230,22 @@ bool FeedReader::is_stream(const std::string& key) const {
   return key.starts_with(kOwnFeeds) || streams_.contains(key);
 }
 
-// Entries with large values may not fit into one reply together.
+Words FeedReader::read_command(std::size_t count, Instant wait_end) const {
+  Words words{"XREAD", "COUNT", std::to_string(count)};
+  const auto wait_ms = (wait_end - environment_.now()) / std::chrono::milliseconds(1);
+  if (wait_ms > 0) words.insert(words.end(), {"BLOCK", std::to_string(wait_ms)});
+  words.insert(words.end(), {"STREAMS", key_, std::to_string(position_) + "-0"});
+  return words;
+}
+
+// All attempts share one wait. Otherwise a slot that keeps moving, or a connection that keeps
+// breaking, would begin the wait anew for ever, and the feed would not be renewed.
 resp::Value FeedReader::read_entries() {
+  const Instant wait_end = environment_.now() + kWaitForEntries;
+  // Entries with large values may not fit into one reply together.
   for (std::size_t count = 1000;; count /= 10) {
     try {
-      return node_.call({"XREAD", "COUNT", std::to_string(count), "BLOCK", "250", "STREAMS", key_,
-                         std::to_string(position_) + "-0"});
+      return node_.call([&] { return read_command(count, wait_end); });
     } catch (const Failure& failure) {
       if (count == 1 || failure.error().code != resp::ErrorCode::kReplyTooLong) throw;
     }

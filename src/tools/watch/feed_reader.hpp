@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <stdexcept>
@@ -32,8 +33,11 @@ struct FeedGap : std::runtime_error {
 class Nodes {
  public:
   // `timeout` is for the first answer. Once a node has served, a call goes on until it is
-  // interrupted.
+  // interrupted, or throws OutputClosed.
   Nodes(Environment& environment, Cluster& cluster, const WatchOptions& options, Duration timeout);
+  ~Nodes();
+  Nodes(const Nodes&) = delete;
+  Nodes& operator=(const Nodes&) = delete;
 
   // Sends a pipeline, and returns its replies. Throws an error reply as Failure, unless it says
   // that a key has another type or that the reply is too long.
@@ -41,16 +45,21 @@ class Nodes {
   // REQUIRES: the commands may be executed several times.
   std::vector<resp::Value> call_all(const std::vector<Words>& commands);
   resp::Value call(const Words& words);  // it also throws if the reply is too long
+  // The same for a command that is made anew for each attempt.
+  resp::Value call(const std::function<Words()>& make_command);
   // For a command without keys, which a shard also answers after it has given the slot away.
   resp::Value call_at_owner(const Words& words);
-  // Tries each node at most once. Returns false if none has served.
-  bool try_call(const Words& words);
+  // Tries each node at most once, even if the output is closed. Returns false if none has served.
+  bool try_last_call(const Words& words);
 
  private:
-  std::vector<resp::Value> exchange(std::vector<Words> commands, Duration patience);
-  std::vector<resp::Value> exchange_with_owner(const std::vector<Words>& commands,
-                                               Duration patience);
+  using MakeCommands = std::function<std::vector<Words>()>;
+
+  std::vector<resp::Value> exchange(const MakeCommands& make_commands);
+  std::vector<resp::Value> exchange_with_owner(const MakeCommands& make_commands);
+  std::vector<resp::Value> exchange_until_served(const MakeCommands& make_commands);
   void follow_slot();
+  void stop_if_output_is_closed();
 
   Environment& environment_;
   Cluster& cluster_;
@@ -88,6 +97,7 @@ class FeedReader {
   std::vector<Fields> list_feeds();
   std::uint64_t create_feed();
   std::uint64_t find_feed();
+  Words read_command(std::size_t count, Instant wait_end) const;
   resp::Value read_entries();
 
   Environment& environment_;
