@@ -58,10 +58,7 @@ class SplittingClient {
       const std::uint64_t version = client_.rng().chance(0.2) ? kDeleted : round;
       const auto replies =
           client_.ask_all({write_of(version), for_all_keys("MGET"), for_all_keys("EXISTS")});
-      for (const resp::Value& reply : replies) {
-        if (client::is_error(reply, resp::ErrorCode::kCrossSlot))
-          promise_.check(false, "a command was refused instead of split");
-      }
+      check_refusals(replies);
       if (!replies[0].is_error()) acknowledged_ = version;
       if (client::is_error(replies[0], resp::ErrorCode::kUnknownOutcome)) unknown_.insert(version);
       if (!replies[1].is_error()) check_values(client::items_in(replies[1]));
@@ -89,6 +86,16 @@ class SplittingClient {
     return words;
   }
 
+  // A node may lag behind the CONFIG SET, but it has the setting once it has served such a command.
+  void check_refusals(const std::vector<resp::Value>& replies) {
+    if (client_.is_new()) was_served_ = false;
+    for (const resp::Value& reply : replies) {
+      if (was_served_ && client::is_error(reply, resp::ErrorCode::kCrossSlot))
+        promise_.check(false, "a command was refused instead of split");
+    }
+    was_served_ |= !replies[0].is_error();
+  }
+
   void check_values(const std::vector<resp::Value>& values) {
     const auto version_at = [&](std::size_t at) {
       return client::number_in(values.at(at)).value_or(kDeleted);
@@ -109,6 +116,7 @@ class SplittingClient {
   std::vector<std::string> keys_;
   std::uint64_t acknowledged_ = kDeleted;
   std::set<std::uint64_t> unknown_;
+  bool was_served_ = false;  // on this connection
 };
 
 void check_split_commands(World& world) {
