@@ -41,7 +41,8 @@ constexpr const char* kMissingOptions =
     "| `GEOSEARCH`, `GEOSEARCHSTORE` | `BYPOLYGON` |\n"
     "| `SHUTDOWN` | `ABORT`, `FAILOVER`, `SAFE` |\n"
     "| `XADD` | `IDMP`, `IDMPAUTO` |\n"
-    "| `XREADGROUP` | `CLAIM` |\n";
+    "| `XREAD` | `MAXCOUNT`, `MAXSIZE` |\n"
+    "| `XREADGROUP` | `CLAIM`, `MAXCOUNT`, `MAXSIZE` |\n";
 
 std::string page_row(const kv::Command& spec) {
   const auto has = [&](kv::Flags flag) { return (spec.flags & flag) != 0; };
@@ -70,10 +71,9 @@ std::string_view why_missing(std::string_view name) {
     return "Raft replicates the data. `holdfast transfer` changes the leader, and `holdfast "
            "import` brings data from Redis.";
   }
-  if (is_one_of({"ar", "increx", "x"})) {
-    return "Only the newest versions of Redis have these: arrays, `INCREX`, and some commands for "
-           "streams.";
-  }
+  if (is_one_of({"backup"})) return "[`holdfast backup`](backup.md) saves the data.";
+  if (is_one_of({"ar", "blmovem", "himport", "increx", "lmovem", "sdiffcard", "sunioncard", "x"}))
+    return "Only the newest versions of Redis have these.";
   return "These are tools for examining Redis or Valkey themselves. Holdfast has `SLOWLOG`, "
          "`LATENCY`, `MONITOR` and `INFO`.";
 }

@@ -44,6 +44,15 @@ TEST(MissingCommand, IsReportedWithTheClientThatAskedForIt) {
                           "client:9 'shop' 'redis-py': cluster|meet"));
 }
 
+TEST(MissingCommand, OfTheNewestRedis_IsReported) {
+  for (const std::string command :
+       {"backup", "blmovem", "ft.aliaslist", "himport", "lmovem", "sdiffcard", "sunioncard"}) {
+    Client client;
+    EXPECT_THAT(client.call({command, "a"}), StartsWith("-ERR unknown command"));
+    EXPECT_THAT(client.node.missing_commands, ElementsAre("client:9: " + command));
+  }
+}
+
 TEST(MissingCommand, ThatAsksForAnRdbFile_NamesTheToolsThatMakeOne) {
   Client client;
   for (const std::string command : {"SYNC", "psync", "REPLCONF"}) {
