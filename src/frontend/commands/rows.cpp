@@ -28,10 +28,10 @@ std::vector<LocalCommand> sorted_with(std::vector<LocalCommand> all,
 }  // namespace
 
 std::span<const LocalCommand> local_commands() {
-  static const std::vector<LocalCommand> kSorted =
-      sorted_with({}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows,
-                       kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kServerRows,
-                       kShardAdminRows, kSlowlogRows, kTrackingRows, kTransactionRows});
+  static const std::vector<LocalCommand> kSorted = sorted_with(
+      {}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows, kHelloRows,
+           kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSearchConfigRows, kServerRows,
+           kShardAdminRows, kSlowlogRows, kTrackingRows, kTransactionRows});
   return kSorted;
 }
 

@@ -15,8 +15,8 @@ struct LocalRows {
   std::span<const LocalCommand> rows;
 };
 extern const LocalRows kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows,
-    kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSentinelRows, kServerRows,
-    kShardAdminRows, kSlowlogRows, kTrackingRows, kTransactionRows;
+    kHelloRows, kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSearchConfigRows, kSentinelRows,
+    kServerRows, kShardAdminRows, kSlowlogRows, kTrackingRows, kTransactionRows;
 
 Reply do_help(LocalCall& call);  // of every container, for example CLIENT HELP
 

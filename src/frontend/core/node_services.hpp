@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -236,6 +237,7 @@ struct SharedState {
   std::array<std::size_t, kShardsMax + 1> forwarded_bytes_by_shard = {};
   std::optional<Pause> pause;
   std::set<Library> libraries;  // that have connected since the start, except at the shard port
+  std::map<std::string_view, std::string> search_options;  // from FT.CONFIG SET, without an effect
 };
 
 struct NodeServices;
