@@ -10,7 +10,7 @@ import pytest
 
 from clients.steps import executing_node, subscribe
 from harness import HOST, Process, free_port, wait_until
-from harness.marks import not_in
+from harness.marks import not_in, started_with
 from harness.waiting import PATIENCE_S
 
 MEGABYTE = 1 << 20
@@ -26,6 +26,36 @@ class Info:
             names = [line.split(":")[0] for line in node.ask("INFO").splitlines() if ":" in line]
             assert [name for name in names if names.count(name) > 1] == []
         assert [shape.ask("INFO", section).count("\nmodule:") for section in ("modules", "everything")] == [3, 3]
+
+    def test_ErrorBeginsWithAClientsText_CountsAsErr(self, shape):
+        client = shape.connect()
+        with shape.at_rest():
+            client.must("CONFIG", "RESETSTAT")
+            indexes = ("idx:users", "USERS", "MY INDEX", "a\r\nrole:slave")
+            texts = ("user:1 is gone", "ann is gone", "A#B c", "X" * 31 + " is long", "\u00e9 e", "MY_CODE is one")
+            client.do_all([["FT.SEARCH", index, "*"] for index in indexes])
+            client.do_all([["EVAL", "return {err = ARGV[1]}", 1, "k", text] for text in texts])
+            assert client.info("errorstats") == {"errorstat_ERR": "count=9", "errorstat_MY_CODE": "count=1"}
+
+    def test_ScriptsInventManyCodes_ErrorsOfTheServerStillCount(self, shape):
+        client = shape.connect()
+        with shape.at_rest():
+            client.must("CONFIG", "RESETSTAT")
+            codes = [first + second for first in "ABCDEFGHIJKLMNO" for second in "ABCDEFGHIJKLMNO"]
+            client.do_all([["EVAL", "return redis.error_reply(ARGV[1])", 1, "k", f"{code} no"] for code in codes])
+            client.do("AUTH", "nobody", "wrong")
+            counted = client.info("errorstats")
+            assert len(counted) <= 128 and counted["errorstat_WRONGPASS"] == "count=1"
+            assert client.info("stats")["total_error_replies"] == str(len(codes) + 1)
+
+    @started_with("--caches=db=0 prefix=a=b: budget=1mb")
+    def test_NamesHaveSeparators_ParserFindsTheSameFields(self, shape):
+        client = shape.redis()
+        client.execute_command("FT.CREATE", "a=b,c:d\r\ne:f", "SCHEMA", "n", "NUMERIC")
+        assert client.execute_command("FT.SEARCH", "a=b,c:d\r\ne:f", "*") == [0]
+        wait_until("the cache is declared", lambda: "cache0" in client.info("caches"))
+        assert client.info("caches")["cache0"]["prefix"] == r"a\x3db:"
+        assert client.info("search")["index0"]["name"] == r"a\x3db\x2cc\x3ad\x0d\x0ae\x3af"
 
     def test_Ids_NameTheProcessAndTheLog(self, shape):
         def ids(field):

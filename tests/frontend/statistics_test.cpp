@@ -85,9 +85,12 @@ TEST(CommandStatistics, ManyDifferentErrors_TakeBoundedMemory) {
   Client client;
   for (int i = 0; i < 1000; ++i) {
     client.send("GET a\r\n");
-    client.complete(Reply::error("E" + std::to_string(i) + " x"));
+    std::string code = std::to_string(i);
+    for (char& digit : code) digit = static_cast<char>(digit - '0' + 'A');
+    client.complete(Reply::error(code + " x"));
   }
-  EXPECT_EQ(client.node.shared.statistics.errors().size(), 128u);
+  EXPECT_EQ(client.node.shared.statistics.errors().size(), 96u + 1) << "the others count as ERR";
+  EXPECT_EQ(client.node.shared.statistics.errors_total(), 1000u);
 }
 
 TEST(Info, HitsAndMisses_AreCounted) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "base/escape.hpp"
 #include "base/integer.hpp"
@@ -168,6 +169,19 @@ void memory(const Facts& facts, Section& section) {
   section.add("lazyfree_pending_objects", 0);  // UNLINK frees the memory before it is answered
 }
 
+// Parsers split a field at its last '=', so those in a prefix are escaped.
+std::string cache_fields(const kv::CacheRule& rule) {
+  const std::string text = rule.text(',');
+  std::string fields;
+  for (const auto part : std::views::split(text, ',')) {
+    const std::string_view field(part);
+    const std::size_t value_at = field.find('=') + 1;
+    fields.append(fields.empty() ? "" : ",").append(field.substr(0, value_at));
+    fields += with_escapes(field.substr(value_at), {}, "=");
+  }
+  return fields;
+}
+
 void caches(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
   section.add("caches_indexing", status.is_indexing_caches ? 1 : 0);
@@ -175,7 +189,7 @@ void caches(const Facts& facts, Section& section) {
     kv::CacheRule rule = cache.rule;
     rule.budget_bytes = cache.budget_bytes;
     section.add(fmt::format("cache{}", number++),
-                fmt::format("{},keys={},bytes={}", rule.text(','), cache.keys, cache.bytes));
+                fmt::format("{},keys={},bytes={}", cache_fields(rule), cache.keys, cache.bytes));
   }
 }
 
@@ -332,7 +346,7 @@ void replication(const Facts& facts, Section& section) {
   const kv::ImportState& import = call.services.machine.import_state();
   section.add("import_phase", import.phase_name());
   if (!import.is_active()) return;
-  section.add("import_source", import.source);
+  section.add("import_source", with_escapes(import.source, {}, "="));
   section.add("import_offset", import.offset);
   section.add("import_last_step_ms", import.stepped_ms);
 }

@@ -3,14 +3,26 @@
 #include <algorithm>
 #include <utility>
 
+#include "resp/errors.hpp"
+
 namespace holdfast::frontend {
 
 namespace {
 
 constexpr Duration kSecond = std::chrono::seconds(1);
-// The limits are those of Redis. They bound the memory even if there are many different errors.
-constexpr std::size_t kErrorsMax = 128;
-constexpr std::size_t kSpikesMax = 160;
+constexpr std::size_t kSpikesMax = 160;  // as in Redis
+// Redis counts at most 128 codes. The remaining ones are kept for those of resp::error_rows(), so
+// that scripts can't crowd out the errors which the metrics report.
+constexpr std::size_t kFreeErrorCodesMax = 96;
+constexpr std::string_view kGeneralErrorCode = "ERR";
+
+// Returns the first word of an error if that looks like a code. Any other word may be a client's
+// data. As in Redis, a code is followed by a space, and has at most 30 bytes.
+std::string_view error_code_in(std::string_view text) {
+  const std::size_t end = text.substr(0, 31).find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
+  const bool is_code = end != 0 && end != std::string_view::npos && text[end] == ' ';
+  return is_code ? text.substr(0, end) : kGeneralErrorCode;
+}
 
 }  // namespace
 
@@ -40,7 +52,12 @@ void Statistics::answered(Instant now, const kv::Command& row, Duration took,
   (row.is_write() ? times.recent_writes : times.recent_reads).add(took);
   if (reply.is_error()) {
     ++command.failed;
-    count_error(reply);
+    // The error for a missing index begins with the index's name.
+    if (kv::is_of_indexes(row) && reply.is_error(resp::ErrorCode::kOther)) {
+      ++errors_[std::string(kGeneralErrorCode)];
+    } else {
+      count_error(reply);
+    }
   }
   if (row.has(kv::flag::kCountsHits)) count_keys(reply);
   ++total_;
@@ -75,9 +92,10 @@ void Statistics::count_keys(const kv::Reply& reply) {
 void Statistics::count_error(const kv::Reply& reply) {
   const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
   if (error == nullptr) return;
-  constexpr std::size_t kPrefixBytesMax = 1024;  // a script can reply with any error
-  std::string prefix = error->text.substr(0, std::min(error->text.find(' '), kPrefixBytesMax));
-  if (errors_.size() < kErrorsMax || errors_.contains(prefix)) ++errors_[std::move(prefix)];
+  std::string code(error_code_in(error->text));
+  const bool has_room = errors_.size() < kFreeErrorCodesMax || errors_.contains(code) ||
+                        resp::classify_error(error->text).code != resp::ErrorCode::kOther;
+  ++errors_[has_room ? std::move(code) : std::string(kGeneralErrorCode)];
 }
 
 std::uint64_t Statistics::errors_total() const {

@@ -89,7 +89,7 @@ class Statistics {
   void reset(std::uint64_t keys_expired, std::uint64_t keys_evicted);
 
   const std::map<std::string_view, CommandCounters>& commands() const { return commands_; }
-  // The number of error replies, by their first word.
+  // The number of error replies, by their code, such as WRONGTYPE. Those without one count as ERR.
   const std::map<std::string, std::uint64_t>& errors() const { return errors_; }
   std::uint64_t commands_total() const { return total_; }
   std::uint64_t errors_total() const;
