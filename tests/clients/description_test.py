@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import urllib.request
+import uuid
 
 import pytest
 
@@ -21,11 +22,20 @@ class Info:
         assert {shape.ask("HELLO", 2)[3], shape.entry.info()["redis_version"],
                 shape.ask("EVAL", "return redis.REDIS_VERSION", 1, "k")} == {"7.4.0"}
 
-    def test_Names_DifferUnlessModulesAreAskedFor(self, shape):
-        for node in shape.nodes:
-            names = [line.split(":")[0] for line in node.ask("INFO").splitlines() if ":" in line]
+    def test_PlainInfo_ListsTheModules(self, shape):
+        assert [module["name"] for module in shape.redis().info()["modules"]] == ["bf", "search", "ReJSON"]
+        for greeting in ("PING", "CLIENT SETINFO LIB-NAME ioredis", "ECHO sixteen-letters!"):
+            assert shape.connect().must_all([greeting, "INFO"])[-1].count("\nmodule:") == 3
+
+    def test_ClientMayBeHangfire_NamesDifferUnlessModulesAreAskedFor(self, shape):
+        """Old versions of StackExchange.Redis send no library name, and an application may replace both names."""
+        for greeting in ("CLIENT SETINFO LIB-NAME SE.Redis", "CLIENT SETNAME web(SE.Redis-v2.6.66)",
+                         ["ECHO", uuid.uuid4().bytes_le]):
+            client = shape.connect()
+            client.must_all([greeting])
+            names = [line.split(":")[0] for line in client.must("INFO").splitlines() if ":" in line]
             assert [name for name in names if names.count(name) > 1] == []
-        assert [shape.ask("INFO", section).count("\nmodule:") for section in ("modules", "everything")] == [3, 3]
+            assert [client.must("INFO", section).count("\nmodule:") for section in ("modules", "everything")] == [3, 3]
 
     def test_ErrorBeginsWithAClientsText_CountsAsErr(self, shape):
         client = shape.connect()

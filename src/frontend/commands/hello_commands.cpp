@@ -170,6 +170,7 @@ Reply do_ping(LocalCall& call) {
 }
 
 Reply do_echo(LocalCall& call) {
+  if (is_stack_exchange_echo(call.args[1])) call.client.has_echoed_guid = true;
   return Reply::bulk(std::string(call.args[1]));
 }
 
@@ -191,6 +192,7 @@ Reply do_reset(LocalCall& call) {
   fresh.certificate_user = call.client.certificate_user;
   fresh.lib_name = call.client.lib_name;
   fresh.lib_version = call.client.lib_version;
+  fresh.has_echoed_guid = call.client.has_echoed_guid;
   fresh.last_command = call.client.last_command;
   fresh.connected_at = call.client.connected_at;
   fresh.last_received_at = call.client.last_received_at;

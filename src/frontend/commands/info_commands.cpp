@@ -428,7 +428,7 @@ constexpr std::array kSections = {
     Row{"Stats", stats},
     Row{"Replication", replication},
     Row{"CPU"},
-    Row{"Modules", module_lines, false},  // its lines have one name, which breaks some parsers
+    Row{"Modules", module_lines},
     Row{"Commandstats", command_statistics, false},
     Row{"Latencystats", latency_statistics, false},
     Row{"Errorstats", error_statistics},
@@ -439,13 +439,21 @@ constexpr std::array kSections = {
     Row{"Search", search_indexes, false},
 };
 
+// The lines of the modules all have the same name. Hangfire, which uses StackExchange.Redis, fails
+// if a plain INFO repeats a name.
+bool is_default_for(const ClientState& client, const Row& row) {
+  const bool may_be_hangfire =
+      client.library() == Library::kStackExchange || client.has_echoed_guid;
+  return row.is_default && !(may_be_hangfire && row.write == module_lines);
+}
+
 // INFO [section …]
 Reply do_info(LocalCall& call) {
   const Facts facts{call, view_cluster(call.client, call.services, call.settings),
                     call.services.process.process_info()};
   kv::InfoText text(call.args.subspan(1));
   for (const Row& row : kSections) {
-    if (!text.begin(row.title, row.is_default)) continue;
+    if (!text.begin(row.title, is_default_for(call.client, row))) continue;
     if (row.write != nullptr) row.write(facts, text);
     for (const auto& [name, value] : facts.process) {
       if (section_of(name) == row.title) text.add(name, value);

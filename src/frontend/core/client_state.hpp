@@ -32,7 +32,8 @@ struct ClientState {
   // GLIDE speaks RESP3, but expects the replies of Valkey's modules, which have RESP2's shapes.
   bool wants_resp2_shapes() const { return lib_name.starts_with("Glide"); }
   Library library() const { return library_of(lib_name, name); }
-  std::string last_command;  // as in the command tables, for example "client|info"
+  bool has_echoed_guid = false;  // see is_stack_exchange_echo()
+  std::string last_command;      // as in the command tables, for example "client|info"
   Instant connected_at, last_received_at;
 
   resp::Protocol protocol = resp::Protocol::kResp2;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -13,6 +14,13 @@ constexpr Library library_of(std::string_view lib_name, std::string_view client_
   if (lib_name.starts_with("SE.Redis") || client_name.contains("(SE.Redis-v"))
     return Library::kStackExchange;
   return lib_name.starts_with("rueidis") ? Library::kRueidis : Library::kOther;
+}
+
+// Each version of StackExchange.Redis ends its handshake with an ECHO of the 16 bytes of a GUID, of
+// which at least one is not ASCII. This reveals it even if it sends no name, or the application's.
+constexpr bool is_stack_exchange_echo(std::string_view message) {
+  return message.size() == 16 &&
+         std::ranges::any_of(message, [](char c) { return static_cast<unsigned char>(c) > 127; });
 }
 
 }  // namespace holdfast::frontend
