@@ -43,6 +43,9 @@ void Defragmenter::end_turn(Instant now) {
   const kv::StateMachine& machine = node_.replica.machine();
   // A snapshot in progress points into the tables.
   if (is_walking_ && !machine.is_taking_snapshot() && !is_giving_keys_away(machine)) step();
+  std::optional<Instant>& since = node_.activities.defragmenting_since;
+  if (since && !is_walking_) node_.activities.defragmenting_time += now - *since;
+  since = is_walking_ ? std::optional(since.value_or(now)) : std::nullopt;
 }
 
 bool Defragmenter::is_worthwhile(Instant now) {
@@ -62,6 +65,8 @@ void Defragmenter::step() {
     is_walking_ = !node_.replica.compact(compaction);
     seen_ += compaction.seen();
     moved_ += compaction.moved();
+    node_.activities.blocks_seen += compaction.seen();
+    node_.activities.blocks_moved += compaction.moved();
   });
   if (is_walking_) {
     const Instant end = node_.now();

@@ -86,7 +86,11 @@ void HealthCollector::end_turn(Instant now) {
   if (std::exchange(snapshot_, core.snapshot().index) != core.snapshot().index) {
     ++events_.snapshots;
     snapshot_unix_ms_ = node_.unix_ms();
+    node_.activities.last_snapshot_time = now - std::exchange(node_.activities.not_saving_at, now);
   }
+  if (core.leader() && node_.link != frontend::Link::kCutOff &&
+      !node_.replica.is_receiving_snapshot())
+    node_.activities.linked_at = now;
   scripts_.end_turn(now);
   lease_.end_turn(now);
   if (now < due_) return;
@@ -101,7 +105,10 @@ void HealthCollector::end_turn(Instant now) {
     const std::uint64_t margin = node_.options.disk_reserve_bytes + 4 * node_.options.segment_bytes;
     node_.replica.set_disk_bytes(space - std::min(margin, space / 2));
   }
-  health::Facts facts = own_facts(node_.replica.status(), host);
+  const replica::Status status = node_.replica.status();
+  if (!status.is_loading) node_.activities.not_loading_at = now;
+  if (!status.making_snapshot) node_.activities.not_saving_at = now;
+  health::Facts facts = own_facts(status, host);
   node_.facts = Payload(health::encode(facts));
   if (facts.shard == 0) return node_.shard_health.clear();
   node_.shard_health = health::encode(health::judge_cluster(view_with(std::move(facts))));

@@ -65,6 +65,7 @@ class Services final : public frontend::LocalReplica,
   std::uint64_t unix_time_us() const override { return node_.environment.unix_time_us(); }
   std::size_t used_memory() const override { return node_.environment.allocated_bytes(); }
   std::vector<std::pair<std::string, std::string>> process_info() const override;
+  frontend::Activities activities() const override { return node_.activities; }
   void reset_statistics() override { node_.environment.reset_statistics(); }
   std::optional<std::string> change_settings(const config::Change& change) override;
   void shutdown() override { shutdown_.request(); }

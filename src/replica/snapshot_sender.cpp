@@ -200,7 +200,10 @@ bool SnapshotSender::on(Instant now, raft::Core& core, NodeId from, const wire::
     transfer.patience = config_.resend_interval;
   }
   transfer.acked = is_first ? ack.received : std::max(transfer.acked, ack.received);
-  if (is_first) transfer.read = transfer.acked;
+  if (is_first) {
+    transfer.read = transfer.acked;
+    ++accepted_;
+  }
   transfer.is_accepted = true;
   // The core has stopped keeping the log if the peer was silent for a while.
   core.snapshot_sent(from, transfer.id.last.index);

@@ -45,7 +45,8 @@ class SnapshotSender {
   void link_reset(NodeId peer);
 
   const std::vector<storage::SnapshotId>& pinned() const { return pinned_; }
-  std::size_t count() const;      // transfers that are not pausing
+  std::uint64_t accepted() const { return accepted_; }  // offers that peers have answered
+  std::size_t count() const;                            // transfers that are not pausing
   bool is_overtaken() const;      // the log has grown faster than a peer received its snapshot
   std::string trouble() const;    // about the peer with the most failures; empty if there are none
   Instant next_deadline() const;  // for step(); Instant::max() if there is nothing to wait for
@@ -80,6 +81,7 @@ class SnapshotSender {
   const Config& config_;
   std::map<NodeId, Transfer> transfers_;
   std::vector<storage::SnapshotId> pinned_;
+  std::uint64_t accepted_ = 0;
   // Bytes that may be sent now under Config::snapshot_bytes_per_second, as computed at budget_at_.
   std::uint64_t budget_ = 0;
   Instant budget_at_;

@@ -295,6 +295,7 @@ void Snapshots::describe(Status& status) const {
   status.making_snapshot = maker_.is_making();
   status.unsaved_changes = machine_.change_count() - maker_.saved_changes();
   status.snapshots_sending = sender_.count();
+  status.snapshots_accepted = sender_.accepted();
   status.snapshot_received = receiver_.received();
   status.snapshot_total = receiver_.total();
   status.snapshot_trouble = core_.is_leader() ? sender_.trouble() : receiver_.trouble();

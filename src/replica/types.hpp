@@ -199,14 +199,16 @@ struct Status {
   std::size_t log_memory_bytes = 0;   // of those that are in memory, too
   bool making_snapshot = false;
   std::size_t snapshots_sending = 0;
-  std::uint64_t snapshot_received = 0;  // bytes that were received of `snapshot_total`
-  std::uint64_t snapshot_total = 0;     // zero if no snapshot is being received
-  std::string snapshot_trouble = {};    // why sending or receiving a snapshot failed; else empty
-  bool storage_stalled = false;         // the disk is full; see DiskSpace
-  bool are_files_lost = false;          // that is why it counts as full
-  bool has_lease = false;               // so it may answer reads without asking another node
-  std::uint64_t local_reads = 0;        // since this node was started
-  Term last_term = {};                  // of the last entry in the log
+  std::uint64_t snapshot_received = 0;   // bytes that were received of `snapshot_total`
+  std::uint64_t snapshot_total = 0;      // zero if no snapshot is being received
+  std::string snapshot_trouble = {};     // why sending or receiving a snapshot failed; else empty
+  bool storage_stalled = false;          // the disk is full; see DiskSpace
+  bool are_files_lost = false;           // that is why it counts as full
+  bool has_lease = false;                // so it may answer reads without asking another node
+  std::uint64_t local_reads = 0;         // since this node was started
+  Term last_term = {};                   // of the last entry in the log
+  std::uint64_t snapshots_accepted = 0;  // transfers to peers, since this node was started
+  bool is_loading = false;               // it joins, installs a snapshot, or is being restored
 };
 
 }  // namespace holdfast::replica

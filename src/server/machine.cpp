@@ -57,6 +57,7 @@ Machine::Machine(EventLoop& loop, node::Options& options, Parts parts)
       signals_(loop.executor(), SIGTERM, SIGINT),
       options_(options),
       added_at_(parts.recovered.stored.restored.hard_state.votes_from),
+      startup_bytes_(parts.startup_bytes),
       sensors_(parts.sensors),
       busy_(parts.busy),
       node_(options, make_start(options, parts), *this),
@@ -238,6 +239,7 @@ std::size_t Machine::wasted_bytes() const {
 std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
   auto lines = server::process_info(allocated_bytes(), memory_.allocator());
   lines.emplace_back("used_cpu_longest_turn_usec", std::to_string(turn_meter_.longest().count()));
+  lines.emplace_back("used_memory_startup", std::to_string(startup_bytes_));
   lines.emplace_back("io_threads_active", io_threads_ ? "1" : "0");
   return lines;
 }

@@ -40,7 +40,8 @@ class Machine final : private node::Environment, private LogThread::Events {
     std::optional<Security> peer_security = {};
     std::vector<ExtraPort> further_ports = {};  // for clients
     std::size_t io_threads = 0;
-    Sensors* sensors = nullptr;  // must outlive the machine
+    std::size_t startup_bytes = 0;  // of the process without its data
+    Sensors* sensors = nullptr;     // must outlive the machine
     health::AskBusy busy = {};
   };
 
@@ -109,6 +110,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   asio::signal_set signals_;
   const node::Options& options_;
   const raft::Position added_at_;  // the log position at which this node was added; zero if unknown
+  const std::size_t startup_bytes_;
   mutable MemoryMeter memory_;
   TurnMeter turn_meter_;
   Sensors* sensors_;

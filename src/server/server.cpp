@@ -108,6 +108,7 @@ struct Monitoring {
   Sensors sensors;
   Mailbox mailbox;
   HttpPort http{mailbox, busy};
+  const std::size_t startup_bytes = MemoryMeter().used_bytes(now());  // before any data is read
 };
 
 // Returns the exit code if the port can't be opened.
@@ -187,6 +188,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
                    .peer_security = std::move(*peer_security),
                    .further_ports = std::move(*further_ports),
                    .io_threads = io_threads,
+                   .startup_bytes = monitoring.startup_bytes,
                    .sensors = &sensors,
                    .busy = monitoring.busy});
   const Mailbox::Opening opening(monitoring.mailbox, loop.executor(), machine.node());

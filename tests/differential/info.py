@@ -25,7 +25,7 @@ ABSENT = {
         used_memory_lua* used_memory_vm_* mem_overhead_db_hashtable_rehashing mem_clients_normal_* reply_buffer_*
         allocator_muzzy dump_payload_sanitizations acl_access_denied_db client_query_buffer_limit_disconnections""",
     "Holdfast does not measure them": """
-        used_memory_startup used_memory_peak_time mem_cluster_links active_clients current_save_keys_* *_time_sec
+        used_memory_peak_time mem_cluster_links active_clients current_save_keys_* *_time_sec
         *_consecutive_failures aof_base_size *_repl_*_bytes *_repl_kbps sync_full expired_subkeys expired_fields
         evicted_scripts io_thread_* io_threaded_* *eventloop_* total_client_processing_events avg_pipeline_length*
         acl_access_denied_tls_cert used_active_time_main_thread db*_distrib_* tls_*_serial tls_client_*""",

@@ -160,6 +160,20 @@ class Cluster {
   virtual kv::Reply cut_peers(const std::vector<NodeId>& peers) = 0;
 };
 
+// What a node does in the background, and since when. It is only for INFO.
+struct Activities {
+  // The last time at which the node led, or followed a leader without needing a snapshot.
+  std::optional<Instant> linked_at = {};
+  // The last times at which it was seen not to load data, and not to make a snapshot.
+  Instant not_loading_at = {};
+  Instant not_saving_at = {};
+  std::optional<Duration> last_snapshot_time = {};
+  std::optional<Instant> defragmenting_since = {};
+  Duration defragmenting_time = {};  // of the walks that have ended
+  std::uint64_t blocks_seen = 0;     // by all walks
+  std::uint64_t blocks_moved = 0;
+};
+
 // The process in which this node runs.
 class Process {
  public:
@@ -171,6 +185,7 @@ class Process {
   // Lines "name:value" for INFO about the process: uptime, memory, process id, port.
   virtual std::vector<std::pair<std::string, std::string>> process_info() const = 0;
   virtual void reset_statistics() {}  // among those lines, for CONFIG RESETSTAT
+  virtual Activities activities() const { return {}; }
   // Changes settings of this node. If the machine can't follow, returns why and changes nothing.
   virtual std::optional<std::string> change_settings(const config::Change& change) = 0;
   virtual void shutdown() = 0;

@@ -96,6 +96,7 @@ struct Context {
   std::string lost_files;    // what is gone from the data folder; see storage::DiskRoom::kLost
   health::SpanFacts spans;   // see SpanWatch
   kv::Sending sending;       // see MoveMeter
+  frontend::Activities activities{.not_loading_at = started, .not_saving_at = started};
   frontend::Link link = frontend::Link::kNoCluster;
   std::vector<replica::Outgoing> outbox;   // see send_later()
   Instant submitted_at;                    // see submission_time()
