@@ -148,6 +148,9 @@ class OneProcess:
                    lambda: "unless activedefrag is no" in holdfast.run("doctor", "--endpoints", node.address).stdout)
         client.config_set("activedefrag", "yes")
         wait_until("the memory to come back", lambda: excess_mib() < 32)
+        info = client.info()
+        assert info["active_defrag_hits"] > 0 and info["total_active_defrag_time"] > 0
+        assert 0 < info["used_memory_startup"] < info["used_memory"]
         assert client.mget(7, 8, 300000) == [None, "v" * 300, "v" * 300]
 
 

@@ -6,6 +6,8 @@
 
 #include "base/escape.hpp"
 #include "base/integer.hpp"
+#include "config/setting.hpp"
+#include "frontend/commands/info.hpp"
 #include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/cluster_view.hpp"
@@ -22,6 +24,13 @@ struct Facts {
   const LocalCall& call;
   ClusterView cluster;
   std::vector<std::pair<std::string, std::string>> process;  // from Process::process_info()
+  Activities activities;
+
+  Duration since(Instant then) const { return std::max(call.now - then, Duration()); }
+  std::uint64_t unix_seconds() const { return call.services.process.unix_time_us() / 1'000'000; }
+  std::string setting(std::string_view name) const {
+    return config::find_setting(name)->text(call.settings);
+  }
 };
 
 // Returns the title of the section for a line of Process::process_info().
@@ -53,6 +62,15 @@ std::string two_decimals(double number) {
   return fmt::format("{:.2f}", number);
 }
 
+// As in Redis, -1 stands for a time that does not exist.
+std::string seconds_text(std::optional<Duration> time) {
+  return std::to_string(time ? *time / std::chrono::seconds(1) : -1);
+}
+
+std::string milliseconds_text(Duration time) {
+  return std::to_string(time / std::chrono::milliseconds(1));
+}
+
 std::string kilobytes(std::uint64_t bytes) {
   return two_decimals(static_cast<double>(bytes) / 1024);
 }
@@ -66,9 +84,13 @@ std::string human(std::uint64_t bytes) {
   return (unit == 0 ? std::to_string(bytes) : two_decimals(amount)) + kUnits[unit];
 }
 
-std::string percent(std::uint64_t part, std::uint64_t whole) {
+std::string hundredths(std::uint64_t part, std::uint64_t whole) {
   const auto divisor = static_cast<double>(std::max<std::uint64_t>(whole, 1));
-  return two_decimals(100 * static_cast<double>(part) / divisor) + "%";
+  return two_decimals(100 * static_cast<double>(part) / divisor);
+}
+
+std::string percent(std::uint64_t part, std::uint64_t whole) {
+  return hundredths(part, whole) + "%";
 }
 
 void add_with_human(const std::string& name, std::uint64_t bytes, Section& section) {
@@ -100,7 +122,8 @@ ClientTotals client_totals(const Facts& facts) {
 }
 
 void server(const Facts& facts, Section& section) {
-  const char* const mode = facts.call.is_standalone() ? "standalone" : "cluster";
+  const char* mode = facts.call.is_standalone() ? "standalone" : "cluster";
+  if (facts.call.services.is_sentinel()) mode = "sentinel";
   section.add("redis_version", kRedisVersion);
   section.add("redis_git_sha1", "00000000");  // Redis shows this if it is unknown
   section.add("redis_mode", mode);
@@ -109,6 +132,9 @@ void server(const Facts& facts, Section& section) {
   section.add("holdfast_version", facts.call.settings.version);
   section.add("arch_bits", sizeof(void*) * 8);
   section.add("server_time_usec", facts.call.services.process.unix_time_us());
+  section.add("hz", facts.setting("hz"));
+  section.add("configured_hz", facts.setting("hz"));
+  section.add("lru_clock", facts.unix_seconds() % (1 << 24));
 }
 
 void add_pause(const Facts& facts, Section& section) {
@@ -118,7 +144,7 @@ void add_pause(const Facts& facts, Section& section) {
   const char* const actions = is_paused && pause->only_writes ? "write" : "all";
   section.add("paused_reason", is_paused ? "client_pause" : "none");
   section.add("paused_actions", is_paused ? actions : "none");
-  section.add("paused_timeout_milliseconds", std::to_string(left / std::chrono::milliseconds(1)));
+  section.add("paused_timeout_milliseconds", milliseconds_text(left));
 }
 
 void clients(const Facts& facts, Section& section) {
@@ -147,7 +173,7 @@ void memory(const Facts& facts, Section& section) {
   add_with_human("used_memory", used, section);
   for (const auto& [name, value] : facts.process) {
     const auto bytes = parse_unsigned<std::uint64_t>(value);
-    if (!bytes || !name.contains("_memory")) continue;
+    if (!bytes || !name.contains("_memory") || name == "used_memory_startup") continue;
     section.add(name + "_human", human(*bytes));
     if (name == "used_memory_peak") section.add("used_memory_peak_perc", percent(used, *bytes));
   }
@@ -165,8 +191,11 @@ void memory(const Facts& facts, Section& section) {
   add_with_human("maxmemory", facts.call.settings.maxmemory, section);
   section.add("maxmemory_policy", status.cache_settings.policy_of(facts.call.client.database));
   section.add("mem_replication_backlog", status.log_memory_bytes);
+  section.add("mem_total_replication_buffers", status.log_memory_bytes);
+  section.add("active_defrag_running", facts.activities.defragmenting_since ? 1 : 0);
   section.add("mem_clients_normal", client_totals(facts).bytes);
   section.add("lazyfree_pending_objects", 0);  // UNLINK frees the memory before it is answered
+  section.add("lazyfreed_objects", 0);
 }
 
 // Parsers split a field at its last '=', so those in a prefix are escaped.
@@ -208,19 +237,46 @@ void search_indexes(const Facts& facts, Section& section) {
   }
 }
 
-void persistence(const Facts& facts, Section& section) {
-  section.add("loading", 0);
-  section.add("async_loading", 0);
+// The node knows only how much of a snapshot it has received. Redis, too, promises one more second
+// when it can't tell the time that is left.
+void add_loading(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
+  const auto seconds = facts.since(facts.activities.not_loading_at) / std::chrono::seconds(1);
+  section.add("loading_start_time", facts.unix_seconds() - static_cast<std::uint64_t>(seconds));
+  section.add("loading_total_bytes", status.snapshot_total);
+  section.add("loading_rdb_used_mem", 0);
+  section.add("loading_loaded_bytes", status.snapshot_received);
+  section.add("loading_loaded_perc", hundredths(status.snapshot_received, status.snapshot_total));
+  section.add("loading_eta_seconds", 1);
+}
+
+void persistence(const Facts& facts, Section& section) {
+  const replica::Status& status = facts.cluster.status;
+  section.add("loading", status.is_loading ? 1 : 0);
+  section.add("async_loading", 0);
+  if (status.is_loading) add_loading(facts, section);
   section.add("rdb_changes_since_last_save", status.unsaved_changes);
   section.add("rdb_bgsave_in_progress", status.making_snapshot ? 1 : 0);
   section.add("rdb_last_bgsave_status", status.snapshot_trouble.empty() ? "ok" : "err");
+  const std::optional saving = facts.since(facts.activities.not_saving_at);
+  section.add("rdb_last_bgsave_time_sec", seconds_text(facts.activities.last_snapshot_time));
+  section.add("rdb_current_bgsave_time_sec",
+              seconds_text(status.making_snapshot ? saving : std::nullopt));
   section.add("aof_enabled", 1);
   section.add("aof_rewrite_in_progress", 0);
   section.add("aof_rewrite_scheduled", 0);
   section.add("aof_last_bgrewrite_status", "ok");
   section.add("aof_last_write_status", status.storage_stalled ? "err" : "ok");
   section.add("aof_current_size", status.log_bytes);
+}
+
+void add_defragmentation(const Facts& facts, Section& section) {
+  const Activities& done = facts.activities;
+  const Duration current = facts.since(done.defragmenting_since.value_or(facts.call.now));
+  section.add("active_defrag_hits", done.blocks_moved);
+  section.add("active_defrag_misses", done.blocks_seen - done.blocks_moved);
+  section.add("total_active_defrag_time", milliseconds_text(done.defragmenting_time + current));
+  section.add("current_active_defrag_time", milliseconds_text(current));
 }
 
 void stats(const Facts& facts, Section& section) {
@@ -235,7 +291,8 @@ void stats(const Facts& facts, Section& section) {
   section.add("total_error_replies", statistics.errors_total());
   section.add("expired_keys", facts.cluster.status.keys_expired - statistics.keys_expired_before());
   section.add("evicted_keys", facts.cluster.status.keys_evicted - statistics.keys_evicted_before());
-  section.add("lazyfreed_objects", 0);
+  section.add("sync_full", facts.cluster.status.snapshots_accepted);
+  add_defragmentation(facts, section);
   section.add("keyspace_hits", statistics.keyspace_hits());
   section.add("keyspace_misses", statistics.keyspace_misses());
   using enum Subscriptions::Kind;
@@ -251,6 +308,11 @@ void stats(const Facts& facts, Section& section) {
   const Statistics::Counts& counts = statistics.counts;
   section.add("total_reads_processed", counts.reads);
   section.add("total_writes_processed", counts.writes);
+  // If there are I/O threads, they serve all clients except those of the sentinel port.
+  const bool has_threads =
+      facts.call.settings.io_threads > 0U && !facts.call.services.is_sentinel();
+  section.add("io_threaded_reads_processed", has_threads ? counts.reads : 0);
+  section.add("io_threaded_writes_processed", has_threads ? counts.writes : 0);
   section.add("evicted_clients", counts.evicted_clients);
   section.add("client_output_buffer_limit_disconnections", counts.slow_readers);
   section.add("slowlog_commands_count", counts.slow_commands);
@@ -302,14 +364,14 @@ void add_replicas(const Facts& facts, Section& section) {
     if (match == matches.end()) continue;
     lines.push_back("ip=" + node.address.host + ",port=" + std::to_string(node.address.port) +
                     ",state=" + (node.state.can_serve() ? "online" : "send_bulk") +
-                    ",offset=" + std::to_string(match->second.value()) + ",lag=0");
+                    ",offset=" + std::to_string(match->second.value()) +
+                    ",lag=" + seconds_text(node.state.silence));
   }
   section.add("connected_slaves", lines.size());
   for (std::size_t i = 0; i < lines.size(); ++i) section.add("slave" + std::to_string(i), lines[i]);
 }
 
-// The link to the leader. A known leader sends heartbeats several times a second, so the last one
-// is less than 1 s old.
+// The link to the leader. As in Redis, it counts as down while this node gets the whole data.
 void add_master(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
   const Cluster& cluster = facts.call.services.cluster;
@@ -317,14 +379,30 @@ void add_master(const Facts& facts, Section& section) {
   const auto address = leader ? cluster.client_address(leader) : std::nullopt;
   section.add("master_host", address ? address->host : "?");
   section.add("master_port", address ? address->port : 0);
-  section.add("master_link_status", leader ? "up" : "down");
-  section.add("master_last_io_seconds_ago", leader ? "0" : "-1");
-  section.add("master_sync_in_progress", status.snapshot_total > 0 ? 1 : 0);
+  const bool is_syncing = status.snapshot_total > 0;
+  const bool is_up = leader && !is_syncing;
+  const auto silence = leader ? std::optional(cluster.state_of(leader).silence) : std::nullopt;
+  section.add("master_link_status", is_up ? "up" : "down");
+  section.add("master_last_io_seconds_ago", seconds_text(is_up ? silence : std::nullopt));
+  section.add("master_sync_in_progress", is_syncing ? 1 : 0);
   section.add("slave_read_repl_offset", status.last_index.value());
   section.add("slave_repl_offset", status.applied_index.value());
+  if (is_syncing) {
+    section.add("master_sync_total_bytes", status.snapshot_total);
+    section.add("master_sync_read_bytes", status.snapshot_received);
+    section.add("master_sync_left_bytes", status.snapshot_total - status.snapshot_received);
+    section.add("master_sync_perc", hundredths(status.snapshot_received, status.snapshot_total));
+    section.add("master_sync_last_io_seconds_ago", seconds_text(silence));
+  }
+  if (!is_up) {
+    const std::optional<Instant> linked_at = facts.activities.linked_at;
+    section.add("master_link_down_since_seconds",
+                seconds_text(linked_at ? std::optional(facts.since(*linked_at)) : std::nullopt));
+  }
   // In Redis, 100 is the default, and a replica with 0 never becomes the master.
   section.add("slave_priority", std::ranges::count(status.voters, status.id) > 0 ? 100 : 0);
   section.add("slave_read_only", 0);
+  section.add("replica_announced", 1);
   section.add("connected_slaves", 0);
 }
 
@@ -334,13 +412,15 @@ void replication(const Facts& facts, Section& section) {
   call.client.was_told_replica = master != call.settings.node;
   section.add("role", call.client.was_told_replica ? "slave" : "master");
   // Clients decide by the role alone. Monitoring needs the link also where the role is `master`.
-  const bool leads = call.services.cluster.leader() == call.settings.node;
+  const bool leads =
+      call.services.cluster.leader() == call.settings.node && !call.client.was_told_replica;
   leads ? add_replicas(facts, section) : add_master(facts, section);
   // Offsets are indexes in the log of the cluster, so its id names their history.
   const replica::Status& status = facts.cluster.status;
   section.add("master_replid", fmt::format("{:016x}{:024}", status.membership.cluster, 0));
   section.add("master_repl_offset", status.commit_index.value());
   section.add("repl_backlog_active", 1);
+  section.add("repl_backlog_size", facts.setting("repl-backlog-size"));
   section.add("repl_backlog_first_byte_offset", status.first_index.value());
   section.add("repl_backlog_histlen", status.last_index.value() + 1 - status.first_index.value());
   const kv::ImportState& import = call.services.machine.import_state();
@@ -417,26 +497,27 @@ void module_lines(const Facts& facts, Section& section) {
 struct Row {
   std::string_view title;
   void (*write)(const Facts&, Section&) = nullptr;  // the lines of the process follow these
-  bool is_default = true;                           // see kv::InfoText::begin()
+  bool is_at_sentinel = false;
+  bool is_default = true;  // see kv::InfoText::begin()
 };
 constexpr std::array kSections = {
-    Row{"Server", server},
+    Row{.title = "Server", .write = server, .is_at_sentinel = true},
     Row{"TLS"},
-    Row{"Clients", clients},
+    Row{.title = "Clients", .write = clients, .is_at_sentinel = true},
     Row{"Memory", memory},
     Row{"Persistence", persistence},
-    Row{"Stats", stats},
+    Row{.title = "Stats", .write = stats, .is_at_sentinel = true},
     Row{"Replication", replication},
-    Row{"CPU"},
+    Row{.title = "CPU", .is_at_sentinel = true},
     Row{"Modules", module_lines},
-    Row{"Commandstats", command_statistics, false},
-    Row{"Latencystats", latency_statistics, false},
+    Row{.title = "Commandstats", .write = command_statistics, .is_default = false},
+    Row{.title = "Latencystats", .write = latency_statistics, .is_default = false},
     Row{"Errorstats", error_statistics},
     Row{"Cluster", cluster},
     Row{"Keyspace", keyspace},
     Row{"Raft", raft},
-    Row{"Caches", caches, false},
-    Row{"Search", search_indexes, false},
+    Row{.title = "Caches", .write = caches, .is_default = false},
+    Row{.title = "Search", .write = search_indexes, .is_default = false},
 };
 
 // The lines of the modules all have the same name. Hangfire, which uses StackExchange.Redis, fails
@@ -447,22 +528,40 @@ bool is_default_for(const ClientState& client, const Row& row) {
   return row.is_default && !(may_be_hangfire && row.write == module_lines);
 }
 
+// The sentinel port shares the node's process, but has its own port and a lasting id.
+std::vector<std::pair<std::string, std::string>> process_lines(const LocalCall& call) {
+  auto lines = call.services.process.process_info();
+  if (!call.services.is_sentinel()) return lines;
+  const Address own = Address::parse(call.client.local_address).value_or(Address());
+  for (auto& [name, value] : lines) {
+    if (name == "run_id") value = node_name(call.settings.node);
+    if (name == "tcp_port") value = std::to_string(own.port);
+  }
+  return lines;
+}
+
 // INFO [section …]
 Reply do_info(LocalCall& call) {
-  const Facts facts{call, view_cluster(call.client, call.services, call.settings),
-                    call.services.process.process_info()};
   kv::InfoText text(call.args.subspan(1));
+  add_info_sections(call, text);
+  return text.take();
+}
+
+}  // namespace
+
+void add_info_sections(const LocalCall& call, kv::InfoText& text) {
+  const Facts facts{call, view_cluster(call.client, call.services, call.settings),
+                    process_lines(call), call.services.process.activities()};
   for (const Row& row : kSections) {
+    if (call.services.is_sentinel() && !row.is_at_sentinel) continue;
     if (!text.begin(row.title, is_default_for(call.client, row))) continue;
     if (row.write != nullptr) row.write(facts, text);
     for (const auto& [name, value] : facts.process) {
       if (section_of(name) == row.title) text.add(name, value);
     }
+    add_idle_fields(row.title, text);
   }
-  return text.take();
 }
-
-}  // namespace
 
 // clang-format off
 constexpr LocalCommand kInfoTable[] = {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "frontend/commands/info.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/cluster_view.hpp"
 #include "frontend/core/login.hpp"
@@ -231,6 +232,7 @@ void add_sentinel_section(const LocalCall& call, kv::InfoText& text) {
   text.add("sentinel_tilt_since_seconds", "-1");
   text.add("sentinel_running_scripts", "0");
   text.add("sentinel_scripts_queue_length", "0");
+  text.add("sentinel_simulate_failure_flags", "0");
   text.add("master0", fmt::format("name={},status={},address={},slaves={},sentinels={}",
                                   call.settings.sentinel_name, master != nullptr ? "ok" : "odown",
                                   master != nullptr ? master->address.to_string() : "?:0",
@@ -240,17 +242,7 @@ void add_sentinel_section(const LocalCall& call, kv::InfoText& text) {
 // INFO [section …]
 Reply do_sentinel_info(LocalCall& call) {
   kv::InfoText text(call.args.subspan(1));
-  if (text.begin("Server")) {
-    text.add("redis_version", kRedisVersion);
-    text.add("redis_mode", "sentinel");
-    text.add("holdfast_version", call.settings.version);
-    text.add("run_id", node_name(call.settings.node));
-    text.add("tcp_port", Address::parse(call.client.local_address).value_or(Address()).port);
-    for (const auto& [name, value] : call.services.process.process_info()) {
-      if (name.starts_with("uptime_")) text.add(name, value);
-    }
-  }
-  if (text.begin("Clients")) text.add("connected_clients", call.services.shared.statistics.clients);
+  add_info_sections(call, text);
   if (text.begin("Sentinel")) add_sentinel_section(call, text);
   return text.take();
 }

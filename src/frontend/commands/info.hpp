@@ -1,0 +1,18 @@
+#pragma once
+
+#include <string_view>
+
+#include "frontend/core/local_command.hpp"
+#include "kv/core/info_text.hpp"
+
+namespace holdfast::frontend {
+
+// Adds the sections of INFO that the client has asked for. The sentinel port has only those that
+// Redis's sentinels share with its servers.
+void add_info_sections(const LocalCall& call, kv::InfoText& text);
+
+// Adds the fields of a section that describe parts of Redis which Holdfast does not have. Monitors
+// expect them, so they have the values that Redis shows while those parts are idle.
+void add_idle_fields(std::string_view title, kv::InfoText& text);
+
+}  // namespace holdfast::frontend
