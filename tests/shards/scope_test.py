@@ -100,6 +100,13 @@ class TheCommandTable:
         assert (listed["db0"][:7], listed["db5"][:7]) == ("keys=1,", "keys=0,")
         assert list(at_shard_port(store[2]).info("keyspace")) == ["db0"]
 
+    def test_PlainInfo_ListsNoEmptyDatabase(self, store, keys):
+        """Datadog's check divides by the number of keys."""
+        store[2][1].connect().must("SET", keys[2], 1)
+        for sections in ([], ["all"]):
+            assert [[name for name in store[shard][1].info(*sections) if name.startswith("db")]
+                    for shard in (1, 2, 3)] == [[], ["db0"], []]
+
     def test_Session_IsDescribedAndClosedAtAllShards(self, store, keys):
         client = store[2][1].connect()
         session = client.must("SESSION", "OPEN")

@@ -437,11 +437,16 @@ void cluster(const Facts& facts, Section& section) {
 
 // Tools take the databases from here. A client of the whole store also gets those that may have
 // keys at other shards, because this node can't know that they are empty without waiting.
+// Redis lists no empty database, and Datadog's check divides by the number of keys. So those lines
+// are only for a client that names this section, as the tools do, or asks for everything.
 void keyspace(const Facts& facts, Section& section) {
   const LocalCall& call = facts.call;
   const kv::ShardState& shards = call.services.machine.shards();
   std::uint32_t listed = 0;  // the databases below this number are shown in any case
-  if (shards.has_several() && !call.client.takes_one_shard())
+  const bool wants_all = std::ranges::any_of(call.args, [](std::string_view word) {
+    return kv::same_word(word, "keyspace") || kv::same_word(word, "everything");
+  });
+  if (wants_all && shards.has_several() && !call.client.takes_one_shard())
     listed = shards.own == kHomeShard ? 1 : call.settings.databases;
   std::uint32_t next = 0;
   const auto add_empty_below = [&](std::uint32_t end) {
