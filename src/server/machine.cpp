@@ -135,7 +135,9 @@ void Machine::run_turn() {
   if (removal_watch_ && !node_.replica().core().membership().members.empty()) {
     removal_watch_->stop();
   }
-  turn_meter_.turn_ended(now());
+  const Instant end = now();
+  turn_meter_.turn_ended(end);
+  peers_.end_turn(end);
 }
 
 void Machine::wait_for_signals() {
@@ -241,6 +243,7 @@ std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
   lines.emplace_back("used_cpu_longest_turn_usec", std::to_string(turn_meter_.longest().count()));
   lines.emplace_back("used_memory_startup", std::to_string(startup_bytes_));
   lines.emplace_back("io_threads_active", io_threads_ ? "1" : "0");
+  peers_.add_info(now(), lines);
   return lines;
 }
 

@@ -85,7 +85,10 @@ class Machine final : private node::Environment, private LogThread::Events {
   std::size_t wasted_bytes() const override;
   void move_memory(const MemoryMove& move) override { move_blocks(move); }
   std::vector<std::pair<std::string, std::string>> process_info() const override;
-  void reset_statistics() override { turn_meter_.reset(); }
+  void reset_statistics() override {
+    turn_meter_.reset();
+    peers_.reset_statistics();
+  }
   health::Host host() const override;
   void keep_backup_record(const std::string& line) override {
     if (sensors_ != nullptr) sensors_->keep_backup_record(line);

@@ -6,8 +6,7 @@ from harness.wire import parse
 
 # The fields of INFO that Holdfast does not have, by the reason. docs/internals/info-and-config.md lists them.
 ABSENT = {
-    "Holdfast does not measure them": """
-        total_net_repl_*_bytes instantaneous_*_repl_kbps expired_subkeys evicted_scripts *eventloop_*""",
+    "Holdfast does not measure them": "expired_subkeys evicted_scripts *eventloop_*",
     "Redis 7.4 does not have them either": """
         valkey_* clients_hz availability_zone engine* *cluster_slot_* slot_migration_* replicas_* replica_full_sync_*
         mem_replica_* mem_replicas_* mem_clients_normal_* used_memory_peak_time active_clients

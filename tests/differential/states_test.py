@@ -98,6 +98,14 @@ def test_LinkGoesDown_FollowerIsLikeAReplica(holdfast, start_redis):
                 await_state(follower, **never_linked))
 
 
+def test_ValueIsReplicated_ItsBytesCountAtBothNodes(holdfast):
+    with Cluster(holdfast, 2) as cluster:
+        leader, follower = cluster.leader_first()
+        leader.connect().must("SET", "k", os.urandom(1_000_000))
+        assert int(leader.info("stats")["total_net_repl_output_bytes"]) > 1_000_000
+        assert int(follower.info("stats")["total_net_repl_input_bytes"]) > 1_000_000
+
+
 def test_NodeJoins_IsLikeAReplicaThatSyncsAndLoads(holdfast, start_redis):
     """A node that joins is in both states at once."""
     key_us = 100_000  # so 600 keys take a minute

@@ -36,21 +36,14 @@ struct Facts {
 // Returns the title of the section for a line of Process::process_info().
 std::string_view section_of(std::string_view name) {
   constexpr std::pair<std::string_view, std::string_view> kByPrefix[] = {
-      {"used_memory", "Memory"},
-      {"mem_", "Memory"},
-      {"allocator_", "Memory"},
-      {"total_system", "Memory"},
-      {"rss_", "Memory"},
-      {"used_cpu", "CPU"},
-      {"total_", "Stats"},
-      {"rejected_", "Stats"},
-      {"maxclients", "Clients"},
-      {"cluster_", "Clients"},
-      {"rdb_", "Persistence"},
-      {"aof_", "Persistence"},
-      {"tls_", "TLS"},
-      {"master_", "Replication"},
-      {"backup_", "Persistence"},
+      {"used_memory", "Memory"},   {"mem_", "Memory"},
+      {"allocator_", "Memory"},    {"total_system", "Memory"},
+      {"rss_", "Memory"},          {"used_cpu", "CPU"},
+      {"total_", "Stats"},         {"rejected_", "Stats"},
+      {"instantaneous_", "Stats"}, {"maxclients", "Clients"},
+      {"cluster_", "Clients"},     {"rdb_", "Persistence"},
+      {"aof_", "Persistence"},     {"tls_", "TLS"},
+      {"master_", "Replication"},  {"backup_", "Persistence"},
       {"archive_", "Persistence"}};
   for (const auto& [prefix, title] : kByPrefix) {
     if (name.starts_with(prefix)) return title;
@@ -237,8 +230,8 @@ void search_indexes(const Facts& facts, Section& section) {
   }
 }
 
-// The node knows only how much of a snapshot it has received. Redis, too, promises one more second
-// when it can't tell the time that is left.
+// The progress is known only for a snapshot that is being received. Like Redis, this reports one
+// second if the remaining time is unknown.
 void add_loading(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
   const auto seconds = facts.since(facts.activities.not_loading_at) / std::chrono::seconds(1);

@@ -93,6 +93,7 @@ std::expected<std::size_t, ClientSocket::Error> PeerInbox::read_into_reader() {
 std::size_t PeerInbox::read_some() {
   if (!is_open_) return 0;
   const auto size = read_into_reader();
+  events_.has_read(size.value_or(0));
   if (!size) {
     // A connection that the peer closed in the normal way is not worth a log line. The peer's own
     // log says why it was closed.

@@ -23,6 +23,7 @@ class PeerInbox final : public std::enable_shared_from_this<PeerInbox>, private 
     virtual void introduced(const wire::Hello& hello) = 0;
     virtual void received(NodeId from, wire::PeerMessage message) = 0;
     virtual void is_receiving(NodeId from) = 0;
+    virtual void has_read(std::size_t bytes) = 0;
     // `reason` is for the log; empty if there is nothing to report.
     virtual void closed(PeerInbox& inbox, const std::string& reason) = 0;
   };

@@ -271,16 +271,18 @@ void PeerLink::set_addresses(std::vector<Address> addresses) {
   config_.addresses = std::move(addresses);
 }
 
-void PeerLink::send(const wire::PeerMessage& message) {
-  if (!is_up()) return;
+std::size_t PeerLink::send(const wire::PeerMessage& message) {
+  if (!is_up()) return 0;
   if (queue_bytes_ > config_.queue_bytes_max) {
     // The peer has stopped receiving. By the time it continues, the waiting messages will be
     // outdated.
     drop_queue();
-    return events_.link_overflowed(peer());
+    events_.link_overflowed(peer());
+    return 0;
   }
   queue_.push_back(wire::encode(message));
   queue_bytes_ += queue_.back().size();
+  return queue_.back().size();
 }
 
 void PeerLink::flush() {

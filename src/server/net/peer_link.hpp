@@ -77,7 +77,8 @@ class PeerLink {
   void leave_other_than(std::uint64_t directory);
   // Sets the addresses for later attempts to connect. REQUIRES: there is at least one.
   void set_addresses(std::vector<Address> addresses);
-  void send(const wire::PeerMessage& message);
+  // Returns the size of the encoded message; zero if it is dropped.
+  std::size_t send(const wire::PeerMessage& message);
   // Starts sending the waiting messages.
   void flush();
 

@@ -84,7 +84,7 @@ void PeerNetwork::send(std::vector<replica::Outgoing> messages) {
     const auto found = peers_.find(outgoing.to);
     if (found == peers_.end() || cut_.contains(outgoing.to)) continue;
     Peer& peer = found->second;
-    (is_bulk(outgoing.message) ? peer.bulk : peer.control)->send(outgoing.message);
+    output_.add((is_bulk(outgoing.message) ? peer.bulk : peer.control)->send(outgoing.message));
   }
   for (const Peer& peer : peers_ | std::views::values) {
     peer.control->flush();
@@ -106,6 +106,22 @@ void PeerNetwork::read_arrived() {
   for (const auto& inbox : inboxes) {
     if (inbox->peer()) inbox->read_arrived();
   }
+}
+
+void PeerNetwork::end_turn(Instant now) {
+  input_.end_turn(now);
+  output_.end_turn(now);
+}
+
+void PeerNetwork::reset_statistics() {
+  input_.reset();
+  output_.reset();
+}
+
+void PeerNetwork::add_info(Instant now,
+                           std::vector<std::pair<std::string, std::string>>& lines) const {
+  input_.add_info(now, "input", lines);
+  output_.add_info(now, "output", lines);
 }
 
 void PeerNetwork::cut(std::set<NodeId> peers) {

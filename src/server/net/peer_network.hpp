@@ -11,6 +11,7 @@
 #include "node/core/environment.hpp"
 #include "server/net/peer_inbox.hpp"
 #include "server/net/peer_link.hpp"
+#include "server/net/peer_traffic.hpp"
 #include "server/net/refusal_log.hpp"
 #include "server/net/transport.hpp"
 
@@ -37,6 +38,9 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
   void read_arrived();
   void cut(std::set<NodeId> peers);
   health::LinkFailures failures() const;
+  void end_turn(Instant now);
+  void reset_statistics();
+  void add_info(Instant now, std::vector<std::pair<std::string, std::string>>& lines) const;
 
  private:
   struct Peer {
@@ -68,6 +72,7 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
   void introduced(const wire::Hello& hello) override;
   void received(NodeId from, wire::PeerMessage message) override;
   void is_receiving(NodeId from) override;
+  void has_read(std::size_t bytes) override { input_.add(bytes); }
   void closed(PeerInbox& inbox, const std::string& reason) override;
 
   EventLoop& loop_;
@@ -79,6 +84,8 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
   std::set<NodeId> cut_;
   RefusalLog refusals_{"to the peer port"};
   Transport transport_;
+  PeerTraffic input_;
+  PeerTraffic output_;
 };
 
 }  // namespace holdfast::server
