@@ -127,8 +127,8 @@ struct Plan {
 
   std::vector<Workload> workloads;
   bool has_moves = true;  // with shards, an operator moves slots while the faults last
-  bool regrows =
-      false;  // that operator removes the last shard and adds it back instead, again and again
+  // Instead of moving slots, that operator keeps removing the last shard and adding it back.
+  bool regrows = false;
   bool has_clients = true;  // the following ones run; see Clients
   std::size_t clerks = 3;
   std::size_t pipeliners = 2;

@@ -361,7 +361,9 @@ void Process::write_log(std::vector<raft::Persist> batches) {
 // While that thread waits for the disk, another one may run turns of the node.
 bool Process::write_log_now(std::vector<raft::Persist>& batches, Duration patience) {
   const node::Node* running = program_->node();
-  if (running != nullptr && now() < running->replica().local_reads().lease_end())
+  const replica::LocalReads* reads =
+      running == nullptr ? nullptr : &running->replica().local_reads();
+  if (reads != nullptr && reads->is_on() && now() < reads->lease_end())
     throw Monitor::Violation("a node with a lease would let its reads wait for its disk");
   if (is_writing_now_ || log_->is_busy() || disk_speed_.hangs || rng_.chance(0.3)) return false;
   const Duration time = log_->draw_time();

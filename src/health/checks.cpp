@@ -193,8 +193,9 @@ class Examination {
         fmt::format("Node {} lost its lease {} ago, so its reads take a round trip in spite of "
                     "read-mode local.",
                     id.value(), time_text(raft.lease_lost_ms)),
-        "The leader's log says why. Check the node's limit for processor time, its machine and "
-        "its network. The lease returns when the node has kept up for a while.");
+        "Check the node's CPU limit, its machine, and its distance from the leader. The "
+        "leader's log may say which it is. The lease returns when the node has kept up for a "
+        "while.");
   }
 
   void links(NodeId id, const RaftFacts& raft) {
@@ -255,7 +256,9 @@ class Examination {
                       size_text(used.used_bytes), size_text(used.max_bytes),
                       is_full ? "It refuses writes with OOM." : "It will soon refuse writes."),
           fmt::format("Raise {} on all nodes{}.",
-                      used.limit_bytes > used.max_bytes ? "memory-limit" : "maxmemory",
+                      used.limit_bytes > used.max_bytes
+                          ? "memory-limit, and maxmemory if it is set,"
+                          : "maxmemory",
                       or_delete_keys(facts)));
     }
     if (is_near(used.resident_bytes, used.machine_bytes)) {

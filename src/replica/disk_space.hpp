@@ -38,8 +38,8 @@ class DiskSpace {
   // leader that has lost files then stays as well, so that reads and backups still work. To be
   // called in each turn.
   void step(Instant now, raft::Core& core);
-  // Follower: while nothing can be written, refuses the reads that need entries which this node
-  // does not have, or a request in a term that it could not store. They would wait for room.
+  // Follower: while nothing can be written, refuses the reads that would wait for room. These need
+  // missing entries, or a request to the leader in a term that is not on disk.
   void maybe_refuse_reads(const raft::Core& core, ReadQueue& reads) const;
 
  private:

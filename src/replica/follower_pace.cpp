@@ -20,18 +20,23 @@ void FollowerPace::note_progress(Instant now, Index stored, Index received) {
     if (received_ >= debt_->index) {
       // A follower that has never had a lease has delayed nobody, and may just have caught up.
       const bool has_held = is_holder_ || probation_ > Duration();
-      if (has_held) drained_at_ = now + std::min(stalls(now), stall_max()) * kDrainDivisor;
+      if (has_held && open_stall(now) > Duration())
+        drained_at_ = now + std::min(stalls(now), stall_max()) * kDrainDivisor;
       debt_.reset();
     }
   }
   if (!debt_ && received_ < stored) debt_ = Debt{stored, now};
 }
 
-// Returns the level of the bucket. An open debt counts if it is older than distance can explain.
-Duration FollowerPace::stalls(Instant now) const {
-  const Duration earlier = std::max(drained_at_ - now, Duration()) / kDrainDivisor;
+// A debt is a stall once it has lasted lateness_max() longer than the quorum's round trip.
+Duration FollowerPace::open_stall(Instant now) const {
   const Duration late = debt_ ? now - debt_->since - usual_trip_ : Duration();
-  return late > lateness_max() ? earlier + late : earlier;
+  return late > lateness_max() ? late : Duration();
+}
+
+// Returns the time in the bucket, including the stall that has not ended yet.
+Duration FollowerPace::stalls(Instant now) const {
+  return std::max(drained_at_ - now, Duration()) / kDrainDivisor + open_stall(now);
 }
 
 bool FollowerPace::is_stalled(Instant now) const {

@@ -46,6 +46,7 @@ class FollowerPace {
 
   Duration lateness_max() const { return config_.heartbeat_interval / 4; }
   Duration stall_max() const { return config_.election_timeout_min / 3; }
+  Duration open_stall(Instant now) const;
   Duration stalls(Instant now) const;
   bool is_stalled(Instant now) const;
   void distrust(Instant now, Fault fault);

@@ -78,6 +78,11 @@ Duration LeaseGrants::grant(Instant now, const Holder& holder, const wire::Lease
   return shortened(end - now);
 }
 
+bool LeaseGrants::has_lease(NodeId node) const {
+  const auto first = leases_.lower_bound({node, 0});
+  return first != leases_.end() && first->first.first == node;
+}
+
 bool LeaseGrants::may_hold(Instant now, NodeId node) const {
   const raft::Member* member = core_.membership().find(node);
   return is_on_ && !core_.is_transferring() && member != nullptr && member->votes &&
@@ -102,8 +107,8 @@ void LeaseGrants::step(Instant now) {
   for (auto& [node, pace] : paces_) {
     pace.note_progress(now, stored, core_.match_of(node));
     const auto loss = pace.take_loss();
-    if (loss && is_on_ && core_.membership().is_voter(node))
-      output_.warnings.push_back(loss_text(node, *loss));
+    // A node that has returned its lease, or whose lease has ended, has delayed no write.
+    if (loss && has_lease(node)) output_.warnings.push_back(loss_text(node, *loss));
   }
   std::erase_if(leases_, [&](const auto& held) { return held.second.end <= now; });
   for (auto& [holder, lease] : leases_) {

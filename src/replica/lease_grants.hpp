@@ -36,6 +36,7 @@ class LeaseGrants {
   };
 
   void notice_term();
+  bool has_lease(NodeId node) const;
   bool may_hold(Instant now, NodeId node) const;
   Duration usual_round_trip(Instant now) const;
   Duration grant(Instant now, const Holder& holder, const wire::LeaseRequest& request);

@@ -35,9 +35,9 @@ class LocalReads {
   bool is_on() const { return machine_.request_limits().reads_locally; }
   // Whether this node should have a lease for local reads now.
   bool wants_lease() const;
-  // Whether this node answers reads by a lease, or soon may. Its thread must then not wait for the
+  // Whether this node may answer reads by a lease. Its thread must then not wait for the
   // disk, because reads and receipts would wait too.
-  bool uses_lease() const { return wants_lease() || (has_leader_lease_ && core_.is_leader()); }
+  bool uses_lease() const { return is_on() || (has_leader_lease_ && core_.is_leader()); }
   // Returns what this node's lease proves at this moment; nullopt without a lease for local reads.
   std::optional<Freshness> freshness(Instant now);
   // If the present state and all later ones give a linearizable reply to this read, returns the

@@ -60,8 +60,7 @@ class ReadQueue {
   std::uint64_t next_read_request(Instant now);
   // The leader has confirmed an index for this request.
   void granted(Instant now, const raft::ReadGranted& grant);
-  // A lease has proved this without a request. Reads with `max_stale` rely on it once it is
-  // applied.
+  // Notes what a lease proves. Reads with `max_stale` rely on it once its index is applied.
   void note_freshness(const Freshness& freshness);
   // The leader will not answer this request, so it is repeated.
   void refused(std::uint64_t read_id);

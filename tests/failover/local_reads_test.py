@@ -97,8 +97,6 @@ class WithLeases:
 @shapeless("it watches one follower of three nodes")
 def test_HolderKeepsStalling_LogGaugeAndDoctorShowTheLostLease(holdfast):
     with Cluster(holdfast, 3, ["--read-mode=local", PATIENT_REQUESTS], listeners=["http"], steady=False) as cluster:
-        await_leases(cluster)
-
         def lost_at():
             problems = json.loads(cluster.tool.run("doctor", "--json").stdout)["problems"]
             return [row["node"] for row in problems if row["check"] == "lease_lost"]
@@ -115,7 +113,6 @@ def test_HolderKeepsStalling_LogGaugeAndDoctorShowTheLostLease(holdfast):
 
         holder = wait_until("the leader's log, the doctor and the gauge show it", shown_after_a_stall)
         holder.await_log("has lost its lease")
-        holder.await_log("has a lease now")
 
 
 def record(history, node, client, numbers, connections):

@@ -304,6 +304,7 @@ TEST_F(LocalReadsInZones, HolderStops_DelaysNoWrite) {
   cluster.step();
   cluster.crash(follower);
   EXPECT_EQ(write_for(1000).second, 0);
+  EXPECT_THAT(cluster.warnings, testing::IsEmpty());
 }
 
 TEST_F(LocalReadsInZones, Transfer_RecallsTheLeasesFirst) {
