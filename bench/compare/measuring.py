@@ -37,7 +37,7 @@ Work = Callable[[float], Figures]  # runs a load for so many seconds, and return
 MIXED, PAGE = "mixed", "a page"
 READ_PERCENT = {"SET": 0, "GET": 100, MIXED: 90, PAGE: 98}
 PAGE_REQUESTS = 51
-# These follow the name of a system. Without the second, a delay also lies between a single server and its clients.
+# These are suffixes of a system's name. NEARBY removes the delay between a single server and its clients.
 AT_FOLLOWER, NEARBY = " at a follower", " in the client's zone"
 
 

@@ -38,7 +38,7 @@ class Result:
 
 def together(results: list[Result]) -> Result:
     """Takes each row from the last run that has it, because a ratio is valid only within one run. Each part keeps the
-    facts of the runs that its rows come from, and the page gets those of the most parts."""
+    facts of the runs that its rows come from, and the head of the page shows those that most parts share."""
     def all_of(texts: Iterable[str]) -> str:
         return "; ".join(dict.fromkeys(texts))
 

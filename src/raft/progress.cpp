@@ -83,9 +83,9 @@ void Progress::heard(Instant now, Index received) {
   progressed_at_ = now;
   const int growth_max = bytes_in_flight_ > kSmall ? 64 : 8;
   resend_after_ = std::min(resend_after_ * 2, resend_first_ * growth_max);
-  // If all entries have arrived, an empty request replaces the probe, which would hold back further
-  // entries until the peer has synced. If a full window has kept that request back, the probe
-  // follows.
+  // A probe would hold back new entries until the peer has synced. So if the peer has received
+  // everything, an empty request asks for the acknowledgement. If the window has had no room for
+  // that request, the next timeout starts the probe.
   asks_again_ = !asks_again_ && has_receipt_for_all();
   if (!asks_again_) send_again_from(std::max(match_, std::min(received, next_.prev())).next());
 }

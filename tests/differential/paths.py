@@ -35,7 +35,7 @@ EXAMPLES = f"""
 # These are the protocols of sessions and of `holdfast import`, which choose their own paths.
 LEFT_OUT = ("once", "session", "import|")
 
-# The replies to these commands are random, or depend on the time or on the node's own counts. Only their types must agree.
+# These replies are random, or depend on the time or on earlier batches. Only their types must agree.
 VARYING = {"randomkey", "srandmember", "hrandfield", "zrandmember", "ttl", "pttl", "httl", "hpttl", "expiretime",
            "pexpiretime", "revision", "xpending", "xinfo|stream", "xinfo|consumers", "feed|create", "feed|list"}
 # The manual says that these commands can't be part of a transaction or of ONCE.

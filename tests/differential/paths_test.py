@@ -1,4 +1,4 @@
-"""A request gets the same reply on each path: as a read, by the log, in a transaction or script, forwarded, by a lease."""
+"""A request gets one reply on all paths: as a read, by the log, in a transaction or script, forwarded, by a lease."""
 
 from collections import Counter
 
@@ -11,6 +11,7 @@ from harness import Store, wait_until
 from harness.marks import shapeless
 from harness.shapes import Shape
 from harness.wire import Connection
+from releases.stored import fields
 
 OPTIONS = ["--max-value-bytes=1mb", f"--databases={DATABASES}"]
 
@@ -38,7 +39,8 @@ def test_AllCommands_GetTheRepliesOfTheLeaderOnEachPath(holdfast, cleanup, optio
         # Lua changes the types of RESP3, as in Redis.
         for form in (form for form in forms if protocol == 2 or form not in paths.SCRIPT_FORMS):
             for batch, replies in zip(batches, expected):
-                for command, wanted, found in zip(batch, replies, paths.replies_to(batch, entry, form, shape.has_shards)):
+                own = paths.replies_to(batch, entry, form, shape.has_shards)
+                for command, wanted, found in zip(batch, replies, own):
                     if not paths.agree(command, form, wanted, found):
                         yield f"{form.__name__}: {show(command)[:200]}: {found[:200]!r} instead of {wanted[:200]!r}"
 
@@ -70,5 +72,6 @@ def test_ShardsDifferInSize_RandomKeyFollowsTheirKeys(holdfast):
     with Store(holdfast, (1, 1)) as store:
         client, lone, tag = store.join()[1][1].connect(), store.key_of(1), store.key_of(2)
         client.must_all([["SET", lone, "v"], *(["SET", f"{{{tag}}}{number}", "v"] for number in range(19))])
-        wait_until("shard 2 has reported its keys", lambda: Counter(client.must_all(["RANDOMKEY"] * 100))[lone] < 20)
+        wait_until("shard 2 has reported its keys",
+                   lambda: [fields(row)["keys"] for row in client.must("SHARD", "STATUS")] == [1, 19])
         assert 30 < Counter(client.must_all(["RANDOMKEY"] * 2000))[lone] < 200

@@ -17,7 +17,7 @@ constexpr Library library_of(std::string_view lib_name, std::string_view client_
 }
 
 // Each version of StackExchange.Redis ends its handshake with an ECHO of the 16 bytes of a GUID, of
-// which at least one is not ASCII. This reveals it even if it sends no name, or the application's.
+// which at least one is not ASCII. This identifies the library whatever its client name is.
 constexpr bool is_stack_exchange_echo(std::string_view message) {
   return message.size() == 16 &&
          std::ranges::any_of(message, [](char c) { return static_cast<unsigned char>(c) > 127; });

@@ -140,7 +140,8 @@ kv::Call ShardedExecutor::as_logged(kv::Call call) const {
 }
 
 bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write) {
-  // The other shards were removed, and a new one may be added before the reply comes.
+  // If the store has shrunk to one shard, the request is noted, because a shard may be added before
+  // its reply comes.
   const bool is_alone = !route_ && !c_.services.machine.shards().has_several();
   if (is_alone) cache_.note_own_keys();
   if (BlockedCommand::may_wait(call)) return false;

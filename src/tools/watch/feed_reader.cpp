@@ -50,7 +50,8 @@ Nodes::~Nodes() {
   cluster_.while_waiting({});
 }
 
-// Only attempts that may go on for ever need this.
+// Throws OutputClosed if the output is closed. Calls with a time limit skip this check, so that the
+// feed can still be dropped.
 void Nodes::stop_if_output_is_closed() {
   if (patience_ == Attempts::kForever) environment_.print({});
 }
