@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 
 #include <deque>
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -76,14 +76,23 @@ TEST(EventLoop, HandlerThatNeverRan_MayOwnASocket) {
   EXPECT_EQ(owned.use_count(), 1);
 }
 
+// Counts the open files of the kinds epoll, eventfd and timerfd.
+int open_event_files() {
+  int count = 0;
+  for (const auto& file : std::filesystem::directory_iterator("/proc/self/fd")) {
+    std::error_code is_closed;
+    if (std::filesystem::read_symlink(file, is_closed).string().starts_with("anon_inode:")) ++count;
+  }
+  return count;
+}
+
+// The test sets no limit for files, because UBSan may need a pipe on the loop's thread meanwhile.
 TEST(EventLoop, Timer_NeedsNoFurtherFiles) {
   EventLoop loop;
-  rlimit usual{};
-  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &usual), 0);
-  const rlimit none{0, usual.rlim_max};
-  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
-  EXPECT_NO_THROW(asio::steady_timer(loop.executor(), std::chrono::seconds(1)));
-  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
+  const int before = open_event_files();
+  const asio::steady_timer timer(loop.executor(), std::chrono::seconds(1));
+  EXPECT_GT(before, 0);
+  EXPECT_EQ(open_event_files(), before);
 }
 
 TEST(EventLoop, EventOfAClosedSocket_DoesNotReachTheNextOneWithItsNumber) {
