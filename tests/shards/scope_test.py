@@ -25,8 +25,8 @@ ON_INDEXES = """ft._aliasaddifnx ft._aliasdelifx ft._alterifnx ft._createifnx ft
     ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor ft.dropindex ft.info
     ft.search ft.tagvals"""
 OF_THE_CONNECTION = "asking auth discard echo exec hello multi ping quit readonly readwrite reset select unwatch"
-OF_THE_NODE = """bgrewriteaof bgsave cluster debug lastsave latency lolwut memory monitor raft role save shard shutdown
-    slowlog time"""
+OF_THE_NODE = """bgrewriteaof bgsave cluster debug ft.config lastsave latency lolwut memory monitor raft role save shard
+    shutdown slowlog time"""
 
 WRAPPINGS = {
     "transaction": lambda client, words: exec_one(client, words),

@@ -16,13 +16,13 @@ namespace {
 
 // The second replica has other trees and tables, shares no memory between keys, and has not indexed
 // its caches. It is writing a snapshot, and its clients listen to everything.
-TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
+void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
   const std::string folder = tests_folder() + "/../bench/work";
   std::set<std::string_view> looped;
   std::uint64_t sum = 0;
   for (const auto& section : work_bench::read_sections(folder + "/commands.txt")) {
     SCOPED_TRACE(section.name);
-    work_bench::Subject first(folder, section, 1000, kRules), second(folder, section, 1000, kRules);
+    work_bench::Subject first(folder, section, 1000, rules), second(folder, section, 1000, rules);
     first.looped = &looped;
     second.state() = state_from(snapshot_of(first.state())).value();
     KeyNames keys_read;
@@ -39,7 +39,7 @@ TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
       sum += work;
     }
   }
-  EXPECT_EQ(sum, 60'113'341U)
+  EXPECT_EQ(sum, expected_sum)
       << "Only a change of the cases may change this sum. If the code charges "
          "differently, even by one look-up, it needs new rules for log entries.";
   for (const Command& row : all_commands()) {
@@ -47,6 +47,12 @@ TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
     EXPECT_TRUE(looped.contains(row.name))
         << row.name << " needs a case in bench/work/commands.txt";
   }
+}
+
+// The second sum is that of release 0.6.0, whose random draws differ.
+TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
+  expect_work_of_cases(kRules, 60'576'000);
+  expect_work_of_cases(feature::kReadTransactions.since, 60'113'341);
 }
 
 class VisitedWork : public testing::Test {
