@@ -32,6 +32,15 @@ SlotContents contents_of(const kv::Keyspace& keyspace, SlotSpan span) {
   return contents;
 }
 
+// A node may tell another shard of a step before it has applied the rest of that entry. The monitor
+// looks only between entries, so it does not know of such a step yet.
+bool is_ahead_of_monitor(Cluster& cluster, Index seen) {
+  return std::ranges::any_of(cluster.nodes(), [&](NodeId node) {
+    const Program* program = cluster.process(node).program();
+    return program != nullptr && program->is_inside_entry() && program->applied_index() >= seen;
+  });
+}
+
 }  // namespace
 
 MoveMonitor::MoveMonitor(World& world) : world_(world), rng_(world.rng().fork()) {}
@@ -156,6 +165,11 @@ void MoveMonitor::follow_target(ShardId shard, const kv::StateMachine& state, Se
   if (std::exchange(seen.chunks, step->chunks) < step->chunks && !step->is_sealed)
     aim_at("stage", step->from, shard, 0.01);
   if (!step->is_sealed || was_sealed) return;
+  if (!frozen_.contains({step->from, step->step})) {
+    const Seen& source = seen_.at(step->from);
+    if (is_ahead_of_monitor(*source.cluster, source.applied)) return;
+    throw Monitor::Violation("the slots " + step->span.text() + " are sealed, but were not frozen");
+  }
   const Frozen& frozen = frozen_.at({step->from, step->step});
   if (!step->is_flushed && frozen.digest != contents_of(state.keyspace(0), step->span).digest)
     throw Monitor::Violation("the slots " + step->span.text() + " have arrived with other keys");
@@ -176,7 +190,7 @@ void MoveMonitor::follow_owners(ShardId shard, const kv::StateMachine& state, Se
   for (const auto& [other, its] : seen_) {
     SlotSet alone = seen.owned;
     alone.remove(its.owned);
-    if (other != shard && alone != seen.owned)
+    if (other != shard && alone != seen.owned && !is_ahead_of_monitor(*its.cluster, its.applied))
       throw Monitor::Violation("two shards serve the same slot\n" + world_.describe());
   }
   if (seen.owned.size() > before.size()) aim_at("activate", shard, shard);

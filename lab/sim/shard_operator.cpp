@@ -28,6 +28,7 @@ void rebalance_store(World& world) {
 
 void remove_last_shard(World& world) {
   const ShardId last = world.shards().back();
+  world.note_leaving(last);
   const auto command = Tools::on_store([last](auto& environment, auto& store) {
     return tools::remove_shard(environment, store, last, {.timeout = kShardToolTimeout});
   });

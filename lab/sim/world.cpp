@@ -165,9 +165,16 @@ void World::form_store() {
     add_shard(planned_cluster(ShardId(number)), true);
 }
 
+// A shard that has left the store no longer holds back the rules of the others, nor they its own.
 void World::check_way_back() {
+  const auto may_have_left = [this](const auto& site) {
+    return leaving_.contains(site->cluster.shard());
+  };
   for (const auto& site : sites_) {
-    for (const auto& other : sites_) site->faults.upgrades().check_way_back(other->cluster);
+    for (const auto& other : sites_) {
+      if (site != other && (may_have_left(site) || may_have_left(other))) continue;
+      site->faults.upgrades().check_way_back(other->cluster);
+    }
   }
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -96,6 +97,8 @@ class World {
   void add_shard(Cluster& added, bool rebalances);
   // From now on, this cluster is its shard. If it replaces another one, the checks of moves end.
   void adopt(Cluster& added);
+  // A removal of the shard begins. It may take effect long before the tool learns of that.
+  void note_leaving(ShardId shard) { leaving_.insert(shard); }
   // The shard has left the store, so shards() leaves it out. Its nodes go on.
   void retire(ShardId shard) { store_.erase(shard); }
 
@@ -136,6 +139,7 @@ class World {
   Backbone backbone_;
   std::vector<std::unique_ptr<Site>> sites_;
   std::map<ShardId, Cluster*> store_;
+  std::set<ShardId> leaving_;  // see note_leaving()
   MoveMonitor moves_{*this};
   Tools tools_{*this};
 };
