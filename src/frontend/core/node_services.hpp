@@ -160,7 +160,7 @@ class Cluster {
   virtual kv::Reply cut_peers(const std::vector<NodeId>& peers) = 0;
 };
 
-// What a node does in the background, and since when. It is only for INFO.
+// INFO reports these background activities of a node, and their times.
 struct Activities {
   // The last time at which the node led, or followed a leader without needing a snapshot.
   std::optional<Instant> linked_at = {};
