@@ -179,7 +179,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   facts.waits_to_stop = shutdown_.is_waiting();
   facts.disk.is_full = status.storage_stalled;
   facts.disk.lost_files = node_.lost_files;
-  facts.caches.evicted_keys = status.keys_evicted;
+  facts.caches.evicted_keys = status.removals.keys_evicted;
   for (const replica::CacheStatus& cache : status.caches) {
     facts.caches.bytes += cache.bytes;
     facts.caches.budget_bytes += cache.rule.budget_bytes;
@@ -428,7 +428,7 @@ health::Sample HealthCollector::sample(const Clients& clients) {
   sample.indexes = index_samples(node_.replica.machine());
   const kv::ImportState& import = node_.replica.machine().import_state();
   sample.is_restored = import.is_of_backup() && !import.is_active();
-  sample.traffic.keys_expired = status.keys_expired;
+  sample.traffic.keys_expired = status.removals.keys_expired;
   sample.traffic.blocked_clients = services_.shared.waiters.counted();
   sample.traffic.pending_writes = status.pending_writes;
   sample.traffic.pending_reads = status.pending_reads;

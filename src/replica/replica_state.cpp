@@ -235,8 +235,7 @@ bool Replica::State::apply(const raft::Committed& next) {
   wanted.messages |= machine.shards().is_sharded();
   OwnResults results(core.id(), next.index, writes, wanted, now, proposer.durable_at(next.index),
                      output);
-  const std::uint64_t expired_before = machine.expired_count();
-  const std::uint64_t evicted_before = machine.eviction().evicted();
+  const kv::Removals removals_before = machine.removals();
   // After a restart the log is replayed. The previous process has counted the keys that expire in
   // it.
   const bool is_live = writes.has_opened();
@@ -244,11 +243,10 @@ bool Replica::State::apply(const raft::Committed& next) {
   work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,
                                 config.turn_work_max - work_in_turn);
   yields_to_readers = results.wants_pause();
-  if (is_live) keys_expired += machine.expired_count() - expired_before;
-  const std::uint64_t evicted = machine.eviction().evicted() - evicted_before;
-  if (is_live) keys_evicted += evicted;
+  const kv::Removals removed = machine.removals() - removals_before;
+  if (is_live) removals += removed;
   // A turn evicts about one batch, so that a full cache causes no pause.
-  work_in_turn += evicted * (config.turn_work_max / kv::Eviction::kVictimsMax);
+  work_in_turn += removed.keys_evicted * (config.turn_work_max / kv::Eviction::kVictimsMax);
   if (!is_live && writes.has_opened()) {
     output.snapshot_jobs.emplace_back(job::ReturnMemory{});
     // Only now this node has applied all entries from before its start, so only now it knows which

@@ -101,8 +101,7 @@ struct Replica::State {
   std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/core/work.hpp
   bool holds_results = false;                  // see Replica::hold_results()
   bool yields_to_readers = false;  // in this turn; see kv::ApplyEvents::Interest::wakes_reader
-  std::uint64_t keys_expired = 0;  // see Status::keys_expired
-  std::uint64_t keys_evicted = 0;
+  kv::Removals removals;           // since this node was started
 };
 
 }  // namespace holdfast::replica

@@ -168,8 +168,7 @@ struct Status {
   std::map<NodeId, Index> match;   // leader only: the last entry on each peer's disk
   std::size_t keys = 0;            // in all databases
   std::vector<DatabaseStatus> databases = {};  // those that have keys
-  std::uint64_t keys_expired = 0;              // since this node was started
-  std::uint64_t keys_evicted = 0;              // since this node was started
+  kv::Removals removals = {};                  // since this node was started
   kv::CacheSettings cache_settings = {};
   std::vector<CacheStatus> caches = {};
   bool is_indexing_caches = false;  // their older keys are not all counted yet

@@ -240,7 +240,7 @@ std::size_t Machine::wasted_bytes() const {
 
 std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
   auto lines = server::process_info(allocated_bytes(), memory_.allocator());
-  lines.emplace_back("used_cpu_longest_turn_usec", std::to_string(turn_meter_.longest().count()));
+  turn_meter_.add_info(now(), lines);
   lines.emplace_back("used_memory_startup", std::to_string(startup_bytes_));
   lines.emplace_back("io_threads_active", io_threads_ ? "1" : "0");
   peers_.add_info(now(), lines);

@@ -1,39 +1,41 @@
 #pragma once
 
-#include <algorithm>
-#include <chrono>
-#include <ctime>
+#include <cstdint>
+#include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "base/time.hpp"
+#include "frontend/shared/statistics.hpp"
 
 namespace holdfast::server {
 
-// Finds the longest turn in processor time, which leaves out the waits for a core on a busy
+// Counts the turns and measures them in CPU time, which leaves out the waits for a core on a busy
 // machine. To read that time takes a system call, so it is read at most once a millisecond. The
-// result may be too high by that much.
+// longest turn may be too high by that much.
 class TurnMeter {
  public:
   // To be called after each turn, on the thread that ran it.
   void turn_ended(Instant now) {
-    if (now < next_reading_) return;
-    next_reading_ = now + std::chrono::milliseconds(1);
-    timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    const Duration used = std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec / 1000);
-    const Duration turn = used - std::exchange(used_, used);
-    if (std::exchange(thread_, std::this_thread::get_id()) != std::this_thread::get_id()) return;
-    longest_ = std::max(longest_, turn);
+    ++turns_;
+    turns_rate_.add(now, 1);
+    if (now >= next_reading_) read_clock(now);
   }
-  Duration longest() const { return longest_; }
-  void reset() { longest_ = {}; }
+  void reset();
+  void add_info(Instant now, std::vector<std::pair<std::string, std::string>>& lines) const;
 
  private:
+  void read_clock(Instant now);
+
   Instant next_reading_;
   std::thread::id thread_;  // of the last reading
   Duration used_{};         // by that thread until then
+  std::uint64_t turns_ = 0;
+  Duration total_{};
   Duration longest_{};
+  frontend::PerSecond turns_rate_;
+  frontend::PerSecond microseconds_rate_;
 };
 
 }  // namespace holdfast::server

@@ -6,7 +6,6 @@ from harness.wire import parse
 
 # The fields of INFO that Holdfast does not have, by the reason. docs/internals/info-and-config.md lists them.
 ABSENT = {
-    "Holdfast does not measure them": "expired_subkeys evicted_scripts *eventloop_*",
     "Redis 7.4 does not have them either": """
         valkey_* clients_hz availability_zone engine* *cluster_slot_* slot_migration_* replicas_* replica_full_sync_*
         mem_replica_* mem_replicas_* mem_clients_normal_* used_memory_peak_time active_clients
@@ -14,7 +13,8 @@ ABSENT = {
         master_link_up_since_seconds master_client_io_thread total_disconnect_time_sec io_thread_* io_threaded_total_*
         io_threaded_freed_objects io_threaded_accept_processed io_threaded_poll_processed
         total_client_processing_events avg_pipeline_length* acl_access_denied_db acl_access_denied_tls_cert
-        used_active_time_main_thread db*_distrib_* tls_*_serial tls_client_* sentinel_total_tilt""",
+        used_active_time_main_thread db*_distrib_* tls_*_serial tls_client_* sentinel_total_tilt
+        eventloop_cycles_with_clients_processing""",
 }
 # Whether a server has these depends on its settings, its compiler, its allocator, or what clients have sent.
 OCCASIONAL = "module cmdstat_* errorstat_* latency_percentiles_* tls_*_seconds allocator_* rss_overhead_*".split()

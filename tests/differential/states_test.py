@@ -106,6 +106,34 @@ def test_ValueIsReplicated_ItsBytesCountAtBothNodes(holdfast):
         assert int(follower.info("stats")["total_net_repl_input_bytes"]) > 1_000_000
 
 
+def test_FieldsExpireAndScriptsAreEvicted_EachNodeCountsThem(holdfast):
+    def removals(node):
+        stats = node.info("stats")
+        return int(stats["expired_subkeys"]), int(stats["evicted_scripts"])
+
+    with Cluster(holdfast, 2) as cluster:
+        leader, follower = cluster.leader_first()
+        follower.connect().must("SET", "opens", "its session")
+        client = leader.connect()
+        for key, fields in (("partly", ["a", "b"]), ("wholly", ["a", "b", "c"])):
+            client.must("HSET", key, "a", 1, "b", 2, "c", 3)
+            client.must("HPEXPIRE", key, 1, "FIELDS", len(fields), *fields)
+        client.must_all([["EVAL", f"return {number}", 0] for number in range(507)])
+        for node in (leader, follower):
+            wait_until(f"{node} has counted all", lambda node=node: removals(node) == (5, 7))
+        client.must("CONFIG", "RESETSTAT")
+        assert removals(leader) == (0, 0)
+
+
+def test_ScriptRuns_CountsAsTimeOfTheEventLoop(holdfast):
+    with Cluster(holdfast, 1) as cluster:
+        node = cluster.leader_first()[0]
+        before = node.info("stats")
+        node.connect().must("EVAL", "for i = 1, 1000000 do end", 0)
+        for name in ("eventloop_cycles", "eventloop_duration_sum", "eventloop_duration_cmd_sum"):
+            wait_until(f"{name} has risen", lambda name=name: int(node.info("stats")[name]) > int(before[name]))
+
+
 def test_NodeJoins_IsLikeAReplicaThatSyncsAndLoads(holdfast, start_redis):
     """A node that joins is in both states at once."""
     key_us = 100_000  # so 600 keys take a minute

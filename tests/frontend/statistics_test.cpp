@@ -107,10 +107,10 @@ TEST(Info, HitsAndMisses_AreCounted) {
 
 TEST(Info, ExpiredKeys_AreCountedSinceTheLastReset) {
   Client client;
-  client.node.fake_status.keys_expired = 5;
+  client.node.fake_status.removals.keys_expired = 5;
   EXPECT_THAT(client.call({"INFO", "stats"}), HasSubstr("\r\nexpired_keys:5\r\n"));
   client.call({"CONFIG", "RESETSTAT"});
-  client.node.fake_status.keys_expired = 7;
+  client.node.fake_status.removals.keys_expired = 7;
   EXPECT_THAT(client.call({"INFO", "stats"}), HasSubstr("\r\nexpired_keys:2\r\n"));
 }
 

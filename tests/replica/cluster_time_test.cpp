@@ -83,7 +83,9 @@ TEST_F(ClusterTime, ClocksThatAgree_CauseNoWarning) {
 
 // Kills: a restarted node counts the expired keys of the log that it replays once more.
 TEST_F(ClusterTime, KeysThatExpire_AreCountedByEachNodeOnce) {
-  const auto expired = [&](std::uint64_t node) { return cluster.at(node).status().keys_expired; };
+  const auto expired = [&](std::uint64_t node) {
+    return cluster.at(node).status().removals.keys_expired;
+  };
   const auto mean_ttl = [&](std::uint64_t node) {
     return static_cast<double>(cluster.at(node).status().databases.at(0).ttl_mean_ms);
   };

@@ -98,7 +98,7 @@ TEST_F(FullCache, StreamOfAFeedInside_TakesNothingFromTheBudget) {
   cluster.await(cluster.write(leader, {"FEED", "CREATE", "changes", "c", "VALUES", "1000"}));
   for (int round = 0; round < 100; ++round) cluster.await(set(leader, round % 2, 1000));
   cluster.run_for(20);
-  EXPECT_EQ(cluster.at(leader).status().keys_evicted, 0U);
+  EXPECT_EQ(cluster.at(leader).status().removals.keys_evicted, 0U);
 }
 
 TEST_F(FullCache, KeyAboveTheBudgetThatChangesAllTheTime_IsEvicted) {
@@ -107,7 +107,7 @@ TEST_F(FullCache, KeyAboveTheBudgetThatChangesAllTheTime_IsEvicted) {
   EXPECT_TRUE(cluster.run_until(
       [&] {
         cluster.write(follower, {"RPUSH", "c", element});
-        return cluster.at(leader).status().keys_evicted >= 10;
+        return cluster.at(leader).status().removals.keys_evicted >= 10;
       },
       1000));
 }

@@ -179,8 +179,7 @@ Reply do_config_set(LocalCall& call) {
 }
 
 Reply do_config_resetstat(LocalCall& call) {
-  const replica::Status status = call.services.replica.status();
-  call.services.shared.statistics.reset(status.keys_expired, status.keys_evicted);
+  call.services.shared.statistics.reset(call.services.replica.status().removals);
   call.services.process.reset_statistics();
   return Reply::ok();
 }

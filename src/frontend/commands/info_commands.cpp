@@ -44,7 +44,7 @@ std::string_view section_of(std::string_view name) {
       {"cluster_", "Clients"},     {"rdb_", "Persistence"},
       {"aof_", "Persistence"},     {"tls_", "TLS"},
       {"master_", "Replication"},  {"backup_", "Persistence"},
-      {"archive_", "Persistence"}};
+      {"archive_", "Persistence"}, {"eventloop_", "Stats"}};
   for (const auto& [prefix, title] : kByPrefix) {
     if (name.starts_with(prefix)) return title;
   }
@@ -282,8 +282,11 @@ void stats(const Facts& facts, Section& section) {
   section.add("instantaneous_input_kbps", kilobytes(statistics.bytes_in_per_second(now)));
   section.add("instantaneous_output_kbps", kilobytes(statistics.bytes_out_per_second(now)));
   section.add("total_error_replies", statistics.errors_total());
-  section.add("expired_keys", facts.cluster.status.keys_expired - statistics.keys_expired_before());
-  section.add("evicted_keys", facts.cluster.status.keys_evicted - statistics.keys_evicted_before());
+  const kv::Removals removals = facts.cluster.status.removals - statistics.removals_at_reset();
+  section.add("expired_subkeys", removals.fields_expired);
+  section.add("expired_keys", removals.keys_expired);
+  section.add("evicted_keys", removals.keys_evicted);
+  section.add("evicted_scripts", removals.scripts_evicted);
   section.add("sync_full", facts.cluster.status.snapshots_accepted);
   add_defragmentation(facts, section);
   section.add("keyspace_hits", statistics.keyspace_hits());
@@ -308,6 +311,7 @@ void stats(const Facts& facts, Section& section) {
   section.add("io_threaded_writes_processed", has_threads ? counts.writes : 0);
   section.add("evicted_clients", counts.evicted_clients);
   section.add("client_output_buffer_limit_disconnections", counts.slow_readers);
+  section.add("eventloop_duration_cmd_sum", counts.execution_sum.count());
   section.add("slowlog_commands_count", counts.slow_commands);
   using Milliseconds = std::chrono::duration<double, std::milli>;
   section.add("slowlog_commands_time_ms_max", two_decimals(Milliseconds(counts.slow_max).count()));

@@ -81,6 +81,7 @@ void count_request(const ConnectionContext& c, const kv::Command& row, const kv:
 void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent) {
   Statistics& statistics = c.services.shared.statistics;
+  statistics.counts.execution_sum += spent.execution;
   const Settings& bounds = c.settings;
   if (!is_notable(bounds, spent.total) || (row != nullptr && row->has(kv::flag::kHasPassword)))
     return;

@@ -129,9 +129,8 @@ void Statistics::record_spike(const char* name, std::uint64_t unix_seconds, std:
   if (event.history.size() > kSpikesMax) event.history.pop_front();
 }
 
-void Statistics::reset(std::uint64_t keys_expired, std::uint64_t keys_evicted) {
-  keys_evicted_before_ = keys_evicted;
-  keys_expired_before_ = keys_expired;
+void Statistics::reset(const kv::Removals& removals) {
+  removals_at_reset_ = removals;
   commands_.clear();
   by_address_.clear();
   errors_.clear();

@@ -13,6 +13,7 @@
 #include "frontend/shared/acl_log.hpp"
 #include "frontend/shared/slowlog.hpp"
 #include "kv/core/command.hpp"
+#include "kv/core/removals.hpp"
 
 namespace holdfast::frontend {
 
@@ -68,6 +69,7 @@ class Statistics {
     std::uint64_t slow_commands = 0;
     Duration slow_max{};  // of the execution of these commands
     Duration slow_sum{};
+    Duration execution_sum{};  // of all commands
   };
 
   // REQUIRES: `name` outlives this object, as names in the command tables do.
@@ -85,8 +87,8 @@ class Statistics {
   // Records the phases of a request that took at least `threshold_ms`. Zero records none.
   void record_latency(std::uint64_t unix_seconds, const TimeSpent& spent,
                       std::uint64_t threshold_ms);
-  // `keys_expired` and `keys_evicted` count the keys that the node has removed since it started.
-  void reset(std::uint64_t keys_expired, std::uint64_t keys_evicted);
+  // `removals` are those since the node started.
+  void reset(const kv::Removals& removals);
 
   const std::map<std::string_view, CommandCounters>& commands() const { return commands_; }
   // The number of error replies, by their code, such as WRONGTYPE. Those without one count as ERR.
@@ -99,8 +101,7 @@ class Statistics {
   // How many keys GET, GETEX and MGET found, and how many they did not find.
   std::uint64_t keyspace_hits() const { return hits_; }
   std::uint64_t keyspace_misses() const { return misses_; }
-  std::uint64_t keys_expired_before() const { return keys_expired_before_; }
-  std::uint64_t keys_evicted_before() const { return keys_evicted_before_; }
+  const kv::Removals& removals_at_reset() const { return removals_at_reset_; }
   std::uint64_t bytes_in() const { return bytes_in_; }
   std::uint64_t bytes_out() const { return bytes_out_; }
   std::map<std::string, Event, std::less<>>& latency() { return latency_; }
@@ -128,8 +129,7 @@ class Statistics {
   std::uint64_t misses_ = 0;
   std::uint64_t bytes_in_ = 0;
   std::uint64_t bytes_out_ = 0;
-  std::uint64_t keys_expired_before_ = 0;
-  std::uint64_t keys_evicted_before_ = 0;
+  kv::Removals removals_at_reset_;
   PerSecond commands_rate_;
   PerSecond bytes_in_rate_;
   PerSecond bytes_out_rate_;

@@ -540,8 +540,11 @@ std::vector<DatabaseCounts> StateMachine::databases() const {
   }
   return counts;
 }
-std::uint64_t StateMachine::expired_count() const {
-  return state_->databases.expired();
+Removals StateMachine::removals() const {
+  return {.keys_expired = state_->databases.expired(),
+          .fields_expired = state_->databases.expired_fields(),
+          .keys_evicted = eviction().evicted(),
+          .scripts_evicted = state_->scripts.evicted()};
 }
 std::uint64_t StateMachine::change_count() const {
   return state_->changes;

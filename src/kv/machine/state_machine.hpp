@@ -11,6 +11,7 @@
 #include "kv/acl/users.hpp"
 #include "kv/commands/waiting.hpp"
 #include "kv/core/import_state.hpp"
+#include "kv/core/removals.hpp"
 #include "kv/core/request_limits.hpp"
 #include "kv/request/command_table.hpp"
 #include "kv/request/detached_read.hpp"
@@ -177,9 +178,9 @@ class StateMachine {
   std::optional<std::uint64_t> digest_to_compare() const;
   std::size_t key_count() const;                  // in all databases
   std::vector<DatabaseCounts> databases() const;  // those that have keys
-  // Keys that this object has removed because they had expired. This is not part of the state: the
-  // count begins at zero in a state that is built from a snapshot.
-  std::uint64_t expired_count() const;
+  // What this object has removed by itself. This is not part of the state: the counts begin at zero
+  // in a state that is built from a snapshot.
+  Removals removals() const;
   // Commands that this object has executed and that have changed a key. This is not part of the
   // state either.
   std::uint64_t change_count() const;

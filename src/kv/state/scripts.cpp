@@ -92,6 +92,7 @@ void Scripts::keep(const Script& script, std::string_view source, Index index,
       if (oldest == scripts_.end() || at->second.used < oldest->second.used) oldest = at;
     }
     erase(oldest);
+    ++evicted_;
   }
 }
 

@@ -60,7 +60,8 @@ class Scripts {
   void flush();
 
   std::size_t size() const { return scripts_.size(); }
-  std::size_t bytes() const { return bytes_; }  // about the size of all in a snapshot
+  std::uint64_t evicted() const { return evicted_; }  // by keep(); not a part of the state
+  std::size_t bytes() const { return bytes_; }        // about the size of all in a snapshot
   // These estimates leave out the compiled copies, and are equal on all replicas.
   std::size_t memory() const { return bytes_ + kOverheadBytes * size(); }
   std::size_t memory_of_loaded() const { return loaded_memory_; }
@@ -92,6 +93,7 @@ class Scripts {
   std::size_t loaded_memory_ = 0;
   std::size_t evaluated_ = 0;  // scripts that EVAL keeps, and the length of their sources
   std::size_t evaluated_bytes_ = 0;
+  std::uint64_t evicted_ = 0;
   mutable script::CodeCache<script::Script> compiled_{kCompiledMax};  // has only kept scripts
   // By the length of the source. To compare a source takes a fortieth of the time to hash it.
   mutable std::array<std::string, 61> recent_hashes_;

@@ -17,6 +17,7 @@ void Databases::Sums::add(const Keyspace& keyspace, int sign) {
   lasting += factor * keyspace.lasting();
   expiries += factor * keyspace.expiries();
   expired += factor * keyspace.expired();
+  expired_fields += factor * keyspace.expired_fields();
   revision += factor * keyspace.revision();
   bytes += factor * keyspace.bytes();
   weight += factor * keyspace.weight();

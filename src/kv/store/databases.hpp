@@ -83,6 +83,9 @@ class Databases {
   std::size_t lasting() const { return sum_of(&Sums::lasting, &Keyspace::lasting); }
   std::uint64_t expiries() const { return sum_of(&Sums::expiries, &Keyspace::expiries); }
   std::uint64_t expired() const { return sum_of(&Sums::expired, &Keyspace::expired); }
+  std::uint64_t expired_fields() const {
+    return sum_of(&Sums::expired_fields, &Keyspace::expired_fields);
+  }
   std::uint64_t revision() const { return sum_of(&Sums::revision, &Keyspace::revision); }
   std::size_t bytes() const { return sum_of(&Sums::bytes, &Keyspace::bytes); }
   std::uint64_t footprint() const { return sum_of(&Sums::footprint, &Keyspace::footprint); }
@@ -106,8 +109,9 @@ class Databases {
   static constexpr std::size_t kActiveMax = 8;
 
   struct Sums {
-    std::uint64_t size = 0, lasting = 0, expiries = 0, expired = 0, revision = 0, bytes = 0;
-    std::uint64_t weight = 0, footprint = 0, memory = 0, indexing = 0, snapshots = 0, unswept = 0;
+    std::uint64_t size = 0, lasting = 0, expiries = 0, expired = 0, expired_fields = 0;
+    std::uint64_t revision = 0, bytes = 0, weight = 0, footprint = 0, memory = 0;
+    std::uint64_t indexing = 0, snapshots = 0, unswept = 0;
 
     // `sign` is 1, or -1 to take the keyspace out again.
     void add(const Keyspace& keyspace, int sign);

@@ -31,6 +31,7 @@ class KeyJournal {
     std::uint64_t revision = 0;
     std::uint64_t all_changed = 0;
     std::uint64_t expired = 0;
+    std::uint64_t expired_fields = 0;
   };
   struct Removal {
     std::uint16_t slot;

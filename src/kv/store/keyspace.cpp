@@ -71,6 +71,7 @@ std::size_t Keyspace::erase_expired_fields(std::string_view key, std::size_t cou
     report(EventClass::kHash, "hexpired", copy);
     return true;
   });
+  expired_fields_ += erased;
   return erased;
 }
 
@@ -233,6 +234,7 @@ void Keyspace::erase_at(const Location& location) {
     if (entry.expires_ms() != 0 && entry.expires_ms() <= expired_until_ms()) {
       report(EventClass::kExpired, "expired", entry.key());
     } else {
+      expired_fields_ += find_in<collection::Hash>(entry.content())->count();
       report(EventClass::kHash, "hexpired", entry.key());
       report(EventClass::kGeneric, "del", entry.key());
     }
@@ -306,6 +308,7 @@ void Keyspace::undo_step() {
   revisions_.removed_keys().undo_step();
   revisions_.set(saved.counters.revision, saved.counters.all_changed);
   expired_ = saved.counters.expired;
+  expired_fields_ = saved.counters.expired_fields;
 }
 
 // The uses of older keys are not known, so their last changes stand for them.

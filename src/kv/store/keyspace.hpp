@@ -116,7 +116,7 @@ class Keyspace {
   // undo_step() takes back all changes since begin_step(), and reports nothing; see Journal.
   // REQUIRES: during a step, advance(), digest() and the functions for snapshots are not called.
   void begin_step() {
-    journal_.open({revision(), revisions().all_changed, expired_});
+    journal_.open({revision(), revisions().all_changed, expired_, expired_fields_});
     revisions_.removed_keys().begin_step();
   }
   void commit_step();
@@ -185,6 +185,7 @@ class Keyspace {
   std::size_t hashes_expiring() const { return tables().field_deadlines().size(); }
   std::uint64_t mean_expiry_ms() const { return tables().deadlines().mean_ms(); }
   std::uint64_t expired() const { return expired_; }  // keys removed because they had expired
+  std::uint64_t expired_fields() const { return expired_fields_; }
 
   const Revisions& revisions() const { return revisions_.get(); }
   std::uint64_t revision() const { return revisions().last; }
@@ -252,6 +253,7 @@ class Keyspace {
   std::uint64_t now_ms_ = 0;
   bool holds_expiry_ = false;
   std::uint64_t expired_ = 0;
+  std::uint64_t expired_fields_ = 0;
   const Notifier* notifier_ = nullptr;  // see report_to()
   std::uint32_t database_ = 0;
   mutable std::optional<std::uint64_t> noted_work_;

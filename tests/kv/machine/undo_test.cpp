@@ -103,7 +103,7 @@ TEST(Undo, OfRandomChanges_IsAsIfTheyWereNeverSent) {
       const std::vector<Words> executed = random.next(8);
       ASSERT_EQ(with.run(transaction_of(executed)), Reply::array(without.run_all(executed)));
       ASSERT_EQ(with.state().digest_of_data(), without.state().digest_of_data()) << round;
-      ASSERT_EQ(with.state().expired_count(), without.state().expired_count());
+      ASSERT_EQ(with.state().removals(), without.state().removals());
       static_cast<void>(with.state().take_dropped());
 
       if (!with.state().is_taking_snapshot()) {

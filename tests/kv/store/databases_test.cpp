@@ -156,7 +156,7 @@ TEST_F(DatabasesTest, ExpiredKeys_AreRemovedFromAll) {
   machine.now_ms += 100;
   machine.run({"PERSIST", "absent"});
   EXPECT_EQ(machine.state().key_count(), 0u);
-  EXPECT_EQ(machine.state().expired_count(), 3u);
+  EXPECT_EQ(machine.state().removals().keys_expired, 3u);
   EXPECT_EQ(machine.state().next_expiry_ms(), std::nullopt);
 }
 
