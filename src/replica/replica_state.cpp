@@ -236,8 +236,8 @@ bool Replica::State::apply(const raft::Committed& next) {
   OwnResults results(core.id(), next.index, writes, wanted, now, proposer.durable_at(next.index),
                      output);
   const kv::Removals removals_before = machine.removals();
-  // After a restart the log is replayed. The previous process has counted the keys that expire in
-  // it.
+  // After a restart the log is replayed. The previous process has already counted its expirations
+  // and evictions.
   const bool is_live = writes.has_opened();
   const bool was_paused = machine.is_inside_entry();
   work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,

@@ -11,10 +11,15 @@ void TurnMeter::read_clock(Instant now) {
   timespec time{};
   ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
   const Duration used = std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec / 1000);
-  const Duration taken = used - std::exchange(used_, used);
-  if (std::exchange(thread_, std::this_thread::get_id()) != std::this_thread::get_id()) return;
+  const auto thread = std::this_thread::get_id();
+  // The clocks of two threads can't be compared.
+  const Duration taken = thread == thread_ ? used - used_ : Duration();
+  thread_ = thread;
+  used_ = used;
   longest_ = std::max(longest_, taken);
   total_ += taken;
+  // Both rates are fed at the same moments, so that they describe the same second.
+  turns_rate_.add(now, std::exchange(turns_since_reading_, 0));
   microseconds_rate_.add(now, static_cast<std::uint64_t>(taken.count()));
 }
 

@@ -19,7 +19,7 @@ class TurnMeter {
   // To be called after each turn, on the thread that ran it.
   void turn_ended(Instant now) {
     ++turns_;
-    turns_rate_.add(now, 1);
+    ++turns_since_reading_;
     if (now >= next_reading_) read_clock(now);
   }
   void reset();
@@ -31,6 +31,7 @@ class TurnMeter {
   Instant next_reading_;
   std::thread::id thread_;  // of the last reading
   Duration used_{};         // by that thread until then
+  std::uint64_t turns_since_reading_ = 0;
   std::uint64_t turns_ = 0;
   Duration total_{};
   Duration longest_{};

@@ -4,18 +4,16 @@ from fnmatch import fnmatch
 
 from harness.wire import parse
 
-# The fields of INFO that Holdfast does not have, by the reason. docs/internals/info-and-config.md lists them.
-ABSENT = {
-    "Redis 7.4 does not have them either": """
-        valkey_* clients_hz availability_zone engine* *cluster_slot_* slot_migration_* replicas_* replica_full_sync_*
-        mem_replica_* mem_replicas_* mem_clients_normal_* used_memory_peak_time active_clients
-        rdb_saves_consecutive_failures expired_*_active expired_fields expired_keys_with_* master_*_sync_attempts
-        master_link_up_since_seconds master_client_io_thread total_disconnect_time_sec io_thread_* io_threaded_total_*
-        io_threaded_freed_objects io_threaded_accept_processed io_threaded_poll_processed
-        total_client_processing_events avg_pipeline_length* acl_access_denied_db acl_access_denied_tls_cert
-        used_active_time_main_thread db*_distrib_* tls_*_serial tls_client_* sentinel_total_tilt
-        eventloop_cycles_with_clients_processing""",
-}
+# The fields of Redis 8 and Valkey that Holdfast lacks. Redis 7.4 has none of them.
+ABSENT = """
+    valkey_* clients_hz availability_zone engine* *cluster_slot_* slot_migration_* replicas_* replica_full_sync_*
+    mem_replica_* mem_replicas_* mem_clients_normal_* used_memory_peak_time active_clients
+    rdb_saves_consecutive_failures expired_*_active expired_fields expired_keys_with_* master_*_sync_attempts
+    master_link_up_since_seconds master_client_io_thread total_disconnect_time_sec io_thread_* io_threaded_total_*
+    io_threaded_freed_objects io_threaded_accept_processed io_threaded_poll_processed
+    total_client_processing_events avg_pipeline_length* acl_access_denied_db acl_access_denied_tls_cert
+    used_active_time_main_thread db*_distrib_* tls_*_serial tls_client_* sentinel_total_tilt
+    eventloop_cycles_with_clients_processing""".split()
 # Whether a server has these depends on its settings, its compiler, its allocator, or what clients have sent.
 OCCASIONAL = "module cmdstat_* errorstat_* latency_percentiles_* tls_*_seconds allocator_* rss_overhead_*".split()
 
@@ -31,9 +29,8 @@ def is_among(name, patterns):
 
 def different_names(there, here):
     """Returns a line of text for each difference that is not listed, and for each wrong item of the list."""
-    absent = " ".join(ABSENT.values()).split()
-    found = [f"INFO lacks {name}" for name in there if name not in here and not is_among(name, absent + OCCASIONAL)]
-    found += [f"INFO has {name}, which is listed as absent" for name in here if is_among(name, absent)]
+    found = [f"INFO lacks {name}" for name in there if name not in here and not is_among(name, ABSENT + OCCASIONAL)]
+    found += [f"INFO has {name}, which is listed as absent" for name in here if is_among(name, ABSENT)]
     return found + [f"INFO has {name} twice" for name in set(here) - {"module"} if here.count(name) > 1]
 
 

@@ -113,12 +113,12 @@ def test_FieldsExpireAndScriptsAreEvicted_EachNodeCountsThem(holdfast):
 
     with Cluster(holdfast, 2) as cluster:
         leader, follower = cluster.leader_first()
-        follower.connect().must("SET", "opens", "its session")
+        follower.connect().must("SET", "k", "v")  # a node counts only once its session is open
         client = leader.connect()
         for key, fields in (("partly", ["a", "b"]), ("wholly", ["a", "b", "c"])):
             client.must("HSET", key, "a", 1, "b", 2, "c", 3)
             client.must("HPEXPIRE", key, 1, "FIELDS", len(fields), *fields)
-        client.must_all([["EVAL", f"return {number}", 0] for number in range(507)])
+        client.must_all([["EVAL", f"return {number}", 0] for number in range(507)])  # the cache keeps 500
         for node in (leader, follower):
             wait_until(f"{node} has counted all", lambda node=node: removals(node) == (5, 7))
         client.must("CONFIG", "RESETSTAT")
@@ -128,10 +128,14 @@ def test_FieldsExpireAndScriptsAreEvicted_EachNodeCountsThem(holdfast):
 def test_ScriptRuns_CountsAsTimeOfTheEventLoop(holdfast):
     with Cluster(holdfast, 1) as cluster:
         node = cluster.leader_first()[0]
-        before = node.info("stats")
-        node.connect().must("EVAL", "for i = 1, 1000000 do end", 0)
-        for name in ("eventloop_cycles", "eventloop_duration_sum", "eventloop_duration_cmd_sum"):
-            wait_until(f"{name} has risen", lambda name=name: int(node.info("stats")[name]) > int(before[name]))
+        client = node.connect()
+        client.must("CONFIG", "RESETSTAT")
+        for _ in range(100):
+            client.must("EVAL", "for i = 1, 100000 do end", 0)
+        stats = node.info("stats")
+        assert int(stats["eventloop_cycles"]) >= 100
+        # No machine runs these ten million instructions within a millisecond.
+        assert int(stats["eventloop_duration_sum"]) > 1000 and int(stats["eventloop_duration_cmd_sum"]) > 1000
 
 
 def test_NodeJoins_IsLikeAReplicaThatSyncsAndLoads(holdfast, start_redis):

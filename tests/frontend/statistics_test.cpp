@@ -105,6 +105,14 @@ TEST(Info, HitsAndMisses_AreCounted) {
   EXPECT_THAT(client.call({"INFO", "stats"}), HasSubstr("keyspace_misses:0\r\n"));
 }
 
+TEST(Info, RequestIsNotSlow_ItsExecutionCountsToo) {
+  Client client;
+  client.send("INCR n\r\n");
+  client.complete(Reply::integer(1), kStart + microseconds(300),
+                  {.asked = kStart, .execution = microseconds(70)});
+  EXPECT_THAT(client.call({"INFO", "stats"}), HasSubstr("\r\neventloop_duration_cmd_sum:70\r\n"));
+}
+
 TEST(Info, ExpiredKeys_AreCountedSinceTheLastReset) {
   Client client;
   client.node.fake_status.removals.keys_expired = 5;

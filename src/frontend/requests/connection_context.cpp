@@ -102,6 +102,7 @@ kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args
   apply_limits();
   if (command.changes_tracking) executor->listening_changed(command, {});
   services.shared.statistics.answered(now, command.spec, spent.total, reply);
+  services.shared.statistics.counts.execution_sum += spent.execution;
   note_time(*this, &command.spec, args, spent);
   return reply;
 }

@@ -62,6 +62,7 @@ void count_request(const ConnectionContext& c, const kv::Command& row, const kv:
   const bool is_measured = timings.asked > Instant();
   const TimeSpent spent = is_measured ? spent_on(timings, c.now) : TimeSpent();
   statistics.answered(c.now, row, spent.total, reply);
+  statistics.counts.execution_sum += spent.execution;
   if (is_measured && row.is_write() && timings.committed > Instant()) {
     const Duration commit = spent.disk + spent.quorum;
     statistics.times.commits.add(commit);
@@ -81,7 +82,6 @@ void count_request(const ConnectionContext& c, const kv::Command& row, const kv:
 void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent) {
   Statistics& statistics = c.services.shared.statistics;
-  statistics.counts.execution_sum += spent.execution;
   const Settings& bounds = c.settings;
   if (!is_notable(bounds, spent.total) || (row != nullptr && row->has(kv::flag::kHasPassword)))
     return;

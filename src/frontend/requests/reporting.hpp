@@ -10,7 +10,7 @@ namespace holdfast::frontend {
 // A request that was submitted is answered.
 void count_request(const ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
                    const replica::Timings& timings);
-// Tells INFO, the slow log and LATENCY how long a request took. The last two keep only long ones.
+// Tells the slow log and LATENCY how long a request took. They only keep those that took long.
 void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent);
 void tell_monitors(const ConnectionContext& c, const ClientCall& call);

@@ -69,7 +69,7 @@ class Statistics {
     std::uint64_t slow_commands = 0;
     Duration slow_max{};  // of the execution of these commands
     Duration slow_sum{};
-    Duration execution_sum{};  // of all commands
+    Duration execution_sum{};  // of all measured commands, slow or not
   };
 
   // REQUIRES: `name` outlives this object, as names in the command tables do.
@@ -87,7 +87,7 @@ class Statistics {
   // Records the phases of a request that took at least `threshold_ms`. Zero records none.
   void record_latency(std::uint64_t unix_seconds, const TimeSpent& spent,
                       std::uint64_t threshold_ms);
-  // `removals` are those since the node started.
+  // `removals` are the node's totals so far. INFO subtracts them from then on.
   void reset(const kv::Removals& removals);
 
   const std::map<std::string_view, CommandCounters>& commands() const { return commands_; }

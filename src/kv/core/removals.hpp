@@ -4,7 +4,7 @@
 
 namespace holdfast::kv {
 
-// Counts what the store has removed without a client's command.
+// Counts what has expired or has been evicted.
 struct Removals {
   std::uint64_t keys_expired = 0;
   std::uint64_t fields_expired = 0;  // of hashes

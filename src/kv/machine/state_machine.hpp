@@ -178,8 +178,8 @@ class StateMachine {
   std::optional<std::uint64_t> digest_to_compare() const;
   std::size_t key_count() const;                  // in all databases
   std::vector<DatabaseCounts> databases() const;  // those that have keys
-  // What this object has removed by itself. This is not part of the state: the counts begin at zero
-  // in a state that is built from a snapshot.
+  // Counts what has expired or has been evicted. This is not part of the state: the counts begin at
+  // zero in a state that is built from a snapshot.
   Removals removals() const;
   // Commands that this object has executed and that have changed a key. This is not part of the
   // state either.

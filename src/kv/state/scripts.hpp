@@ -60,8 +60,9 @@ class Scripts {
   void flush();
 
   std::size_t size() const { return scripts_.size(); }
-  std::uint64_t evicted() const { return evicted_; }  // by keep(); not a part of the state
-  std::size_t bytes() const { return bytes_; }        // about the size of all in a snapshot
+  // How many scripts keep() has evicted. Snapshots do not store this count.
+  std::uint64_t evicted() const { return evicted_; }
+  std::size_t bytes() const { return bytes_; }  // about the size of all in a snapshot
   // These estimates leave out the compiled copies, and are equal on all replicas.
   std::size_t memory() const { return bytes_ + kOverheadBytes * size(); }
   std::size_t memory_of_loaded() const { return loaded_memory_; }

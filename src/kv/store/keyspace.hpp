@@ -185,6 +185,7 @@ class Keyspace {
   std::size_t hashes_expiring() const { return tables().field_deadlines().size(); }
   std::uint64_t mean_expiry_ms() const { return tables().deadlines().mean_ms(); }
   std::uint64_t expired() const { return expired_; }  // keys removed because they had expired
+  // The same for fields of hashes, also if the key was removed with its last field.
   std::uint64_t expired_fields() const { return expired_fields_; }
 
   const Revisions& revisions() const { return revisions_.get(); }
