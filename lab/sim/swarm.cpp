@@ -121,6 +121,7 @@ struct Work {
     result.counters.merge(run.counters);
     if (!run.violation) return;
     result.broken_seed = std::min(result.broken_seed.value_or(seed), seed);
+    if (result.broken_seed == seed) result.violation = *run.violation;
     if (options.on_violation) options.on_violation(seed, *run.violation);
   }
 };

@@ -33,6 +33,7 @@ struct SwarmResult {
   Counters counters;
   // The lowest seed that led to a violation. Higher seeds are no longer started then.
   std::optional<std::uint64_t> broken_seed;
+  std::string violation;  // found by `broken_seed`
 };
 
 // Runs many seeds, each with a world of its own, on several threads. `progress` is called

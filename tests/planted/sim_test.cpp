@@ -71,7 +71,7 @@ void PlantedInSwarm::expect_found(bool needs_local_reads) {
   if (!result.broken_seed) result = swarm(options);
   ASSERT_TRUE(result.broken_seed) << "no seed up to " << GetParam().seeds << " found the bug";
   std::ofstream(note) << *result.broken_seed;
-  RecordProperty("seed", std::to_string(*result.broken_seed));
+  RecordProperty("broken", fmt::format("seed {}: {}", *result.broken_seed, result.violation));
 }
 
 TEST_P(PlantedInSwarm, Bug_IsFound) {
@@ -208,6 +208,7 @@ std::string failure_with(Bug bug, std::span<const Scenario> suite, std::string_v
     }
   }
   plant(Bug::kNone);
+  testing::Test::RecordProperty(name_of(bug), failure);
   return failure;
 }
 
