@@ -22,7 +22,7 @@ holdfast_module(base)
 holdfast_module(resp     DEPENDS base)
 holdfast_module(tls      DEPENDS base LINK OpenSSL::SSL)
 holdfast_module(client   DEPENDS base resp tls LINK Threads::Threads)
-holdfast_not_in_client(src/base/checksum.cpp src/base/extended.cpp src/base/rounded.cpp)
+holdfast_not_in_client(base/checksum.cpp base/extended.cpp base/rounded.cpp)
 target_compile_definitions(holdfast_base PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 include(cmake/Client.cmake)
 if(HOLDFAST_CLIENT_ONLY)
@@ -121,7 +121,7 @@ add_custom_target(holdfast_commit BYPRODUCTS ${PROJECT_BINARY_DIR}/commit.cpp VE
           -P ${PROJECT_SOURCE_DIR}/cmake/Commit.cmake)
 target_sources(holdfast_cli PRIVATE ${PROJECT_BINARY_DIR}/commit.cpp)
 
-add_executable(holdfast src/main.cpp)
+add_executable(holdfast ${HOLDFAST_SRC}/main.cpp)
 target_link_libraries(holdfast PRIVATE holdfast::cli)
 holdfast_use_jemalloc(holdfast)
 

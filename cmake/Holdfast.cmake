@@ -27,6 +27,7 @@ if(PROJECT_IS_TOP_LEVEL)
   # and then writes one that the loader refuses, depending on the size of the code (its issue 1151).
 endif()
 
+include(${CMAKE_CURRENT_LIST_DIR}/Mutants.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/Units.cmake)
 
 add_library(holdfast_flags INTERFACE)
@@ -66,7 +67,7 @@ endif()
 function(holdfast_module name)
   cmake_parse_arguments(ARG "LAB" "" "DEPENDS;LINK;APART" ${ARGN})
   list(TRANSFORM ARG_DEPENDS PREPEND holdfast::)
-  set(root ${PROJECT_SOURCE_DIR}/src)
+  set(root ${HOLDFAST_SRC})
   if(ARG_LAB)
     set(root ${PROJECT_SOURCE_DIR}/lab)
   endif()
@@ -99,6 +100,7 @@ endfunction()
 # Names files that need libraries which the C++ client does not need. They get an object file of
 # their own, so that the linker leaves them out of a program that only uses the client.
 function(holdfast_not_in_client)
+  list(TRANSFORM ARGN PREPEND ${HOLDFAST_SRC}/)
   set_source_files_properties(${ARGN} PROPERTIES
     UNITY_GROUP not_in_client HEADER_FILE_ONLY ${HOLDFAST_CLIENT_ONLY})
 endfunction()

@@ -39,6 +39,7 @@ FURTHER = {
     "scripts/check-release": "packages",
     "scripts/lint": "lint",
     "scripts/linters": "lint",
+    "scripts/mutants": "lint",
 }
 # The tests of these modules compare a page with the code.
 READERS = {"checking.md": "commands", "errors.md": "resp", "commands.md": "cli", "log-format.md": "storage",

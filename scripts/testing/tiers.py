@@ -63,7 +63,9 @@ def ctest(preset: str, label: str) -> str:
 
 
 def text_checks(*names: str) -> list[Stage]:
-    return [Stage(f"check {name}", f"scripts/check-{name}") for name in names]
+    """Returns the named checks, and that of the mutants, which any change in src/ can outdate."""
+    named = [Stage(f"check {name}", f"scripts/check-{name}") for name in names]
+    return [*named, Stage("check mutants", "scripts/mutants check")]
 
 
 class Plan:

@@ -7,10 +7,9 @@
 
 namespace holdfast {
 
-// Deliberate bugs that test the tests: the simulator and the explorer must find each of them. They
-// exist only in builds with HOLDFAST_PLANTED_BUGS, where one bug at a time can be switched on. In
-// all other builds planted() is false at compile time, and the compiler removes the code of the
-// bugs.
+// Deliberate bugs that test the tests: the simulator and the explorer must find each of them. This
+// file only names them; their code is in lab/mutants. A build with HOLDFAST_PLANTED_BUGS compiles a
+// copy of the source with that code, and one bug at a time can be switched on there.
 enum class Bug : std::uint8_t {
   kNone,
   // raft

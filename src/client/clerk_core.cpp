@@ -5,7 +5,6 @@
 
 #include "base/check.hpp"
 #include "base/integer.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::client {
 
@@ -102,7 +101,6 @@ ClerkCore::Action ClerkCore::send(Instant now, Stage stage, std::vector<std::str
 // The ACK lets the cluster forget the replies of all earlier requests. They are no longer needed,
 // because a clerk runs one command at a time.
 ClerkCore::Action ClerkCore::send_request(Instant now) {
-  if (planted(Bug::kRetryUnderNewNumber) && group_.may_be_executed()) ++request_;
   group_.sent();
   std::vector<std::string> args;
   if (kind_ == Kind::kWrite) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::client {
 
@@ -39,7 +38,7 @@ Group::Verdict Group::admit(const Address& address, std::optional<std::uint64_t>
   if (*cluster == 0) return node.verdict.emplace(Verdict::kUnborn);
   if (*cluster == cluster_) foreign_rounds_ = 0;
   if (*cluster != cluster_ && is_named) foreign_cluster_ = *cluster;
-  const bool is_member = *cluster == cluster_ || planted(Bug::kForeignNodeAccepted);
+  const bool is_member = *cluster == cluster_;
   return node.verdict.emplace(is_member ? Verdict::kMember : Verdict::kForeign);
 }
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::client {
@@ -34,7 +33,7 @@ void Link::log_in(const Access& access) {
 }
 
 void Link::notice_hangs(Duration time, std::function<void()> while_waiting) {
-  hang_time_ = planted(Bug::kHungNodeAwaited) ? Duration::max() : time;
+  hang_time_ = time;
   while_waiting_ = std::move(while_waiting);
 }
 

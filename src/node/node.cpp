@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "config/memory_limit.hpp"
 #include "replica/local_reads.hpp"
 
@@ -229,7 +228,6 @@ bool Node::write_log() {
     return true;
   }
   if (!batches.empty()) node_.environment.write_log(std::move(batches));
-  if (planted(Bug::kReportedBeforeWritten)) log_persisted(last);
   return false;
 }
 

@@ -6,7 +6,6 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::raft {
 
@@ -49,9 +48,8 @@ Core::Core(Config config, Restored restored, Instant now)
   CHECK(log_.last_term() <= term());
   reset_election_timer(now);
   // This node may have promised a lease before it restarted.
-  const bool has_run_before = term() > Term() && !planted(Bug::kLeaseForgotten);
-  const bool had_other_setting =
-      config_.lease_reads_may_change && !is_quorum_alone() && !planted(Bug::kPromiseNeedsSetting);
+  const bool has_run_before = term() > Term();
+  const bool had_other_setting = config_.lease_reads_may_change && !is_quorum_alone();
   if ((config_.lease_reads || had_other_setting) && has_run_before)
     promised_until_ = now + config_.election_timeout_min;
   // No other node can lead. But a leader that has removed itself may still rely on the promise.

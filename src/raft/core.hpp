@@ -6,7 +6,6 @@
 #include <set>
 #include <variant>
 
-#include "base/planted.hpp"
 #include "base/prng.hpp"
 #include "raft/durability.hpp"
 #include "raft/effects.hpp"
@@ -330,7 +329,7 @@ class Core {
   void broadcast_heartbeat(Instant now);
   void begin_round(Instant now);
   void ask_for_reads(Instant now);
-  void extend_lease(Instant now, Progress& peer, const HeartbeatResponse& response);
+  void extend_lease(Progress& peer, const HeartbeatResponse& response);
   void send_heartbeat(Instant now, NodeId to, Progress& peer);
   void maybe_advance_commit();
   void maybe_finish_transfer(NodeId peer);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::raft {
 
@@ -14,7 +13,6 @@ constexpr std::size_t kHeldMax = 1024;  // messages; a disk that hangs must not 
 
 void Durability::hard_state_changed(const HardState& hard_state) {
   next_.hard_state = hard_state;
-  if (planted(Bug::kVoteNotPersisted)) next_.hard_state->voted_for = NodeId();
   hard_state_ticket_ = next_.ticket;
 }
 
@@ -27,7 +25,6 @@ void Durability::entry_appended(Index index, std::size_t bytes) {
 
 void Durability::log_truncated(Index first) {
   durable_index_ = std::min(durable_index_, first.prev());
-  if (planted(Bug::kLateCompletionCounts)) return;
   for (Write& write : writing_) write.last = std::min(write.last, first.prev());
 }
 

@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -13,7 +12,7 @@ namespace {
 // Whether a log that ends with `last` has all entries that this node may have acknowledged before
 // it lost its disk.
 bool covers_lost_entries(const Position& last, const HardState& state) {
-  return is_up_to_date(last, state.votes_from) || planted(Bug::kEmptyNodeVotes);
+  return is_up_to_date(last, state.votes_from);
 }
 }  // namespace
 
@@ -51,7 +50,6 @@ void Core::become_follower(Instant now, Term term, NodeId leader) {
   }
   // There is one vote per term (Raft §5.2), so a change of the role keeps the vote.
   if (term > hard_state_.term) set_term(term, NodeId());
-  if (planted(Bug::kVoteForgottenOnStepDown)) hard_state_.voted_for = NodeId();
   if (was_leader) trace("stepped down in term " + std::to_string(term.value()));
   role_.emplace<Follower>().leader = leader;
   // The election timer of a follower continues. Only a leader's message or a granted vote restarts
@@ -101,9 +99,7 @@ void Core::become_candidate(Instant now, bool forced) {
 
 void Core::on(Instant now, NodeId from, const VoteRequest& request) {
   const Position last{request.last_index, request.last_term};
-  const bool log_ok =
-      (is_up_to_date(last, log_.last()) && covers_lost_entries(last, hard_state_)) ||
-      planted(Bug::kVoteForStaleLog);
+  const bool log_ok = is_up_to_date(last, log_.last()) && covers_lost_entries(last, hard_state_);
   if (request.pre) {
     const bool granted = request.term > term() && log_ok && !hears_leader(now);
     // A refusal contains our term, so that a candidate with an older term learns it.
@@ -128,8 +124,7 @@ void Core::on(Instant now, NodeId from, const VoteRequest& request) {
     election_deadline_ += 2 * durability_.write_time();  // as the candidate itself waits
   }
   // The vote must be on disk before it is sent. Otherwise this node could vote again after a crash.
-  send(from, VoteResponse{.term = term(), .granted = granted},
-       planted(Bug::kVoteBeforeDisk) ? Ticket() : durability_.hard_state_ticket());
+  send(from, VoteResponse{.term = term(), .granted = granted}, durability_.hard_state_ticket());
 }
 
 void Core::on(Instant now, NodeId from, const VoteResponse& response) {

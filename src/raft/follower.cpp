@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/planted.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -47,8 +46,7 @@ void Core::on(Instant now, NodeId from, const AppendRequest& request) {
   if (is_disk_behind() && !request.entries.empty()) return;  // the leader sends them again
   // Entries before the base of our log are committed, and therefore equal to the leader's.
   const bool fits = log_.term_at(request.prev_index) == request.prev_term ||
-                    request.prev_index < log_.base().index ||
-                    (planted(Bug::kLogsMerged) && request.prev_index <= log_.last_index());
+                    request.prev_index < log_.base().index;
   if (!fits) return refuse_append(from, request.prev_index);
   // Entries are removed only if they conflict with the request. A late and shorter request must not
   // remove the entries after its own.
@@ -57,19 +55,16 @@ void Core::on(Instant now, NodeId from, const AppendRequest& request) {
     ++index;
     if (index <= commit_index_) continue;
     const auto present = log_.term_at(index);
-    if (present == entry.term && !planted(Bug::kStaleAppendTruncates)) continue;
-    if (present && planted(Bug::kConflictKept)) continue;
+    if (present == entry.term) continue;
     if (present) truncate_from(index);
     append_to_log(entry);
   }
-  verified_ = planted(Bug::kStaleAppendTruncates) ? index : std::max(verified_, index);
+  verified_ = std::max(verified_, index);
   // Only entries that this request has proved equal may be committed. Those after them may be old
   // entries that the leader does not have.
-  const Index proved = planted(Bug::kCommitBeyondProof) ? log_.last_index() : index;
-  commit_to(std::max(commit_index_, std::min(request.commit, proved)));
-  send(
-      from, AppendResponse{.term = term(), .accepted = true, .match = index},
-      planted(Bug::kAckBeforeDisk) ? durability_.hard_state_ticket() : durability_.newest_ticket());
+  commit_to(std::max(commit_index_, std::min(request.commit, index)));
+  send(from, AppendResponse{.term = term(), .accepted = true, .match = index},
+       durability_.newest_ticket());
 }
 
 void Core::truncate_from(Index index) {
@@ -83,19 +78,16 @@ void Core::refuse_append(NodeId leader, Index prev_index) {
   send(leader,
        AppendResponse{
            .term = term(), .rejected = prev_index, .last = last, .runs = log_.runs_until(last)});
-  const Index kept = std::max(commit_index_, verified_);
-  if (planted(Bug::kCommittedTruncated) && kept < log_.last_index()) truncate_from(kept.next());
 }
 
 void Core::on(Instant now, NodeId from, const Heartbeat& heartbeat) {
   if (!follow(now, from)) return;
   // The leader names only entries that this node has acknowledged.
-  if (heartbeat.commit > log_.last_index() && !planted(Bug::kHeartbeatCommitBeyondMatch)) {
+  if (heartbeat.commit > log_.last_index()) {
     has_forgotten_ = true;
     return trace("this node lacks log entries that it had acknowledged");
   }
-  const Index proved = planted(Bug::kHeartbeatCommitBeyondMatch) ? log_.last_index() : verified_;
-  commit_to(std::max(commit_index_, std::min(heartbeat.commit, proved)));
+  commit_to(std::max(commit_index_, std::min(heartbeat.commit, verified_)));
   // The answer waits until our term is on disk, but never for entries. Otherwise a node with a slow
   // disk would look dead.
   Duration promise{};

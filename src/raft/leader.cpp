@@ -6,7 +6,6 @@
 
 #include "base/check.hpp"
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -136,9 +135,7 @@ void Core::begin_round(Instant now) {
 
 void Core::send_heartbeat(Instant now, NodeId to, Progress& peer) {
   // The peer may commit only entries that it has acknowledged. Later ones may differ from ours.
-  const Index commit = planted(Bug::kHeartbeatCommitBeyondMatch)
-                           ? commit_index_
-                           : std::min(commit_index_, peer.match());
+  const Index commit = std::min(commit_index_, peer.match());
   peer.commit_sent = std::max(peer.commit_sent, commit);
   const Round round = std::get<Leader>(role_).round;
   peer.heartbeat_sent(round, now);
@@ -234,7 +231,7 @@ void Core::on(Instant now, NodeId from, const HeartbeatResponse& response) {
   Progress& peer = found->second;
   peer.heard(now, response.received);
   peer.heartbeat_answered(response.round, now);
-  extend_lease(now, peer, response);
+  extend_lease(peer, response);
   if (const auto match_term = log_.term_at(peer.match());
       match_term && response.received < peer.match()) {
     // The peer restarted. It still has the entries, but does not know that they are equal to ours.
@@ -264,8 +261,7 @@ Index Core::match_of(NodeId node) const {
 }
 
 Index Core::stored_index() const {
-  const Index own =
-      planted(Bug::kOwnDiskNotAwaited) ? log_.last_index() : durability_.durable_index();
+  const Index own = durability_.durable_index();
   return membership().reached_by_quorum(
       [&](NodeId node) { return node == id() ? own : match_of(node); });
 }
@@ -287,11 +283,10 @@ void Core::note_receipt(NodeId peer, Index received) {
 void Core::maybe_advance_commit() {
   if (!is_leader()) return;
   Index majority = stored_index();
-  if (commit_limit_ && !planted(Bug::kCommitIgnoresHolder))
-    majority = std::min(majority, *commit_limit_);
+  if (commit_limit_) majority = std::min(majority, *commit_limit_);
   // Entries of earlier terms are committed only together with a later one of our term (Raft §5.4.2,
   // figure 8).
-  const bool ours = log_.term_at(majority) == term() || planted(Bug::kCommitOldTerm);
+  const bool ours = log_.term_at(majority) == term();
   if (majority <= commit_index_ || !ours) return;
   commit_to(majority);
   maybe_grant_reads();
@@ -339,7 +334,7 @@ void Core::maybe_finish_transfer(NodeId peer) {
   auto* leader = std::get_if<Leader>(&role_);
   if (!leader || !leader->transfer || leader->transfer->target != peer) return;
   if (leader->transfer->is_timeout_now_sent || match_of(peer) != log_.last_index()) return;
-  if (commit_limit_ && !planted(Bug::kTransferKeepsLeases)) return;
+  if (commit_limit_) return;
   leader->transfer->is_timeout_now_sent = true;
   leader->lease_is_void = true;
   send(peer, TimeoutNow{.term = term()});

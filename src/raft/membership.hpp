@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::raft {
 
@@ -64,7 +63,6 @@ struct Membership {
   template <std::invocable<NodeId> ValueOf>
   auto reached_by_quorum(ValueOf value_of) const {
     const auto by_new = reached_by_majority(&Member::votes, value_of);
-    if (planted(Bug::kJointIgnoresOld)) return by_new;
     return std::min(by_new, reached_by_majority(&Member::voted, value_of));
   }
   // The membership at the end of the joint phase.
@@ -77,18 +75,13 @@ struct Membership {
   auto reached_by_majority(bool Member::*is_counted, ValueOf value_of) const {
     std::vector<decltype(value_of(NodeId()))> values;
     values.reserve(members.size());
-    std::size_t voters = 0;
     for (const Member& member : members) {
-      if (member.*is_counted) ++voters;
-      if (member.*is_counted || planted(Bug::kRemovedNodeVotes)) {
-        values.push_back(value_of(member.id));
-      }
+      if (member.*is_counted) values.push_back(value_of(member.id));
     }
-    if (voters == 0) return decltype(value_of(NodeId())){};
+    if (values.empty()) return decltype(value_of(NodeId())){};
     std::ranges::sort(values, std::greater{});
-    const std::size_t majority = voters / 2 + (planted(Bug::kQuorumTooSmall) ? 0 : 1);
-    // With the planted bug a single voter would have a majority of zero, which is no valid index.
-    return values[std::max<std::size_t>(majority, 1) - 1];
+    const std::size_t majority = values.size() / 2 + 1;
+    return values[majority - 1];
   }
 };
 

@@ -14,7 +14,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -80,11 +79,11 @@ std::expected<Index, Refusal> Core::change_membership(Instant now, const Members
   // membership in its log will last. (With single-server changes this rule is needed for safety:
   // without it two leaders could use majorities that have no node in common, a bug that Ongaro
   // published in 2015.)
-  if (commit_index_ < leader->term_start && !planted(Bug::kChangeBeforeNoop)) {
+  if (commit_index_ < leader->term_start) {
     return std::unexpected(Refusal::kNotYet);
   }
   const bool is_changing = membership().is_joint() || memberships_.current_index() > commit_index_;
-  if (is_changing && !planted(Bug::kChangeMadeTwice)) return std::unexpected(Refusal::kChanging);
+  if (is_changing) return std::unexpected(Refusal::kChanging);
   const Membership next = joint(membership(), target);
   // answers() is also true for a peer that was added just now and has never answered.
   const auto is_alive = [&](NodeId node) {

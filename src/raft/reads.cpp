@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/planted.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -51,9 +50,8 @@ void Core::on(Instant, NodeId from, const ReadIndexRequest& request) {
   if (!leader) return send(from, ReadIndexResponse{.term = term(), .read_id = request.read_id});
   PendingRead read{.from = from, .read_id = request.read_id, .index = {}, .round = {}};
   const bool is_confirmed =
-      membership().has_quorum([&](NodeId node) { return node == id() || node == from; }) ||
-      planted(Bug::kAnyQuestionIsVote);
-  const bool knows_commit = commit_index_ >= leader->term_start || planted(Bug::kVoteBeforeNoop);
+      membership().has_quorum([&](NodeId node) { return node == id() || node == from; });
+  const bool knows_commit = commit_index_ >= leader->term_start;
   if (!is_confirmed || !knows_commit) return leader->reads.push_back(read);
   read.index = commit_index_;
   answer_read(read, true);
@@ -63,10 +61,8 @@ void Core::on(Instant now, NodeId from, const ReadIndexResponse& response) {
   // A request gets one answer, from the leader to which it was sent. Others are late or repeated.
   auto* follower = std::get_if<Follower>(&role_);
   if (!follower || follower->leader != from) return;
-  auto& asked = follower->reads_asked;
-  const bool any = planted(Bug::kLateReadAnswerTaken) && !asked.empty();
-  const std::uint64_t read_id = any ? *asked.rbegin() : response.read_id;
-  if (asked.erase(read_id) == 0) return;
+  const std::uint64_t read_id = response.read_id;
+  if (follower->reads_asked.erase(read_id) == 0) return;
   if (response.granted) {
     // A heartbeat would commit only what this node has on disk, which takes another round trip.
     commit_to(std::max(commit_index_, std::min(response.index, verified_)));
@@ -81,7 +77,7 @@ void Core::on(Instant now, NodeId from, const ReadIndexResponse& response) {
 // Extends the lease (Thesis §6.4.1). A promise counts from the time when the heartbeat was sent,
 // not from the time when the answer arrived: a leader that was paused in between would believe an
 // old answer to be new.
-void Core::extend_lease(Instant now, Progress& peer, const HeartbeatResponse& response) {
+void Core::extend_lease(Progress& peer, const HeartbeatResponse& response) {
   auto& leader = std::get<Leader>(role_);
   if (!config_.lease_reads || response.promise <= Duration()) return;
   const auto sent =
@@ -89,8 +85,7 @@ void Core::extend_lease(Instant now, Progress& peer, const HeartbeatResponse& re
   if (sent == leader.rounds_sent.end() || sent->round != response.round) return;
   const Duration promise = std::min(response.promise, kPromiseMax);
   const Duration lease = promise * (100 - config_.lease_drift_percent) / 100;
-  const Instant from = planted(Bug::kLeaseKeptOverPause) ? now : sent->sent;
-  peer.lease_until = std::max(peer.lease_until, from + lease);
+  peer.lease_until = std::max(peer.lease_until, sent->sent + lease);
 }
 
 // The last voter of a cluster forgets its promise in a restart, so a leader that leaves has no
@@ -118,7 +113,7 @@ void Core::renew_void_lease(Instant now) {
 void Core::start_reads(Instant now) {
   auto* leader = std::get_if<Leader>(&role_);
   if (!leader || leader->reads.empty() || leader->reads.back().round) return;
-  if (commit_index_ < leader->term_start && !planted(Bug::kReadBeforeNoop)) return;
+  if (commit_index_ < leader->term_start) return;
   if (now < lease_end()) {
     std::erase_if(leader->reads, [this](PendingRead& read) {
       if (read.round) return false;
@@ -178,9 +173,9 @@ void Core::maybe_grant_reads() {
     const auto peer = leader->peers.find(node);
     return peer == leader->peers.end() ? Round() : peer->second.round_confirmed();
   });
-  const Round round = planted(Bug::kReadWithoutConfirmation) ? leader->round : confirmed;
-  const auto done = std::ranges::find_if(
-      leader->reads, [&](const PendingRead& read) { return !read.round || read.round > round; });
+  const auto done = std::ranges::find_if(leader->reads, [&](const PendingRead& read) {
+    return !read.round || read.round > confirmed;
+  });
   for (auto read = leader->reads.begin(); read != done; ++read) answer_read(*read, true);
   if (done == leader->reads.begin()) return;
   leader->reads.erase(leader->reads.begin(), done);

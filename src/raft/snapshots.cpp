@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -13,9 +12,7 @@ SnapshotMeta Core::meta_at(Index index) const {
   CHECK(index <= commit_index_ && index >= snapshot_.index);
   const auto term_there = log_.term_at(index);
   CHECK(term_there.has_value());
-  const Term term = planted(Bug::kSnapshotWrongTerm) ? this->term() : *term_there;
-  if (planted(Bug::kSnapshotWithoutMembership)) return {{index, term}, {}};
-  return {{index, term}, memberships_.at(index)};
+  return {{index, *term_there}, memberships_.at(index)};
 }
 
 void Core::compact(Index last, std::size_t bytes_for_peers, Index needed,
@@ -76,8 +73,7 @@ bool Core::install(Instant, const SnapshotMeta& snapshot) {
   if (is_newer) {
     // If our log contains the snapshot's last entry, the entries after it are kept. Any other log
     // is shorter than the snapshot or conflicts with it, and is dropped.
-    const bool is_ahead = log_.term_at(last.index) == last.term ||
-                          (planted(Bug::kConflictKeptBehindSnapshot) && log_.term_at(last.index));
+    const bool is_ahead = log_.term_at(last.index) == last.term;
     if (is_leader() && !is_ahead) {
       fault_ =
           "this leader lacks entry " + std::to_string(last.index.value()) + ", which is committed";

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "kv/state/eviction.hpp"
 
 namespace holdfast::replica {
@@ -25,15 +24,13 @@ void DataLimit::set_limits(Instant now, const MemoryLimits& limits) {
 std::uint64_t DataLimit::own_bytes() const {
   const kv::Eviction& eviction = machine_.eviction();
   if (!eviction.settings().has_policy() || eviction.is_suspended()) return 0;
-  const std::uint64_t bytes = share_of(limits_.maxmemory);
-  return planted(Bug::kBuffersEvictKeys) ? bytes - std::min(heap_bytes_, bytes / 2) : bytes;
+  return share_of(limits_.maxmemory);
 }
 
 kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
   // A key shares its memory with its copies only until a node loads them from a snapshot.
   if (limits_.heap_bytes_max != 0 && kv::has(machine_.rules(), kv::feature::kStateMemory))
     heap_bytes = std::max(heap_bytes, machine_.memory());
-  heap_bytes_ = heap_bytes;
   const std::uint64_t footprint = machine_.footprint();
   const auto footprint_at = [&](std::uint64_t limit, std::uint64_t used) {
     return kv::MemoryBudget::of(limit, used, footprint).footprint_max;

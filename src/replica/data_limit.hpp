@@ -43,7 +43,6 @@ class DataLimit {
   const raft::Core& core_;
   MemoryLimits limits_;
   std::map<NodeId, MemberLimit> peers_;
-  std::uint64_t heap_bytes_ = 0;  // only for a planted bug
 };
 
 }  // namespace holdfast::replica

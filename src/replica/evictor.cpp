@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.hpp"
-
 namespace holdfast::replica {
 
 namespace {
@@ -135,9 +133,8 @@ std::size_t Evictor::write_room() {
   for (const kv::Cache& cache : machine_.eviction().caches()) {
     const auto [bytes, target, ceiling] = fill_of(cache);
     if (ceiling == 0) continue;
-    const bool has_grown = cache.number >= bytes_before_.size()
-                               ? planted(Bug::kShrinkingHoldsWrites)
-                               : bytes >= bytes_before_[cache.number];
+    const bool has_grown =
+        cache.number < bytes_before_.size() && bytes >= bytes_before_[cache.number];
     if (bytes >= ceiling && has_grown && bytes_being_evicted(cache) > 0) return 0;
     const std::uint64_t free = ceiling - std::min(bytes, ceiling);
     room = std::min(room, std::max(free / kGrowthPerLogByte, kWriteRoomMin));

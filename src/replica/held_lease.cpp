@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.hpp"
-
 namespace holdfast::replica {
 
 void HeldLease::notice_term() {
@@ -14,7 +12,7 @@ void HeldLease::notice_term() {
 void HeldLease::receive(Instant now, NodeId from, const wire::LeaseGrant& grant) {
   notice_term();
   const Instant asked_at(grant.asked_at);
-  const bool is_own = grant.process == process_ || planted(Bug::kLeaseOutlivesProcess);
+  const bool is_own = grant.process == process_;
   if (grant.term != core_.term() || from != core_.leader() || !is_own || asked_at > now) return;
   if (grant.asked_at > Duration()) {
     if (asked_at <= tenure_.answered) return;
@@ -63,15 +61,11 @@ void HeldLease::step(Instant now) {
 // The voters of a newer membership may not have promised anything.
 Instant HeldLease::end() const {
   const wire::LeaseGrant& grant = tenure_.grant;
-  const bool has_entries =
-      core_.verified_index() >= grant.index || planted(Bug::kLeaseUsedBeforeIndex);
-  const bool has_same_members =
-      core_.membership_index() <= grant.index || planted(Bug::kLeaseOutlivesMembers);
+  const bool has_entries = core_.verified_index() >= grant.index;
+  const bool has_same_members = core_.membership_index() <= grant.index;
   if (grant.term != core_.term() || !has_entries || !has_same_members || core_.fault()) return {};
   if (grant.lasts <= Duration()) return {};
-  const Instant begin =
-      planted(Bug::kLeaseCountsFromGrant) ? tenure_.granted_at : Instant(grant.asked_at);
-  return begin + grant.lasts;
+  return Instant(grant.asked_at) + grant.lasts;
 }
 
 std::uint64_t HeldLease::earliest_ms(Instant now) const {

@@ -6,8 +6,6 @@
 #include <optional>
 #include <ranges>
 
-#include "base/planted.hpp"
-
 namespace holdfast::replica {
 
 namespace {
@@ -39,7 +37,7 @@ void LeaseGrants::receive(Instant now, NodeId from, const wire::LeaseRequest& re
                           std::uint64_t cluster_ms) {
   notice_term();
   if (request.term != term_ || request.received > core_.log().last_index()) return;
-  const Holder holder{from, planted(Bug::kLeaseOutlivesProcess) ? 0 : request.process};
+  const Holder holder{from, request.process};
   if (const auto held = leases_.find(holder); held != leases_.end()) {
     held->second.received = std::max(held->second.received, request.received);
     if (request.returned_at >= held->second.asked_at) leases_.erase(held);
@@ -67,9 +65,9 @@ Duration LeaseGrants::grant(Instant now, const Holder& holder, const wire::Lease
   };
   // The promise of this node must not outlast the one that it keeps after a restart.
   Instant end = now + std::min(shortened(config.election_timeout_min), kGrantMax);
-  if (!planted(Bug::kGrantOutlastsPromises)) end = std::min(end, core_.lease_end());
+  end = std::min(end, core_.lease_end());
   if (end <= now || !may_hold(now, holder.first)) return {};
-  if (!planted(Bug::kGrantorVotesEarly)) core_.promise(end);
+  core_.promise(end);
   Lease& lease = leases_[holder];
   lease = {.asked_at = std::max(lease.asked_at, request.asked_at),
            .end = std::max(lease.end, end),

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/planted.hpp"
-
 namespace holdfast::replica {
 
 LocalReads::LocalReads(raft::Core& core, const kv::StateMachine& machine, ClusterClock& clock,
@@ -58,7 +56,7 @@ std::optional<std::uint64_t> LocalReads::admit(Instant now, const kv::Call& read
   const bool may_see_expiry = is_barrier
                                   ? machine_.next_expiry_ms().value_or(UINT64_MAX) <= latest_ms
                                   : machine_.may_see_due_key(read, latest_ms);
-  if (may_see_expiry && !planted(Bug::kLocalReadIgnoresTime)) return std::nullopt;
+  if (may_see_expiry) return std::nullopt;
   if (is_complete) {
     complete_in_ = core_.term();
     complete_ms_ = earliest_ms;

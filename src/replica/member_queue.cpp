@@ -4,7 +4,6 @@
 #include <expected>
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {
@@ -131,7 +130,7 @@ std::expected<Membership, std::string> with_joining_node(Membership membership,
   if (member->directory != request.directory) {
     if (auto objection = check_address(request, membership)) return std::unexpected(*objection);
     member->joins = !request.stays_learner;
-    if (member->votes && !planted(Bug::kEmptyFolderCounts)) {
+    if (member->votes) {
       if (auto others = without(membership, request.node); !others) return others;
       member->votes = false;
       return membership;

@@ -4,7 +4,6 @@
 #include <span>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "kv/core/call.hpp"
 #include "kv/core/string_items.hpp"
 #include "kv/index/indexer.hpp"
@@ -65,7 +64,6 @@ std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::C
 // A local read follows the earlier reads of its client. It joins their group and needs no request
 // of its own, so that a client which never pauses does not keep asking the leader.
 std::vector<ReadQueue::Read>& ReadQueue::place_for_local(std::uint64_t client) {
-  if (planted(Bug::kLocalReadOvertakesRead)) return ready_;
   const std::uint64_t last = last_group_of(client);
   if (last == next_group_ && !unrequested_.empty()) return unrequested_;
   const auto after = std::ranges::upper_bound(groups_, last, {}, &Group::number);
@@ -143,7 +141,7 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
   while (!groups_.empty()) {
     Group& group = groups_.front();
     const bool is_applied = group.index <= state.applied_index();
-    if (!group.index || (!is_applied && !planted(Bug::kReadBeforeApplied))) break;
+    if (!group.index || !is_applied) break;
     fresh_at_ = std::max(fresh_at_.value_or(group.asked), group.asked);
     cluster_time_ms_ = group.time_ms;
     answer(group, state);

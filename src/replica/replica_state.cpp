@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/eviction.hpp"
 #include "replica/own_results.hpp"
@@ -23,13 +22,6 @@ constexpr Duration kApplyTimeMax = std::chrono::milliseconds(3);
 // The client in the key of a write that only moves the cluster time on. No connection has it.
 constexpr std::uint64_t kExpiryClient = UINT64_MAX - 1;
 
-kv::Limits limits_of(const Config& config, Index restored) {
-  kv::Limits limits = config.limits;
-  if (planted(Bug::kSessionLostAtRestart) && restored) limits.session_ttl_ms = 0;
-  if (planted(Bug::kSessionLimitsDiffer)) limits.session_ttl_ms /= config.raft.id.value();
-  return limits;
-}
-
 kv::StateMachine first_state(InitialState& initial, kv::Limits limits) {
   return initial.state ? std::move(*initial.state) : kv::StateMachine(limits);
 }
@@ -40,7 +32,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
                       Instant start)
     : config(std::move(c)),
       core(config.raft, std::move(restored), start),
-      machine(first_state(initial, limits_of(config, core.log().last_index()))),
+      machine(first_state(initial, config.limits)),
       disk(config),
       writes(config.raft.id, nonce, config),
       reads(nonce, config),
@@ -291,7 +283,6 @@ void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {
 
 // The time on which the wall clocks of the voters agree; zero if it is not known.
 std::uint64_t Replica::State::agreed_unix_ms() const {
-  if (planted(Bug::kOwnClockTrusted)) return wall_clocks.of(core.id(), now);
   return wall_clocks.agreed_ms(now, core.membership());
 }
 

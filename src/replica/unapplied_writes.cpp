@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/checksum.hpp"
-#include "base/planted.hpp"
 #include "kv/request/key_reach.hpp"
 #include "kv/store/index_definitions.hpp"
 #include "search/definition.hpp"
@@ -38,7 +37,7 @@ bool UnappliedWrites::may_change(const kv::Call& read, Index last) {
   bool is_any_written = false;
   const bool is_bounded =
       kv::for_each_read_key(read, [&](std::string_view key) { is_any_written |= is_written(key); });
-  return !is_bounded || (is_any_written && !planted(Bug::kLocalReadIgnoresEntries));
+  return !is_bounded || is_any_written;
 }
 
 // Returns false if one of the entries may change any key.
@@ -80,7 +79,7 @@ bool UnappliedWrites::writes_documents_of(const kv::Call& search, Index last) {
     if (bytes > kSearchedLogBytesMax) return true;
     kv::for_each_written_key(commands_in(entry), words_, note);
   }
-  return is_covered && !planted(Bug::kLocalSearchIgnoresEntries);
+  return is_covered;
 }
 
 }  // namespace holdfast::replica

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "base/reserve.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
@@ -202,7 +201,7 @@ void WriteQueue::expire(Instant now) {
   for (; given_up_ < numbered_.size(); ++given_up_) {
     Write& write = numbered_[given_up_];
     if (end_of(write.deadline) > now) return;
-    finish(write, planted(Bug::kUnknownCalledFailed) ? not_executed() : unknown_outcome());
+    finish(write, unknown_outcome());
     write.key.reset();
     if (!renumbering_) waiting_since_.reset();
     renumbering_ = true;
@@ -210,11 +209,6 @@ void WriteQueue::expire(Instant now) {
   while (!waiting_.empty() && end_of(waiting_.front().deadline) <= now) {
     Write& write = waiting_.front();
     finish(write, not_executed());
-    if (planted(Bug::kRefusedButKept)) {
-      write.key.emplace();
-      write.deadline = Instant::max();
-      break;
-    }
     bytes_ -= cost(write);
     waiting_.pop_front();
   }

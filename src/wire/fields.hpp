@@ -9,7 +9,6 @@
 
 #include "base/checksum.hpp"
 #include "base/codec.hpp"
-#include "base/planted.hpp"
 #include "wire/messages.hpp"
 
 // For each type of message, a function fields() lists the fields in their order on the wire. With a
@@ -126,7 +125,7 @@ class FieldReader {
     if (!in_.ok() || size > payloads_.size()) return in_.fail();
     const auto bytes = payloads_.substr(0, size);
     payloads_.remove_prefix(size);
-    if (checksum(bytes) != sum && !planted(Bug::kFrameChecksumSkipped)) {
+    if (checksum(bytes) != sum) {
       damaged_ = true;
       return;
     }

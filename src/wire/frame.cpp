@@ -3,7 +3,6 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/codec.hpp"
-#include "base/planted.hpp"
 #include "base/reserve.hpp"
 #include "wire/message_codec.hpp"
 
@@ -206,7 +205,7 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_me
   const std::size_t fields_bytes = head.u32();
   const std::size_t payload_bytes = head.u32();
   const bool lengths_whole = head.u32() == lengths_checksum(unread);
-  if (!lengths_whole && !planted(Bug::kFrameChecksumSkipped)) {
+  if (!lengths_whole) {
     return std::unexpected(FrameError::kDamaged);
   }
   const std::uint64_t sum = head.u64();
@@ -218,7 +217,7 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_me
   const auto fields = unread.substr(kFrameHead, fields_bytes);
   const auto payloads = unread.substr(kFrameHead + fields_bytes, payload_bytes);
   const bool whole = fields_checksum(fields, static_cast<std::uint32_t>(payload_bytes)) == sum;
-  if (!whole && !planted(Bug::kFrameChecksumSkipped)) {
+  if (!whole) {
     return std::unexpected(FrameError::kDamaged);
   }
   if (payloads.size() < payload_bytes) {

@@ -9,7 +9,7 @@ from harness import ROOT
 from harness.marks import shapeless
 
 pytestmark = shapeless("no server runs")
-TEXT_CHECKS = ["check-docs", "check-format", "check-layers", "lint --no-tidy"]
+TEXT_CHECKS = ["check-docs", "check-format", "check-layers", "lint --no-tidy", "mutants check"]
 
 
 @pytest.fixture
@@ -19,7 +19,7 @@ def run_tier(tmp_path):
         (tmp_path / "tests").mkdir()
         shutil.copytree(ROOT / "scripts/testing", tmp_path / "scripts/testing")
         shutil.copy(ROOT / "scripts/test", tmp_path / "scripts")
-        for name in ("setup", "lint", "check-docs", "check-format", "check-layers", "check-release"):
+        for name in ("setup", "lint", "check-docs", "check-format", "check-layers", "check-release", "mutants"):
             script = tmp_path / "scripts" / name
             script.write_text(f'#!/bin/sh\necho {name} "$@" >>calls\nexit {int(name == failing)}\n')
             script.chmod(0o755)
@@ -32,7 +32,7 @@ def run_tier(tmp_path):
 @pytest.mark.parametrize("tier, failing", [("--ci", "lint"), ("--full", "check-docs"), ("--long", "check-format")])
 def test_CheckOfTextFails_NothingElseRuns(run_tier, tier, failing):
     done, (first, *others) = run_tier(tier, failing)
-    assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "3 passed, 1 failed")
+    assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "4 passed, 1 failed")
     assert (first, sorted(others)) == ("setup --text-checks", TEXT_CHECKS)
 
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/integer.hpp"
-#include "base/planted.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/requests/data_checks.hpp"
 #include "kv/request/slot_guard.hpp"
@@ -113,8 +112,6 @@ bool BlockedCommand::look(const std::optional<kv::Waiting>& how) {
 }
 
 void BlockedCommand::forward(FarRequest::Kind kind) {
-  if (planted(Bug::kStreamPositionForgotten) && !wait_->call.row->is_write())
-    wait_->words.back() = "$";
   wait_->is_far = wait_->is_trying = true;
   wait_->is_rejoining = kind == FarRequest::Kind::kWait;
   c_.services.shared.waiters.set_far(c_.client.id, true);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/requests/data_requests.hpp"
 #include "frontend/requests/multi_exec.hpp"
@@ -135,8 +134,7 @@ void CloseOrder::note_answer(const replica::Completion& completion) {
     write = std::ranges::lower_bound(pending_, request, {}, &Pending::request);
   for (; write != pending_.end() && write->request == request; ++write) {
     write->is_answered = true;
-    const bool is_unknown = completion.reply.is_error(resp::ErrorCode::kUnknownOutcome) &&
-                            !planted(Bug::kCloseEndsDoubt);
+    const bool is_unknown = completion.reply.is_error(resp::ErrorCode::kUnknownOutcome);
     const AbandonedWrites::Write entered{Stage::kSubmitted, write->slot, close_};
     if (close_ == 0) {
       if (is_unknown) doubtful_.insert(write->slot);
@@ -184,7 +182,7 @@ void CloseOrder::add_slots_of_input(const std::list<std::string>& backlog) {
 }
 
 void CloseOrder::note_close(const std::list<std::string>& backlog) {
-  if (close_ != 0 || c_.services.is_sentinel() || planted(Bug::kClosedWritesLiveOn)) return;
+  if (close_ != 0 || c_.services.is_sentinel()) return;
   close_ = abandoned().note_close();
   for (const Pending& write : pending_) {
     if (!write.is_answered) abandoned().add({Stage::kSubmitted, write.slot, close_}, c_.client.id);
@@ -193,7 +191,7 @@ void CloseOrder::note_close(const std::list<std::string>& backlog) {
     abandoned().add({Stage::kSubmitted, slot, close_}, c_.client.id);
     abandoned().remove_after_doubt({Stage::kSubmitted, slot, close_});
   }
-  if (c_.client.closing || planted(Bug::kClosedInputIgnored)) return;
+  if (c_.client.closing) return;
   slots_.clear();
   add_slots_of_input(backlog);
   remove_repeated_slots(slots_);

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/planted.hpp"
 #include "frontend/replies/reply_writer.hpp"
 #include "frontend/requests/data_checks.hpp"
 #include "frontend/requests/reporting.hpp"
@@ -26,7 +25,7 @@ bool may_write(const ConnectionContext& c, const kv::Call& call) {
 std::optional<DataRequests::Path> DataRequests::choose_path(const kv::Call& call,
                                                             bool writes) const {
   if (writes) return Path::kLog;
-  if (c_.out.replies.waiting(Path::kLog) > 0 && !planted(Bug::kReadOvertakesWrite))
+  if (c_.out.replies.waiting(Path::kLog) > 0)
     return fits_log(c_, call, c_.log_work) ? std::optional(Path::kLog) : std::nullopt;
   const bool follows_others = producer_.follows_tries() || c_.executor->reads_through_log();
   return follows_others && fits_log(c_, call, {}) ? Path::kLog : Path::kRead;

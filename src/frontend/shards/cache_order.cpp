@@ -1,6 +1,5 @@
 #include "frontend/shards/cache_order.hpp"
 
-#include "base/planted.hpp"
 #include "frontend/requests/shard_checks.hpp"
 
 namespace holdfast::frontend {
@@ -28,8 +27,7 @@ void CacheOrder::note_output(ShardSet from, bool is_cached) {
   const TrackingMode& mode = c_.client.tracking;
   if (!mode.is_on) return;
   if (is_cached || mode.broadcasts) read_ |= from;
-  if (mode.redirect == 0 && !planted(Bug::kReplyOvertakesFarInvalidation))
-    needed_ |= cached() & ~from;
+  if (mode.redirect == 0) needed_ |= cached() & ~from;
 }
 
 void CacheOrder::begin_parts(std::uint64_t request) {
@@ -75,7 +73,7 @@ void CacheOrder::keys_dropped(ShardId shard) {
 }
 
 void CacheOrder::shard_lost(ShardId shard) {
-  if (!planted(Bug::kRelayHidesGap)) keys_dropped(shard);
+  keys_dropped(shard);
   for (ShardSet* shards : {&read_, &needed_, &awaited_}) shards->reset(shard.value());
   lost_.set(shard.value());
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "base/planted.hpp"
 #include "frontend/replies/reply_writer.hpp"
 #include "frontend/shards/whole_store.hpp"
 #include "kv/core/text.hpp"
@@ -68,7 +67,7 @@ bool Dispatcher::may_add(const Route& route) const {
 }
 
 bool Dispatcher::must_follow(const Route& route) const {
-  if (under_way_ == 0 || planted(Bug::kRelayOvertakes)) return false;
+  if (under_way_ == 0) return false;
   if (has_refusal_ || version_ != router().owners_version()) return true;
   if (route.ordering != Route::Ordering::kAfterWrites) return false;
   const auto line = lines_.find(shard_for(c_, route.slot));
@@ -310,7 +309,7 @@ void Dispatcher::note_executed(const Dispatch& dispatch, const kv::Reply& reply)
   const bool is_unknown = reply.is_error(resp::ErrorCode::kUnknownOutcome);
   const auto slot = dispatch.route.slot;
   if (is_unknown) unknown_at_.insert(dispatch.shard);
-  if (!slot || (reply.is_error() && !is_unknown) || planted(Bug::kRelayOvertakes)) return;
+  if (!slot || (reply.is_error() && !is_unknown)) return;
   if (is_unknown && is_own(dispatch.shard)) doubtful_.add(SlotSpan{*slot, *slot});
   note_overtaking(dispatch.id.request, *slot, dispatch.how.may_write);
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/planted.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/requests/blocked_command.hpp"
 #include "frontend/requests/shard_checks.hpp"
@@ -12,8 +11,7 @@ namespace holdfast::frontend {
 namespace {
 
 Route::Ordering ordering_if(bool hands_over, const ConnectionContext& c) {
-  const bool is_ordered =
-      hands_over && c.settings.orders_pipelines_across_shards && !planted(Bug::kJobOvertakesData);
+  const bool is_ordered = hands_over && c.settings.orders_pipelines_across_shards;
   return is_ordered ? Route::Ordering::kAfterWrites : Route::Ordering::kBySlot;
 }
 

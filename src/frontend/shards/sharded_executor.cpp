@@ -1,6 +1,5 @@
 #include "frontend/shards/sharded_executor.hpp"
 
-#include "base/planted.hpp"
 #include "frontend/requests/data_checks.hpp"
 #include "frontend/requests/shard_checks.hpp"
 #include "kv/request/routed_request.hpp"
@@ -355,10 +354,6 @@ void ShardedExecutor::shard_lost(ShardId shard) {
   cache_.shard_lost(shard);
   subscriptions_.shard_lost(shard);
   if (shard != waits_at_) return;
-  if (planted(Bug::kIdleWaiterGetsUnknown) && blocked_.exists()) {
-    return woken(blocked_.request(),
-                 {WakeUp::Kind::kReply, kv::Reply::error(resp::ErrorCode::kUnknownOutcome, {""})});
-  }
   blocked_.wake({WakeUp::Kind::kWaitAgain});
 }
 

@@ -1,6 +1,5 @@
 #include "frontend/shards/subscription_start.hpp"
 
-#include "base/planted.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/requests/data_checks.hpp"
 #include "frontend/requests/shard_checks.hpp"
@@ -31,7 +30,7 @@ bool SubscriptionStart::admits(const ClientCall& call) {
     if (queued.local != nullptr && call.is(LocalCommand::Kind::kExec))
       note(*queued.local, views(queued.words));
   }
-  if (wanted.empty() || planted(Bug::kSubscriptionNotAnnounced)) return true;
+  if (wanted.empty()) return true;
   if (barrier_ == 0) {
     if (!c_.out.replies.empty()) return false;
     for (const auto& [kind, names] : wanted)

@@ -5,7 +5,6 @@
 #include <set>
 
 #include "base/integer.hpp"
-#include "base/planted.hpp"
 #include "base/prng.hpp"
 #include "frontend/requests/shard_checks.hpp"
 #include "kv/commands/scan_page.hpp"
@@ -84,7 +83,7 @@ kv::Reply WholeStoreRequest::scan_page() {
   std::size_t end = scan_slot_;
   while (end < kSlotCount) {
     const kv::SlotRange& range = owners_.range_of(static_cast<std::uint16_t>(end));
-    if (range.owner != shards_.front() && !planted(Bug::kScanSkipsOtherShards)) break;
+    if (range.owner != shards_.front()) break;
     end = range.last + 1U;
   }
   if (end == kSlotCount) return std::move(parts_.front());

@@ -4,7 +4,6 @@
 #include <ranges>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "kv/store/content.hpp"
 
 namespace holdfast::frontend {
@@ -269,7 +268,6 @@ void Waiters::choose_early(Queues::iterator at, std::vector<std::uint64_t>& read
 }
 
 std::size_t Waiters::remote_ahead(Queues::iterator queue) const {
-  if (planted(Bug::kRivalsIgnored)) return 0;
   return remote_.ahead_of(queue->first, queue->second.idle.begin()->first);
 }
 

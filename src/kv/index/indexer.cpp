@@ -4,7 +4,6 @@
 #include <ranges>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "kv/core/common_replies.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/databases.hpp"
@@ -204,8 +203,7 @@ std::optional<IndexedMoment> Indexer::moment_of(std::uint32_t database, const Qu
                                                 std::uint64_t turn) const {
   if (is_current(database, index)) return present(database);
   const bool is_new_enough = index.moment().turn >= std::max(turn, definitions_turn_);
-  if (index.is_in_batch() || (!is_new_enough && !planted(Bug::kSearchBeforeIndexed)))
-    return std::nullopt;
+  if (index.is_in_batch() || !is_new_enough) return std::nullopt;
   return index.moment();
 }
 

@@ -7,7 +7,6 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
-#include "base/planted.hpp"
 #include "kv/commands/estimates.hpp"
 #include "kv/compat/executors.hpp"
 #include "kv/compat/first_release.hpp"
@@ -60,7 +59,7 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
     constexpr MemoryBudget kNoRoom{.maxmemory = 1, .footprint_max = 0};
     execution.memory = batch.memory.value_or(call.limits.memory_is_full ? kNoRoom : MemoryBudget());
     execution.user = nullptr;
-    if (batch.memory && users.changed_at() && !planted(Bug::kRightsOnlyAtArrival)) {
+    if (batch.memory && users.changed_at()) {
       auto user = check_rights(users, call, rules);
       if (!user) return std::move(user.error());
       execution.user = *user;
@@ -88,14 +87,11 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
   const auto found = sources.find(batch.source);
   if (found == sources.end() || found->second.epoch != batch.epoch) return;
   SourceProgress& source = found->second;
-  if (batch.first_seq > source.next_seq && planted(Bug::kGapIgnored)) {
-    source.next_seq = batch.first_seq;
-  }
   if (batch.first_seq > source.next_seq) {
     return events.gap(batch.source, batch.epoch, source.next_seq);
   }
   const bool is_repeated = batch.first_seq + batch.count <= source.next_seq;
-  if (is_repeated && !planted(Bug::kResendAppliedTwice)) return;
+  if (is_repeated) return;
   notifier.origin = {batch.source, batch.epoch};
   Execution execution{.executor = executor_for(rules, entry_is_of_first_release),
                       .databases = databases,
@@ -128,10 +124,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
     const std::size_t offset = batch.commands.size() - in.remaining();
     get_command(in, args);
     CHECK(in.ok());
-    if (batch.first_seq + i < source.next_seq) {
-      if (planted(Bug::kResendAppliedTwice)) static_cast<void>(execute(batch, execution));
-      continue;
-    }
+    if (batch.first_seq + i < source.next_seq) continue;
     if (work_done >= work_end || events.wants_pause()) {
       pause = {.draws = execution.draws, .command = i, .command_offset = offset};
       return;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/planted.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/request/routed_request.hpp"
 #include "kv/request/slot_guard.hpp"
@@ -25,7 +24,7 @@ Reply State::execute_in_slot(const Call& call, Execution& execution) {
   Reply reply;
   if (auto refusal = check_routing(*routing, call, execution)) {
     reply = std::move(*refusal);
-  } else if (planted(Bug::kOwnerOnlyAtArrival) || guard.admits(call)) {
+  } else if (guard.admits(call)) {
     if (guard.changes_catalog()) ++shards.catalog_version;
     execution.slots = &guard;
     notifier.published_count = &shards.published;

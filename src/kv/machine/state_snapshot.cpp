@@ -2,7 +2,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "kv/machine/state.hpp"
 
 namespace holdfast::kv {
@@ -38,7 +37,6 @@ std::vector<Revisions> revisions_of(const Databases& databases) {
 
 std::vector<ScriptSource> sources_of(const State& state) {
   std::vector<ScriptSource> sources;
-  if (planted(Bug::kSnapshotWithoutScripts)) return sources;
   for (const auto& [hash, script] : state.scripts.all()) {
     sources.push_back({.used = script.used, .source = script.source});
   }
@@ -69,8 +67,7 @@ void StateMachine::begin_snapshot() {
   for (std::uint32_t number = 0; number < state.databases.count(); ++number) {
     state.databases[number].stored().begin_snapshot(number);
   }
-  const bool with_sessions = !planted(Bug::kSnapshotWithoutSessions);
-  if (with_sessions) state.sessions.begin_snapshot();
+  state.sessions.begin_snapshot();
   const std::vector<ScriptSource> scripts = sources_of(state);
   Writer out(state.first_chunks.emplace_back());
   put_chunk_kind(ChunkKind::kHeader, out);
@@ -78,7 +75,7 @@ void StateMachine::begin_snapshot() {
               .cluster_time_ms = state.cluster_time_ms,
               .session_time_ms = state.session_time_ms,
               .last_session_id = state.sessions.last_id(),
-              .sessions = with_sessions ? state.sessions.size() : 0,
+              .sessions = state.sessions.size(),
               .keys = state.databases.size(),
               .sources = state.sources,
               .databases = revisions_of(state.databases),

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/overload.hpp"
-#include "base/planted.hpp"
 #include "kv/request/transaction.hpp"
 
 namespace holdfast::kv {
@@ -30,8 +29,7 @@ bool visit_keys_written_by(const Call& call, const KeyVisitor& visit) {
   }
   const bool changes_no_key = !row.is_write() || row.group == &group::kPubsub ||
                               row.group == &group::kSessions || row.name == kSetSubscribers;
-  if (changes_no_key || (row.has(flag::kRunsScript) && planted(Bug::kLocalReadIgnoresScripts)))
-    return true;
+  if (changes_no_key) return true;
   return !row.is_internal() && visit_named_keys(call, visit);
 }
 

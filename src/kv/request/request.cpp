@@ -8,7 +8,6 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
-#include "base/planted.hpp"
 #include "base/work_meter.hpp"
 #include "kv/commands/estimates.hpp"
 #include "kv/request/executor.hpp"
@@ -46,9 +45,7 @@ MemoryGrowth growth_from_now(const Execution& execution) {
 
 // Returns the writer of feeds if their entries count for the memory of a request, and else null.
 FeedWriter* counted_feeds(const Execution& execution) {
-  const bool counts =
-      has(execution.rules, feature::kFeedMemory) && !planted(Bug::kFeedEntriesUncounted);
-  return counts ? execution.notifier.feed_writer : nullptr;
+  return has(execution.rules, feature::kFeedMemory) ? execution.notifier.feed_writer : nullptr;
 }
 
 // Executes a write, and tells `growth` about it.

@@ -1,10 +1,8 @@
 #include <algorithm>
-#include <atomic>
 #include <expected>
 #include <utility>
 
 #include "base/integer.hpp"
-#include "base/planted.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/executor.hpp"
@@ -43,10 +41,6 @@ std::expected<KeysAndArgs, Reply> split_args(Args args, const Reply& not_a_numbe
 }
 
 std::uint32_t random_seed(const Reading& reading) {
-  if (planted(Bug::kScriptSeedDiffers)) {
-    static std::atomic<std::uint32_t> runs;
-    return ++runs;
-  }
   return static_cast<std::uint32_t>(reading.context.seed ^ reading.context.seed >> 32);
 }
 

@@ -3,7 +3,6 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/integer.hpp"
-#include "base/planted.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/request.hpp"
@@ -82,7 +81,6 @@ Reply execute_in_session(const Call& call, Execution& execution) {
   if (const auto& user = execution.limits.user)
     command_fingerprint = checksum(*user, command_fingerprint);
   if (const auto* recorded = Sessions::find_reply(*session, once.request)) {
-    if (planted(Bug::kRetryAppliedTwice)) return execute_request(command, execution, call.args);
     return recorded->command == command_fingerprint ? decode_recorded(*recorded)
                                                     : request_reused(once);
   }
@@ -95,7 +93,6 @@ Reply execute_in_session(const Call& call, Execution& execution) {
   Reply reply = execute_request(command, execution, call.args);
   // The client still waits. Its node sends the same request again when there is something.
   if (command.has(flag::kBlocking) && reply.is_null()) return reply;
-  if (planted(Bug::kPopNotRecorded) && command.takes_out()) return reply;
   // The same request may be sent again when there is memory. A node whose memory is full must also
   // not fill it further with these replies.
   if (execution.is_refused_for_memory) return reply;

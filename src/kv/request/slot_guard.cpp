@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/integer.hpp"
-#include "base/planted.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
@@ -139,9 +138,6 @@ bool SlotGuard::admits_slot(std::uint16_t slot) {
   if (refusal_ || !admits_moving(slot)) return false;
   const ShardId owner = slot == kHomeSlot ? kHomeShard : shards_.slots.range_of(slot).owner;
   if (owner == shards_.own) return admits_in_session(slot);
-  if (planted(Bug::kReadsAfterRelease) && !source_ && shards_.moves.outgoing &&
-      shards_.moves.outgoing->span.contains(slot))
-    return true;
   // A client notes the new address for the slot in MOVED, so that must be one of the home shard's.
   const auto ranges = shards_.slots.ranges();
   const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);
@@ -171,9 +167,8 @@ bool SlotGuard::admits_moving(std::uint16_t slot) {
         resp::ErrorCode::kClusterDown,
         {"the keys of slot " + std::to_string(slot) + " are lost; see `holdfast doctor`"}));
   }
-  if (planted(Bug::kReadsAfterRelease) && !source_ && !moves.incoming) return true;
-  const bool waits = (moves.is_fenced(source_, slot) && !planted(Bug::kHeldWriteOvertaken)) ||
-                     moves.is_unsettled(slot, static_cast<bool>(source_));
+  const bool waits =
+      moves.is_fenced(source_, slot) || moves.is_unsettled(slot, static_cast<bool>(source_));
   return !waits || refuse(Reply::refused({.kind = Refusal::Kind::kMoving, .slot = slot}));
 }
 

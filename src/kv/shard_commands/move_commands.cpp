@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/planted.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/number_floor.hpp"
 #include "kv/request/state_limits.hpp"
@@ -76,11 +75,6 @@ Reply apply_move(Execution& execution, const FreezeMove& freeze) {
 Reply apply_move(Execution& execution, const ReleaseMove& release) {
   ShardState& shards = execution.shards;
   const Keyspace& keyspace = execution.databases[0];
-  if (planted(Bug::kReleaseAfterAbort) &&
-      !find_outgoing(execution, release.step, MovePhase::kFrozen)) {
-    shards.moves.outgoing = {release.step, release.span, release.to, MovePhase::kFrozen,
-                             mark_of_slots(keyspace, release.span)};
-  }
   Outgoing* step = find_outgoing(execution, release.step, MovePhase::kFrozen);
   if (step == nullptr || !shards.moves.plan.gives(step->span, step->to) ||
       step->mark != mark_of_slots(keyspace, step->span))
@@ -149,7 +143,7 @@ Reply apply_move(Execution& execution, const BeginMove& begin) {
       other && (other->is_sealed || step.heard_ms < other->heard_ms + kMoveSilenceMaxMs);
   if (is_busy || !shards.slots.slots_of(shards.own).within(step.span).empty())
     return Reply::error("ERR it is in another step of a move");
-  if (size_of_slots(keyspace, SlotSet(step.span)) > 0 && !planted(Bug::kOldKeysRemain))
+  if (size_of_slots(keyspace, SlotSet(step.span)) > 0)
     return Reply::error("ERR it still removes older keys of these slots");
   shards.moves.incoming = step;
   return took_chunk(execution);
@@ -232,22 +226,13 @@ void activate(Execution& execution, const Incoming& step) {
 }
 
 Reply apply_move(Execution& execution, const SealMove& seal) {
-  ShardState& shards = execution.shards;
-  Reply reply = take_chunk(execution, seal.id, seal.revisions, [&](Incoming& step) {
-    const bool counts = !planted(Bug::kDeletionNotSent) && !planted(Bug::kOldKeysRemain);
-    if (counts && size_of_slots(execution.databases[0], SlotSet(step.span)) != seal.keys)
+  return take_chunk(execution, seal.id, seal.revisions, [&](Incoming& step) {
+    if (size_of_slots(execution.databases[0], SlotSet(step.span)) != seal.keys)
       return "it has got another number of keys than were sent";
     step.is_sealed = true;
     step.metadata = seal.metadata;
     return "";
   });
-  const auto& step = shards.moves.incoming;
-  if (planted(Bug::kActiveBeforeRelease) && step && step->is_sealed) {
-    SlotMap map = shards.slots;
-    map.give(step->span.first, step->span.last, step->from, shards.own, {});
-    learn_slots(execution, map);
-  }
-  return reply;
 }
 
 Reply apply_move(Execution& execution, const DropMove& drop) {
@@ -328,7 +313,7 @@ Reply learn_slots(Execution& execution, const SlotMap& other) {
   SlotSet gained = merged.gained_since(shards.slots, shards.own);
   const std::uint64_t given_ms = merged.last_handover().time_ms;
   const bool is_soon = given_ms <= execution.databases[0].now_ms() + kHintWaitMaxMs;
-  if ((is_soon || !gained.empty()) && !planted(Bug::kSlotsTakenBeforeGift)) {
+  if (is_soon || !gained.empty()) {
     if (auto wait = wait_until(execution, given_ms)) return *wait;
   }
   shards.slots = merged;

@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/number_floor.hpp"
 #include "kv/request/request.hpp"
@@ -182,7 +181,6 @@ bool load_restored_swap(Execution& execution, Reader& in) {
 bool load_restored_numbers(Execution& execution, Reader& in) {
   const RestoredNumbers old = RestoredNumbers::decode(in);
   if (!in.ok() || old.revision > kRestoredNumberMax || old.session_id > INT64_MAX / 2) return false;
-  if (planted(Bug::kRestoreKeepsNumbers)) return true;
   const std::uint64_t now_ms = execution.databases[0].now_ms();
   const std::uint64_t least = old.are_long ? floor_at(now_ms) : 0;
   const std::uint64_t floor = std::max({least, execution.databases.revision_floor(),
@@ -374,7 +372,7 @@ std::optional<RestoredCatalog> RestoredCatalog::decode(std::string_view bytes) {
 bool is_refused_by_restore(const Call& call) {
   const Command& row = *call.outer();
   const bool is_of_nodes = row.is_internal() && !row.has(flag::kTransaction);
-  return !is_of_nodes && row.name != "import|status" && !planted(Bug::kHalfRestoredStoreServes) &&
+  return !is_of_nodes && row.name != "import|status" &&
          std::ranges::count(kRestoreCommands, row.name, &Command::name) == 0;
 }
 

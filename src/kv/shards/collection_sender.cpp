@@ -4,7 +4,6 @@
 #include <deque>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "kv/shards/moved_types.hpp"
 #include "kv/shards/structure_patches.hpp"
 
@@ -63,7 +62,6 @@ void put_erasure(const Entry& entry, ValueSection section, CellRange& range, Chu
   std::string end;
   Writer(end).put(range.end);
   range.end -= count;
-  if (planted(Bug::kAcknowledgementNotSent) && section.kind == ValueSection::Kind::kPending) return;
   CollectionChange{CollectionChange::Kind::kErase, section, range.end, end}.put(entry, chunk);
 }
 
@@ -291,7 +289,7 @@ bool change_collection(const EntryHandle& entry, std::string_view change,
     case CollectionChange::Kind::kPatch:
       return patch_structure(entry.edit(), in);
     case CollectionChange::Kind::kCheck:
-      return digest_of(entry->content()) == number || planted(Bug::kAcknowledgementNotSent);
+      return digest_of(entry->content()) == number;
   }
   return false;
 }

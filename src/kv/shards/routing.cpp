@@ -1,5 +1,4 @@
 #include "kv/shards/routing.hpp"
-#include "base/planted.hpp"
 
 #include <algorithm>
 #include <ranges>
@@ -68,7 +67,7 @@ void Forwarders::close_all() {
 }
 
 Refusal Forwarders::check(const Routing& routing) const {
-  if (routing.source && !planted(Bug::kOldForwardedWrite)) {
+  if (routing.source) {
     const auto epoch = epochs_.find(routing.source->node);
     if (epoch == epochs_.end() || epoch->second.number != routing.source->epoch)
       return {Refusal::Kind::kEpochClosed};

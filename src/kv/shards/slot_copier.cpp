@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/planted.hpp"
 #include "kv/store/key_scan.hpp"
 
 namespace holdfast::kv {
@@ -64,7 +63,7 @@ void SlotCopier::put_key(const Keyspace& keyspace, const std::string& key, Chunk
   if (sends_changes_ && LargeKeys::is_large(entry)) return large_.send(keyspace, *entry);
   large_.forget(keyspace, key);
   if (entry == nullptr) {
-    if (!planted(Bug::kDeletionNotSent)) chunk.put({MoveRecord::Kind::kRemoval, {key, {}}});
+    chunk.put({MoveRecord::Kind::kRemoval, {key, {}}});
   } else if (entry->type() == Type::kString) {
     chunk.put_value(*entry, entry->view());
   } else {

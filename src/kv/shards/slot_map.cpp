@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/checksum.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::kv {
 
@@ -80,9 +79,7 @@ SlotMap SlotMap::merged_with(const SlotMap& other) const {
   for (std::uint16_t slot = 0; slot < kSlotCount;) {
     const SlotRange& mine = range_of(slot);
     const SlotRange& theirs = other.range_of(slot);
-    const SlotRange& newer =
-        theirs.epoch > mine.epoch || (planted(Bug::kHintMakesOwner) && theirs.epoch > 0) ? theirs
-                                                                                         : mine;
+    const SlotRange& newer = theirs.epoch > mine.epoch ? theirs : mine;
     const std::uint16_t last = std::min(mine.last, theirs.last);
     merged.append({slot, last, newer.owner, newer.epoch});
     slot = static_cast<std::uint16_t>(last + 1);

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/codec.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -46,8 +45,7 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
       if (old == before.end() || old->second.value == initial) continue;
       const bool ends =
           old->second.value == state.settings.get(setting) || values_of(setting).empty();
-      if (ends && !planted(Bug::kRemovedLineIgnored))
-        put_in_force(setting, initial, state.settings);
+      if (ends) put_in_force(setting, initial, state.settings);
       continue;
     }
     const std::string& value = given->second;
@@ -59,7 +57,7 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
     // The line must not come into force later only because the objection has gone.
     if (has_line(setting, initial, Since::kChange)) since = Since::kNothing;
     record[given->first] = {value, since};
-    const bool decides = value == initial || planted(Bug::kLastRestartDecides);
+    const bool decides = value == initial;
     if (decides && (is_changed || has_started)) put_in_force(setting, value, state.settings);
   }
   settle(state);

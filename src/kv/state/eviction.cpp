@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/checksum.hpp"
-#include "base/planted.hpp"
 #include "kv/core/rules.hpp"
 
 namespace holdfast::kv {
@@ -82,9 +81,7 @@ std::uint64_t Eviction::apply(const Evict& batch) {
     Keyspace& keyspace = databases_[victim.database];
     const Entry* entry = keyspace.find(victim.key);
     if (entry == nullptr || keyspace.revision_of(*entry) != victim.revision) continue;
-    if (!may_evict(victim.database, *entry, victim.is_of_declared_cache) &&
-        !planted(Bug::kLateEvictionApplied))
-      continue;
+    if (!may_evict(victim.database, *entry, victim.is_of_declared_cache)) continue;
     keyspace.erase(victim.key);
     keyspace.report(EventClass::kEvicted, "evicted", victim.key);
     ++evicted_;

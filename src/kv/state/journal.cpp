@@ -1,7 +1,6 @@
 #include "kv/state/journal.hpp"
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "kv/store/feed_writer.hpp"
 
 namespace holdfast::kv {
@@ -23,7 +22,7 @@ void Journal::commit() {
 void Journal::undo() {
   notifier_.held = nullptr;
   databases_.undo_step();
-  if (notifier_.feed_writer != nullptr && !planted(Bug::kUndoneChangesFed)) {
+  if (notifier_.feed_writer != nullptr) {
     notifier_.feed_writer->discard();
   }
   if (code_) {
@@ -31,7 +30,6 @@ void Journal::undo() {
     libraries_ = std::move(code_->libraries);
     code_.reset();
   }
-  if (planted(Bug::kUndoneMessagesSent)) notices_.report_to(notifier_);
   notices_.clear();
 }
 

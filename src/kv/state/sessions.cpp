@@ -4,7 +4,6 @@
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
-#include "base/planted.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
@@ -130,8 +129,7 @@ std::vector<Session> Sessions::part_for(SlotSpan span) const {
                                                 .lowest_awaited = session.lowest_awaited,
                                                 .excluded = session.excluded.within(span)});
     for (const RecordedReply& reply : session.replies) {
-      if (span.contains(reply.slot.value_or(span.first)) && !planted(Bug::kRepliesStayBehind))
-        moving.replies.push_back(reply);
+      if (span.contains(reply.slot.value_or(span.first))) moving.replies.push_back(reply);
     }
   }
   return part;
@@ -140,16 +138,15 @@ std::vector<Session> Sessions::part_for(SlotSpan span) const {
 // A session may have expired at either shard, with replies that its client still awaits. So it is
 // valid for the new slots only if it has come with them, and for the others only if it was here.
 void Sessions::adopt(SlotSpan span, std::vector<Session> arrived, std::uint64_t now_ms) {
-  const bool excludes = !planted(Bug::kSessionValidForAllSlots);
   for (Session& session : by_use_) {
     copy_for_snapshot(session);
-    if (excludes) session.excluded.add(span);
+    session.excluded.add(span);
   }
   for (Session& other : arrived) {
     if (find(other.id) == nullptr) {
       if (other.id == 0 || (other.replies.empty() && size() >= limits_.sessions_max)) continue;
       add(other.id, now_ms);
-      if (excludes) by_use_.back().excluded = SlotSet({0, kHomeSlot});
+      by_use_.back().excluded = SlotSet({0, kHomeSlot});
     }
     Session& session = *find(other.id);
     touch(session, now_ms);

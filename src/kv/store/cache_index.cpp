@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/checksum.hpp"
-#include "base/planted.hpp"
 #include "base/prefixes.hpp"
 
 namespace holdfast::kv {
@@ -66,8 +65,7 @@ bool CacheIndex::Part::use(std::uint32_t hash) const {
 CacheIndex::CacheIndex(std::span<Cache> caches, std::uint32_t database) {
   for (Cache& cache : caches) {
     const CacheScope& scope = cache.rule.scope;
-    if (scope.database.value_or(database) != database && !planted(Bug::kCacheInAllDatabases))
-      continue;
+    if (scope.database.value_or(database) != database) continue;
     std::size_t& winner = by_prefix_.try_emplace(scope.prefix, parts_.size()).first->second;
     parts_.push_back({&cache});
     if (scope.database && !parts_[winner].cache->rule.scope.database) winner = parts_.size() - 1;
@@ -122,7 +120,7 @@ CacheIndex::Part* CacheIndex::part_for(const Entry& entry) {
     return nullptr;
   const bool is_of_feed = entry.type() == Type::kStream && feeds_ != nullptr &&
                           feeds_->is_stream(database_, entry.key());
-  return is_of_feed && !planted(Bug::kFeedCountsAsEvictable) ? nullptr : const_cast<Part*>(part);
+  return is_of_feed ? nullptr : const_cast<Part*>(part);
 }
 
 const CacheIndex::Members* CacheIndex::members_of(const Cache& cache) const {

@@ -5,7 +5,6 @@
 #include <charconv>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "base/work_meter.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/databases.hpp"
@@ -148,7 +147,6 @@ std::uint64_t FeedWriter::make_entries(const Note& note, std::uint64_t bytes_max
       revision = keyspace.revision_of(*entry);
       break;
     case Kind::kRemoved:
-      if (event == "expired" && planted(Bug::kFeedMissesExpiry)) return 0;
       if (event.empty()) event = "del";
       break;
     case Kind::kReset:

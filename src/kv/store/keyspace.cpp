@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "base/work_meter.hpp"
 #include "kv/store/key_scan.hpp"
 
@@ -285,7 +284,6 @@ void Keyspace::remove_keys_of_step() {
   }
   journal_.apply_inverses(stored_.tables());
   for (const EntryHandle& old : journal_.saved_entries()) {
-    if (old->revision() == 0 && planted(Bug::kUndoKeepsNewKeys)) continue;
     if (const Location location = locate(old->key()); location.entry)
       stored_.detach(location, garbage());
   }
@@ -300,10 +298,8 @@ void Keyspace::undo_step() {
     const Location location = locate(old->key());
     stored_.attach(location, old.take());
   }
-  if (!planted(Bug::kUndoKeepsRemovals)) {
-    for (const auto& [slot, revision] : saved.removals | std::views::reverse) {
-      revisions_.set_last_removal(slot, revision);
-    }
+  for (const auto& [slot, revision] : saved.removals | std::views::reverse) {
+    revisions_.set_last_removal(slot, revision);
   }
   revisions_.removed_keys().undo_step();
   revisions_.set(saved.counters.revision, saved.counters.all_changed);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "kv/core/command.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
@@ -71,7 +70,6 @@ class KeyRuns {
 };
 
 void KeyspaceSnapshot::before_change(const EntryHandle& entry) {
-  if (planted(Bug::kSnapshotSlotChanged)) return;
   keep_old_version(entry);
 }
 

@@ -1,6 +1,5 @@
 #include "kv/store/moving_keys.hpp"
 
-#include "base/planted.hpp"
 #include "kv/store/key_scan.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
@@ -41,7 +40,6 @@ bool stage_key(Keyspace& keyspace, const Pair& pair) {
     const auto location = keyspace.stored().tables().locate(pair.key);
     if (location.entry) keyspace.stored().detach(location, keyspace.garbage());
     keyspace.stored().attach(location, std::move(entry));
-    if (planted(Bug::kStagedKeysRaiseEvents)) keyspace.report(EventClass::kNew, "new", pair.key);
     return true;
   }
   return change_staged_key(keyspace, pair, [&](const EntryHandle& entry) {
@@ -84,7 +82,6 @@ void drop_leftovers(Keyspace& keyspace, std::size_t count) {
 }
 
 void raise_revisions(Keyspace& keyspace, std::uint64_t last, std::uint64_t all_changed) {
-  if (planted(Bug::kRevisionsNotRaised)) return;
   keyspace.numbering().set(
       std::max({keyspace.revision(), last, all_changed, keyspace.numbering().floor()}),
       std::max(keyspace.revisions().all_changed, all_changed));

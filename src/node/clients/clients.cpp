@@ -1,6 +1,5 @@
 #include "node/clients/clients.hpp"
 
-#include "base/planted.hpp"
 #include "base/prefixes.hpp"
 #include "frontend/core/client_ids.hpp"
 #include "frontend/requests/data_checks.hpp"
@@ -450,7 +449,7 @@ void Clients::send_away(Instant now,
   const frontend::Waiters& waiters = services_.shared.waiters;
   for (const std::uint64_t id : waiters.clients()) {
     const kv::Awaited* awaited = waiters.contains(id) ? waiters.first_key_of(id) : nullptr;
-    if (awaited == nullptr || awaited->database != 0 || planted(Bug::kWaiterNotWoken)) continue;
+    if (awaited == nullptr || awaited->database != 0) continue;
     if (const auto reply = moved(awaited->key)) end_wait(now, id, *reply);
   }
   std::vector<std::pair<std::uint64_t, std::string>> leaving;

@@ -1,7 +1,6 @@
 #include "node/clients/delivery.hpp"
 
 #include "base/overload.hpp"
-#include "base/planted.hpp"
 #include "frontend/core/text.hpp"
 #include "resp/errors.hpp"
 
@@ -81,8 +80,8 @@ bool Delivery::notify_clients(Instant now, Results& results) {
                    [&](const replica::Notice::Published& m) { clients_.publish(now, m); },
                    [&](replica::Notice::Changed& change) { note(std::move(change)); },
                    [&](const replica::Notice::Skipped&) {
-                     if (!planted(Bug::kCachesOutliveSnapshot)) note({});
-                     if (!planted(Bug::kMissedMessagesIgnored)) close_subscribers();
+                     note({});
+                     close_subscribers();
                    },
                },
                notice.what);

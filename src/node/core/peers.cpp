@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "base/planted.hpp"
 #include "node/core/options.hpp"
 
 namespace holdfast::node {
@@ -121,7 +120,6 @@ std::optional<std::string> Peers::objection_to_data(const wire::Hello& hello) co
   if (cluster() != 0 && hello.cluster != 0 && cluster() != hello.cluster) {
     return "it belongs to another cluster";
   }
-  if (planted(Bug::kLostDataIgnored)) return std::nullopt;
   if (excludes_this_node(hello)) return "it expects another data folder of this node";
   if (has_forgotten_sender(hello)) return "this node has forgotten that it was added";
   if (cluster() == 0) {
@@ -263,7 +261,7 @@ bool Peers::accepts_messages_of(NodeId peer) const {
   // Until this node has a membership, it accepts connections only from members that expect its data
   // folder.
   if (membership_.members.empty()) return hello != nullptr && hello->cluster != 0;
-  if (hello == nullptr || planted(Bug::kLostDataIgnored)) return true;
+  if (hello == nullptr) return true;
   // Two nodes may have begun a cluster each, and this node accepted both while it belonged to none.
   const bool is_of_other_cluster = hello->cluster != 0 && hello->cluster != cluster();
   return !is_of_other_cluster && has_expected_folder(*hello);

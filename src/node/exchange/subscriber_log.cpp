@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/planted.hpp"
 #include "kv/request/transaction.hpp"
 
 namespace holdfast::node {
@@ -64,7 +63,7 @@ void SubscriberLog::repair() {
     }
     submit_counts(names);
   }
-  if (node_.raft().is_leader() && !planted(Bug::kDeadSubscribersCounted)) {
+  if (node_.raft().is_leader()) {
     for (const auto& [id, sum] : logged.digests()) {
       if (!node_.is_up(id) || !node_.raft().membership().contains(id)) submit(id, {});
     }

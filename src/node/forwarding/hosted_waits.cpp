@@ -1,7 +1,6 @@
 #include "node/forwarding/hosted_waits.hpp"
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/replies/reply_writer.hpp"
 #include "kv/request/command_table.hpp"
@@ -136,7 +135,7 @@ void HostedWaits::found_nothing(std::uint64_t client, Wait& wait, kv::Reply repl
 void HostedWaits::wake(std::uint64_t client) {
   Wait& wait = waits_.at(client);
   if (wait.request != 0) return;
-  if (wait.is_reader || planted(Bug::kHostTakesForStalledClient))
+  if (wait.is_reader)
     return submit(client, wait, kv::parse_logged_call(kv::decoded_command(wait.command)),
                   Duration::max());
   await_try(client, wait);

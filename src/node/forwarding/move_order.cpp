@@ -3,7 +3,6 @@
 #include <ranges>
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::node {
 namespace {
@@ -47,7 +46,7 @@ MoveOrder::Verdict MoveOrder::forget(ShardId shard, const kv::SlotMap& slots) {
 
 MoveOrder::Verdict MoveOrder::judge(Instant now, ShardId shard, const kv::SlotMap& slots) {
   Shard& own = shards_[shard];
-  if (own.cleared == slots || planted(Bug::kEventsOvertakeInMove)) return Verdict::kDeliver;
+  if (own.cleared == slots) return Verdict::kDeliver;
   Verdict verdict = Verdict::kDeliver;
   for (auto& [id, other] : shards_) {
     if (id == shard || !other.passed || !may_precede(id, *other.passed, shard, slots)) continue;

@@ -2,7 +2,6 @@
 
 #include <ranges>
 
-#include "base/planted.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -57,7 +56,7 @@ void UpstreamRequests::opened(Instant now, const kv::Reply& reply) {
   last_seq_ = std::max(last_seq_, executed);  // an earlier process may have got further
   for (const Sent& sent : std::exchange(in_doubt_, {})) {
     const bool may_be_executed = sent.seq <= executed || sent.epoch == kv::kUnloggedEpoch;
-    finish(sent, may_be_executed && !planted(Bug::kRelayRepeatsWrite));
+    finish(sent, may_be_executed);
   }
 }
 

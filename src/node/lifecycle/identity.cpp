@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.hpp"
-
 namespace holdfast::node {
 
 void Identity::follow(const raft::Membership& membership) {
@@ -93,7 +91,7 @@ bool Identity::end_if_unfit() {
   if (is_outdated_ || kv::are_newer(node_.rules(), node_.options.replica.rules))
     return end_as_outdated(), true;
   if (core.is_contradicted()) return end_as_contradicted(), true;
-  if (core.has_forgotten() && !planted(Bug::kOldDiskKept)) return end_after_data_loss(), true;
+  if (core.has_forgotten()) return end_after_data_loss(), true;
   if (can_replace_damaged_data()) return end_as_damaged(), true;
   return false;
 }

@@ -1,7 +1,6 @@
 #include "node/lifecycle/shutdown.hpp"
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "health/stopping.hpp"
 #include "health/text.hpp"
 #include "replica/local_reads.hpp"
@@ -86,7 +85,7 @@ void Shutdown::end_turn() {
   if (stop_->step == Stop::Step::kMove && (now >= stop_->deadline || clients_.moving() == 0)) {
     begin_answering(stretched(kAnswerTime));
   }
-  const bool is_last = stop_->step == Stop::Step::kAnswer && !planted(Bug::kStopWaitsForever);
+  const bool is_last = stop_->step == Stop::Step::kAnswer;
   if (is_last && (now >= stop_->deadline || has_answered())) node_.end(Exit::kClean);
 }
 

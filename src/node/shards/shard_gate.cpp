@@ -4,7 +4,6 @@
 
 #include "base/overload.hpp"
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
@@ -107,8 +106,7 @@ bool ShardGate::may_open(Instant now) {
   if (!node_.replica.is_current()) return false;
   if (!first_asked_) first_asked_ = now;
   if (!asked_) asked_ = now;
-  if (now >= *asked_ + stretched(kTimeToFollowShards) || planted(Bug::kShardServesUnasked))
-    return true;
+  if (now >= *asked_ + stretched(kTimeToFollowShards)) return true;
   const raft::Core& core = node_.raft();
   const bool leads = core.is_leader() && core.log().term_at(core.commit_index()) == core.term();
   if (!leads || judge_.has_doubt()) return false;

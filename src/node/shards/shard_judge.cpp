@@ -4,7 +4,6 @@
 
 #include "base/checksum.hpp"
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "replica/restored_cluster.hpp"
 #include "resp/errors.hpp"
 
@@ -56,8 +55,7 @@ void ShardJudge::end_turn() {
   node_.claiming_shard = is_claimed ? claim_->shard : ShardId();
   if (std::exchange(judged_, basis) != basis || suspicion_) suspicion_ = find_suspicion();
   // Only a leader that may have been deposed must wait for the log's decision.
-  const bool is_proven = suspicion_ && (suspicion_->reason != kv::StopReason::kPutBack ||
-                                        planted(Bug::kDeposedLeaderStops));
+  const bool is_proven = suspicion_ && suspicion_->reason != kv::StopReason::kPutBack;
   set_stop(is_proven ? suspicion_->reason : state().recovery.stop);
 }
 
@@ -111,7 +109,7 @@ std::optional<kv::Suspicion> ShardJudge::find_suspicion() {
 kv::Suspicion ShardJudge::weigh_other_cluster(ShardId witness,
                                               const Testimonies::Heard& heard) const {
   if (state().is_listed()) {
-    if (!is_in_catalog(witness, heard.witness) || planted(Bug::kReplacedShardServes)) return {};
+    if (!is_in_catalog(witness, heard.witness)) return {};
     return {kv::StopReason::kReplaced, heard.testimony.catalog_version};
   }
   if (own() != kHomeShard || !has_address_in(heard.testimony) || was_restored_as_whole()) return {};
@@ -120,7 +118,7 @@ kv::Suspicion ShardJudge::weigh_other_cluster(ShardId witness,
 
 kv::Suspicion ShardJudge::weigh_own_past(const Testimony& testimony) const {
   const kv::CommitMark own_mark = links_.own_mark();
-  if (own_mark.cluster == 0 && !planted(Bug::kDeposedLeaderStops)) return {};
+  if (own_mark.cluster == 0) return {};
   const kv::CommitMark& mark = testimony.mark;
   const bool is_certain =
       mark.cluster == own_mark.cluster && mark.generation == own_mark.generation &&

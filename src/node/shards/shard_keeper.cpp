@@ -1,7 +1,6 @@
 #include "node/shards/shard_keeper.hpp"
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "kv/shard_commands/move_commands.hpp"
 #include "kv/shard_commands/recovery_commands.hpp"
 #include "kv/shard_commands/shard_commands.hpp"
@@ -62,7 +61,7 @@ bool ShardKeeper::drop_aborted_step() {
   if (!step) return false;
   const ShardReport* source = links_.report_of(links_.contact_of(step->from));
   const bool is_over =
-      source == nullptr ? !state().groups.contains(step->from) || planted(Bug::kSealedKeysTimeOut)
+      source == nullptr ? !state().groups.contains(step->from)
                         : source->group.cluster != step->cluster ||
                               ((source->applied >= step->step || has_forgotten(*source, *step)) &&
                                source->moves.outgoing_step != step->step);
@@ -92,8 +91,7 @@ bool ShardKeeper::note_mark(ShardId shard) {
 }
 
 bool ShardKeeper::sweep() {
-  if (kv::count_leftovers(node_.replica.machine().keyspace(0)) == 0 || planted(Bug::kOldKeysRemain))
-    return false;
+  if (kv::count_leftovers(node_.replica.machine().keyspace(0)) == 0) return false;
   write(kv::move_words(kv::SweepKeys{}));
   return true;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::node {
 namespace {
@@ -26,8 +25,7 @@ StoreRules::StoreRules(Context& node, const ShardLinks& links)
 std::uint32_t StoreRules::known() const {
   if (may_replay_shards_ && !node_.replica.is_current()) return 0;
   std::uint32_t known = node_.peers.known_rules();
-  if (!kv::are_newer(known, node_.rules()) || !state().has_several() || !links_.is_listed() ||
-      planted(Bug::kShardRaisesRulesAlone))
+  if (!kv::are_newer(known, node_.rules()) || !state().has_several() || !links_.is_listed())
     return known;
   for (const auto& [shard, group] : state().groups) {
     if (shard == state().own || group.cluster == 0) continue;

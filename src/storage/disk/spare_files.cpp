@@ -4,8 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/planted.hpp"
-
 namespace holdfast::storage {
 namespace {
 
@@ -28,7 +26,6 @@ IoResult<void> overwrite_front(Disk& disk, const std::string& path, std::string_
   const auto file = disk.open(path, OpenMode::kWrite);
   if (!file) return std::unexpected(file.error());
   if (auto done = (*file)->write_at(0, bytes); !done) return done;
-  if (planted(Bug::kReusedHeaderNotSynced)) return {};
   return (*file)->sync();
 }
 

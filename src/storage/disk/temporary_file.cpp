@@ -2,8 +2,6 @@
 
 #include <tuple>
 
-#include "base/planted.hpp"
-
 namespace holdfast::storage {
 namespace {
 
@@ -31,7 +29,6 @@ IoResult<std::unique_ptr<File>> write_temporary(Disk& disk, const std::string& t
 
 IoResult<void> rename_durably(Disk& disk, const std::string& temporary, const std::string& path) {
   if (auto done = disk.rename(temporary, path); !done) return done;
-  if (planted(Bug::kDirectoryNotSynced)) return {};
   return disk.sync_dir(parent_dir(path));
 }
 

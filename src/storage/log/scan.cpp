@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/overload.hpp"
-#include "base/planted.hpp"
 #include "storage/log/segment_reader.hpp"
 
 namespace holdfast::storage {
@@ -241,7 +240,7 @@ Outcome Scanner::follow_seal(const RecordView& seal) {
 Outcome Scanner::classify_tail(SegmentReader& segment) {
   const auto tail = segment.tail_from(end_.offset);
   if (!tail) return std::unexpected(tail.error());
-  if (tail->proven <= end_.offset || planted(Bug::kRotCutAsTorn)) {
+  if (tail->proven <= end_.offset) {
     end_.rest_end = tail->used_end;
     end_.is_torn = !tail->begins_with_zeros || tail->proven != 0;
     return {};

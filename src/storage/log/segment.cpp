@@ -8,7 +8,6 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/codec.hpp"
-#include "base/planted.hpp"
 
 namespace holdfast::storage {
 namespace {
@@ -160,7 +159,7 @@ std::uint64_t segment_seed(const Identity& identity, std::uint64_t sequence) {
   Writer writer(bytes);
   writer.put(identity.directory);
   writer.put(identity.node);
-  if (!planted(Bug::kOldRecordsAccepted)) writer.put(sequence);
+  writer.put(sequence);
   return checksum(bytes);
 }
 
@@ -258,7 +257,7 @@ std::optional<RecordView> read_record(std::string_view segment, std::uint64_t of
   if (padded(head->length) > rest.size()) return {};
   const auto body = rest.substr(0, padded(head->length));
   const bool whole = head->body_checksum == checksum(body, seed + offset);
-  if (!whole && !planted(Bug::kChecksumSkipped)) return {};
+  if (!whole) return {};
   return RecordView{offset, offset + kRecordHeadBytes + body.size(), head->type,
                     head->synced_through, body.substr(0, head->length)};
 }

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "raft/log.hpp"
 #include "storage/disk/temporary_file.hpp"
 #include "storage/log/recovery.hpp"
@@ -103,13 +102,6 @@ class Collector final : public LogVisitor {
   std::deque<raft::Entry> tail_;  // the entries from log_.first_in_memory() on
   std::size_t bytes_ = 0;         // of tail_
 };
-
-IoResult<void> sync_group(File& file) {
-  if (planted(Bug::kSyncSkipped)) return {};
-  auto done = file.sync();
-  if (!done && planted(Bug::kFailedSyncIgnored)) done = file.sync();
-  return done;
-}
 
 IoResult<void> write_group(File& file, std::uint64_t offset, SplicedText& group) {
   return group.has_pieces() ? file.write_parts_at(offset, group.parts_from(0))
@@ -312,7 +304,7 @@ IoResult<void> Wal::write_queued() {
     const auto rolled = roll(group_bytes);
     return failure_ || room_ == DiskRoom::kLost ? rolled : IoResult<void>();
   }
-  if (auto done = sync_group(*file_); !done) return fail(done.error());
+  if (auto done = file_->sync(); !done) return fail(done.error());
   synced_ = end_;
   return {};
 }
@@ -409,7 +401,7 @@ IoResult<void> Wal::roll(std::uint64_t group_bytes) {
       file_->allows_threads() ? std::launch::async | std::launch::deferred : std::launch::deferred;
   auto drafting =
       std::async(launch, [&] { return draft_segment(kHeaderBytes + group_bytes + kTrailerBytes); });
-  const auto synced = sync_group(*file_);
+  const auto synced = file_->sync();
   const auto draft = drafting.get();
   if (!synced) return fail(synced.error());
   synced_ = end_;

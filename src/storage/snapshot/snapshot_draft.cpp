@@ -1,7 +1,5 @@
 #include "storage/snapshot/snapshot_draft.hpp"
 
-#include "base/planted.hpp"
-
 namespace holdfast::storage {
 
 IoResult<SnapshotDraft> SnapshotDraft::create(Disk& disk, std::string path, ReserveLoan loan) {
@@ -28,9 +26,7 @@ IoResult<void> SnapshotDraft::append(std::string_view bytes, std::uint64_t sync_
 }
 
 IoResult<void> SnapshotDraft::publish(const std::string& name) {
-  if (!planted(Bug::kSnapshotNotSynced)) {
-    if (auto done = file_->sync(); !done) return done;
-  }
+  if (auto done = file_->sync(); !done) return done;
   if (auto done = disk_->rename(path_, name); !done) return done;
   path_ = name;
   if (auto done = disk_->sync_dir(parent_dir(name)); !done) return done;

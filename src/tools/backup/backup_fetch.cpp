@@ -8,7 +8,6 @@
 #include <optional>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
@@ -171,7 +170,7 @@ std::string download_from(Environment& environment, Cluster& cluster, Link& link
                           bool is_first_round, const DownloadReader& read) {
   // DBSIZE is a linearizable read: once the node answers, it has applied every write that was
   // acknowledged before. The snapshot must reach at least as far.
-  if (!planted(Bug::kBackupOfStaleNode)) ask_source(link, {"DBSIZE"});
+  ask_source(link, {"DBSIZE"});
   const Fields status = Fields::of_pairs(ask_source(link, {"RAFT", "STATUS"}));
   environment.notice(label_of(cluster) + fmt::format("fetching a snapshot from node {} at {} ({})",
                                                      status.number("id"), link.name(),

@@ -7,7 +7,6 @@
 
 #include "base/checksum.hpp"
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "tools/bucket/path.hpp"
 #include "tools/common/slot_hold.hpp"
 
@@ -75,7 +74,7 @@ bool fetch_shards(Store& store, const std::vector<ShardId>& shards, StoreSink& s
                     failure.kind);
     }
   }
-  return is_consistent || planted(Bug::kBackupIgnoresMaps);
+  return is_consistent;
 }
 
 // Two drafts may have the same name, so the last one is destroyed before the next one is made.

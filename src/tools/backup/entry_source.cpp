@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "base/planted.hpp"
 #include "kv/core/rules.hpp"
 
 namespace holdfast::tools {
@@ -135,7 +134,6 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
 // DBSIZE is a linearizable read. The first one tells the node the present cluster time. After the
 // second one, the node knows all entries that were committed before that time.
 std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head) {
-  if (planted(Bug::kArchiveClaimsTooMuch)) return environment_.unix_ms();
   ask_node(node.link, {"DBSIZE"}, kBarrierTime);
   std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
   if (!tells_cluster_time(node)) {
@@ -177,7 +175,7 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& 
     ++round_.gaps;
     throw LinkLost(fmt::format("it has dropped entry {}", next.value()));
   }
-  if (confirmed_ms != 0 && answer.commit < head.last && !planted(Bug::kArchiveClaimsTooMuch)) {
+  if (confirmed_ms != 0 && answer.commit < head.last) {
     throw was_set_back(fmt::format("it lacks entry {} of the archive", head.last.value()));
   }
   is_caught_up_ = answer.last >= answer.commit;

@@ -7,7 +7,6 @@
 #include <ranges>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "tools/backup/replay.hpp"
 #include "tools/backup/store_backup.hpp"
 #include "tools/backup/store_cut.hpp"
@@ -123,9 +122,6 @@ std::vector<Cut> find_moment(Environment& environment, StoreArchive& archive,
   const std::uint64_t time_ms =
       entry ? time_of_entry(entry->log->archive, moment.index).value() : moment.unix_ms;
   std::vector<Cut> cuts = cut_store(environment, archive, time_ms, entry);
-  for (Cut& cut : cuts) {
-    if (planted(Bug::kRestoreCutsByIndex) && cut.log->archive.contains(moment)) cut.moment = moment;
-  }
   if (options.stops_at_damage && !cuts.empty())
     cuts = fill_gaps(environment, archive, cuts, time_ms);
   return cuts;

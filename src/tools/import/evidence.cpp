@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "base/planted.hpp"
-
 namespace holdfast::tools::importing {
 namespace {
 
@@ -138,7 +136,6 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
     require_same_databases(record, options);
     return Plan::kResume;
   }
-  if (planted(Bug::kReplaceAfterSwitchOver) && options.replaces) return Plan::kReplace;
   const auto refusal = [&](const std::string& reason) {
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };

@@ -4,7 +4,6 @@
 #include <deque>
 #include <utility>
 
-#include "base/planted.hpp"
 #include "tools/import/evidence.hpp"
 #include "tools/import/fence.hpp"
 #include "tools/import/import.hpp"
@@ -219,16 +218,16 @@ int SwitchOver::run() {
   warn_of_spanning_writes(environment_, shards_);
   for (Cluster& shard : shards_) EvictionCheck(environment_, shard).check();
   for (Fence& fence : fences_) fence.take_turn();
-  const Positions early = positions_in(active_import(shards_).front());
+  // This call throws if the import has ended during the wait, before any writer is paused.
+  active_import(shards_);
   const Instant begin = environment_.now();
   Positions last;
   try {
-    last = planted(Bug::kSwitchOverBeforeLastWrite) ? early : stop_writers(begin + kPauseMax);
+    last = stop_writers(begin + kPauseMax);
     environment_.stop_if_interrupted();
     open_home_shard(last, begin + kPauseMax);
     may_be_open_ = true;
     if (shards_.size() > 1) open_remaining_shards(shards_);
-    if (planted(Bug::kSwitchOverBeforeLastWrite)) std::ranges::for_each(fences_, &Fence::raise);
   } catch (const ImportEnded& ended) {
     may_be_open_ = true;
     if (is_fenced()) return give_up(ended.what());

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/patience.hpp"
-#include "base/planted.hpp"
 #include "replica/restored_cluster.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/common/terminal.hpp"
@@ -266,7 +265,7 @@ std::vector<Change> FeedReader::read() {
   if (streams.empty()) return changes;
   for (const resp::Value& item : items_in(items_in(streams[0]).at(1))) {
     const std::uint64_t number = number_in(items_in(item).at(0)).value_or(0);
-    if (std::exchange(position_, number) + 1 != number && !planted(Bug::kWatchIgnoresGap)) {
+    if (std::exchange(position_, number) + 1 != number) {
       throw FeedGap("changes are missing in the feed");
     }
     end_ = std::max(end_, position_);
