@@ -19,14 +19,14 @@ class CommandBytes {
   CommandBytes() = default;
   explicit CommandBytes(std::string encoded) : bytes_(Own{std::move(encoded), 0}) {}
 
-  // Keeps `room` bytes free before the command, for share_behind().
+  // Encodes `words`, and reserves `room` bytes in front of the command for share_behind().
   void assign(kv::Args words, std::size_t room = 0);
   bool has_room() const {
     const auto* own = std::get_if<Own>(&bytes_);
     return own != nullptr && own->room > 0;
   }
-  // Returns `head` followed by the command, which is not copied. That uses up the room.
-  // REQUIRES: the head fits into the room.
+  // Returns `head` followed by the command, without copying the command. The reserved bytes can be
+  // used only once. REQUIRES: `head` fits into the bytes that assign() has reserved.
   Payload share_behind(std::string_view head);
 
   std::string_view view() const {

@@ -10,7 +10,7 @@ namespace holdfast::replica {
 namespace {
 
 constexpr Duration kPeerLimitLasts = std::chrono::seconds(3);
-// The writes that the leader proposes ahead of evictions add less than this.
+// An upper bound on the data added by writes that the leader proposes before evictions catch up.
 constexpr std::uint64_t kOvershootBytes = 32 << 20;
 
 }  // namespace
@@ -28,7 +28,8 @@ std::uint64_t DataLimit::own_bytes() const {
 }
 
 kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
-  // A key shares its memory with its copies only until a node loads them from a snapshot.
+  // Copies of a key share their memory, but only until a node loads them from a snapshot. So count
+  // at least the estimated size of the data, even if the heap is smaller now.
   if (limits_.heap_bytes_max != 0 && kv::has(machine_.rules(), kv::feature::kStateMemory))
     heap_bytes = std::max(heap_bytes, machine_.memory());
   const std::uint64_t footprint = machine_.footprint();
@@ -40,7 +41,7 @@ kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
   const std::uint64_t limit = own_bytes();
   if (limit == 0) return budget;
 
-  // While keys are indexed, it is not known how many of them can be evicted.
+  // Until the eviction index is complete, the size of the unevictable data is unknown: assume 0.
   const kv::Eviction& eviction = machine_.eviction();
   const kv::Cache& store = eviction.caches().back();
   const std::uint64_t lasting = eviction.is_indexing() ? 0 : machine_.memory() - store.bytes;

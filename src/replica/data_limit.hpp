@@ -11,11 +11,11 @@
 
 namespace holdfast::replica {
 
-// Turns a node's limits of memory into budgets for its writes, and for eviction.
+// Turns a node's memory limits into budgets for its writes and for eviction.
 //
-// Without maxmemory-policy, `maxmemory` limits the heap. With a policy it limits the estimated
-// memory of the data instead, to a fixed share. So buffers, which have limits of their own, never
-// cost a key. All nodes hold the same data, so the smallest limit of a voter counts.
+// Without maxmemory-policy, `maxmemory` limits the heap. With a policy, a fixed share of
+// `maxmemory` limits the estimated size of the data instead, so buffers, which have their own
+// limits, never cause evictions. All nodes hold the same data, so the voters' lowest limit applies.
 class DataLimit {
  public:
   // The arguments must outlive this object.
@@ -29,7 +29,8 @@ class DataLimit {
   kv::MemoryBudget budget_for_writes(std::uint64_t heap_bytes);
   void set_peer(Instant now, NodeId peer, std::uint64_t bytes) { peers_[peer] = {bytes, now}; }
 
-  // These two are for the data. Zero means that there is no limit.
+  // Return the limit on the size of the data: this node's own, and the smallest among this node and
+  // the voters. Zero means that there is no limit.
   std::uint64_t own_bytes() const;
   std::uint64_t smallest_bytes() const;
 

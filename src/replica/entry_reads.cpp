@@ -10,7 +10,8 @@ namespace holdfast::replica {
 namespace {
 
 constexpr std::size_t kNeedsMax = 16;
-// An entry may be longer than the longest string that clients accept.
+// Entries are split into strings of this size, because one entry may exceed the longest string that
+// clients accept.
 constexpr std::size_t kEntriesStringBytesMax = 64 << 20;
 
 std::string cluster_id_text(std::uint64_t cluster) {
@@ -63,7 +64,7 @@ void EntryReads::loaded(const result::EntriesLoaded& loaded) {
   const Request request = loading_.front();
   loading_.pop_front();
   if (loaded.entries) return answer(request, *loaded.entries);
-  // The entries may have been dropped since they were requested.
+  // A failed load is not an error if the entries have been compacted away since the request.
   if (loaded.first.index < core_.log().first_index()) return answer(request, {});
   output_.completions.push_back(
       {request.key, kv::Reply::error("ERR this node can't read old entries of its log: " +

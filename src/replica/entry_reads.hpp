@@ -45,9 +45,10 @@ class EntryReads {
   // `core` and `output` must outlive this object.
   EntryReads(const raft::Core& core, Output& output) : core_(core), output_(output) {}
 
-  // Completes the request at once, or adds a job::LoadEntries without a peer.
+  // Completes the request at once, unless the entries must be read from disk. In that case it
+  // queues a job::LoadEntries that names no peer.
   void read(Instant now, RequestKey key, EntriesRequest wanted, std::uint64_t unix_ms);
-  // Takes the result of such a job.
+  // Completes a request with the result of the job::LoadEntries that read() has queued.
   void loaded(const result::EntriesLoaded& loaded);
   // The lowest entry that a client still needs; zero if there is none.
   Index first_needed(Instant now) const;

@@ -10,9 +10,10 @@ namespace {
 constexpr std::size_t kEvictionsUnderWayMax = 16;  // batches
 // A small key takes about four times as much memory as its SET takes in the log.
 constexpr std::uint64_t kGrowthPerLogByte = 4;
-// So many bytes of writes may always be under way, so that a small cache does not slow all clients.
+// This many bytes of writes may always be in flight, so that a small cache doesn't slow everyone.
 constexpr std::uint64_t kWriteRoomMin = 256 << 10;
-constexpr Duration kReadsPause = std::chrono::milliseconds(2);  // between two reports of reads
+// Minimum interval between two reports to the peers about the keys that clients have read.
+constexpr Duration kReadsPause = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -24,14 +25,15 @@ void Evictor::receive(Instant now, NodeId from, const wire::Report& report) {
 void Evictor::end_turn(std::uint64_t work) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty()) return;
-  // Older keys are no growth. The size of the whole store does not wait for the index.
+  // A cache seems to grow while existing keys are added to its index, so forget the earlier sizes.
+  // A cache that covers the whole store is exempt, because its size does not depend on the index.
   if (eviction.is_indexing() && !eviction.caches().front().rule.is_whole_store())
     bytes_before_.clear();
   eviction.index_more(work);
 }
 
-// A limit that is new or much lower is told at once. Until the leader evicts by it, the clients of
-// this node may get OOM.
+// A new or much lower data limit is reported at once, because this node's clients may get OOM until
+// the leader evicts down to that limit.
 void Evictor::add_to(wire::Report& report, Instant now, bool is_complete) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty() || (now < reported_at_ + kReadsPause && !is_complete)) return;
@@ -69,7 +71,7 @@ std::uint64_t Evictor::bytes_being_evicted(const kv::Cache& cache) const {
   return sum;
 }
 
-// A little more than the excess is evicted, so that not every write needs an entry of victims.
+// A little more than the excess is evicted, so that not every write needs its own eviction entry.
 std::uint64_t Evictor::bytes_to_evict(const kv::Cache& cache) const {
   const auto [bytes, target, ceiling] = fill_of(cache);
   if (ceiling == 0 || bytes <= target) return 0;
@@ -124,8 +126,8 @@ std::string Evictor::next_batch(Index index) {
   return {};
 }
 
-// A cache that is far above its budget, because that was just lowered, does not stop the writes. It
-// only has to shrink between any two of them.
+// A cache may be far above a budget that was just lowered. Writes still go on, as long as the cache
+// shrinks from one batch of writes to the next.
 std::size_t Evictor::write_room() {
   std::uint64_t room = SIZE_MAX;
   if (machine_.eviction().caches().empty()) return room;

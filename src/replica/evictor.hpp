@@ -14,11 +14,10 @@ namespace holdfast::replica {
 
 // Keeps the declared caches within their budgets.
 //
-// On the leader it gives the Proposer batches of victims, from 90 % of a budget on, or for
-// maxmemory-policy when the data exceeds its DataLimit. Victims can
-// only be chosen among applied keys. So it also limits the writes that are proposed but not
-// applied, and holds writes back while a cache is above its budget and growing. No load can outrun
-// it.
+// On the leader, it gives the Proposer batches of keys to evict (victims) once a cache reaches 90 %
+// of its budget or, with maxmemory-policy, once the data exceeds its DataLimit. Victims can only be
+// chosen among applied keys. So that writes can't outrun eviction, it limits the bytes that are
+// proposed but not yet applied, and holds writes back while a cache is over budget and growing.
 //
 // All nodes tell each other their clients' reads, so a new leader knows which keys are in use.
 class Evictor {
@@ -29,7 +28,8 @@ class Evictor {
 
   DataLimit& limit() { return limit_; }
   void receive(Instant now, NodeId from, const wire::Report& report);
-  void end_turn(std::uint64_t work);                                 // indexes further keys
+  // Adds more keys to the eviction index. `work` limits the effort in this event-loop turn.
+  void end_turn(std::uint64_t work);
   void add_to(wire::Report& report, Instant now, bool is_complete);  // see Replica::take_report()
   std::vector<CacheStatus> describe() const;
 
@@ -39,15 +39,15 @@ class Evictor {
   bool is_due();
   // Returns a kv::Evict batch, which must become the entry at `index`. Empty if none is needed.
   std::string next_batch(Index index);
-  // How many bytes of writes may be proposed now. The last batch may exceed them.
+  // Returns how many bytes of writes may be proposed now. The last batch may overshoot this limit.
   std::size_t write_room();
   void proposed_writes(Index index, std::size_t bytes);
 
  private:
   struct Fill {
     std::uint64_t bytes = 0;
-    std::uint64_t target = 0;   // keys are evicted above it
-    std::uint64_t ceiling = 0;  // writes wait above it; zero: there is no limit
+    std::uint64_t target = 0;   // keys are evicted above this size
+    std::uint64_t ceiling = 0;  // writes wait above this size; zero means no limit
   };
   struct ProposedWrites {
     Index index;
@@ -66,12 +66,13 @@ class Evictor {
 
   kv::StateMachine& machine_;
   DataLimit limit_;
-  std::deque<ProposedWrites> writes_;  // these two have the entries that are not applied yet
+  // writes_ and victims_ describe the entries that are proposed but not yet applied.
+  std::deque<ProposedWrites> writes_;
   std::deque<ProposedVictims> victims_;
   std::size_t write_bytes_ = 0;              // the sum over writes_
-  std::vector<std::uint64_t> bytes_before_;  // of each cache, at the last write
-  std::size_t last_cache_ = 0;               // the caches take turns
-  bool found_none_ = false;                  // in the last call of next_batch()
+  std::vector<std::uint64_t> bytes_before_;  // each cache's size at the last proposed write
+  std::size_t last_cache_ = 0;               // for evicting from the caches round-robin
+  bool found_none_ = false;                  // the last next_batch() found no key to evict
   Instant reported_at_;
   std::uint64_t reported_limit_ = 0;
 };

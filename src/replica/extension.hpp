@@ -10,10 +10,10 @@ namespace holdfast::replica {
 // The requests that wait behind that command are not lost, so they should get their replies even if
 // it takes longer than Config::request_timeout.
 struct Extension {
-  Instant until;    // no request ends before this time,
-  Duration most{};  // unless its deadline has passed by this much
+  Instant until;    // deadlines are postponed to this time
+  Duration most{};  // the maximum by which a deadline is postponed
 
-  // When a request with this deadline ends. A later deadline never gives an earlier result.
+  // Returns the postponed deadline. A later `deadline` never gives an earlier result.
   Instant end_of(Instant deadline) const {
     return deadline >= until ? deadline : std::min(until, deadline + most);
   }

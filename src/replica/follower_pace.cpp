@@ -18,7 +18,8 @@ void FollowerPace::note_progress(Instant now, Index stored, Index received) {
   if (debt_) {
     if (is_stalled(now)) distrust(now, Fault::kStalls);
     if (received_ >= debt_->index) {
-      // A follower that has never had a lease has delayed nobody, and may just have caught up.
+      // Stalls count only if the follower has ever held a lease. Otherwise it has delayed no
+      // commit, and may just have been catching up.
       const bool has_held = is_holder_ || probation_ > Duration();
       if (has_held && open_stall(now) > Duration())
         drained_at_ = now + std::min(stalls(now), stall_max()) * kDrainDivisor;
@@ -28,13 +29,14 @@ void FollowerPace::note_progress(Instant now, Index stored, Index received) {
   if (!debt_ && received_ < stored) debt_ = Debt{stored, now};
 }
 
-// A debt is a stall once it has lasted lateness_max() longer than the quorum's round trip.
+// Returns the length of the current stall, or zero. A follower stalls once it has lacked an entry
+// for lateness_max() longer than the quorum's round trip.
 Duration FollowerPace::open_stall(Instant now) const {
   const Duration late = debt_ ? now - debt_->since - usual_trip_ : Duration();
   return late > lateness_max() ? late : Duration();
 }
 
-// Returns the time in the bucket, including the stall that has not ended yet.
+// Returns the stall time in the leaky bucket, including the current stall.
 Duration FollowerPace::stalls(Instant now) const {
   return std::max(drained_at_ - now, Duration()) / kDrainDivisor + open_stall(now);
 }
@@ -43,8 +45,8 @@ bool FollowerPace::is_stalled(Instant now) const {
   return stalls(now) > stall_max() || (debt_ && now - debt_->since > stall_max());
 }
 
-// The silence of a holder counts only if it has delayed a commit, because the leader may have been
-// the busy one.
+// A long gap between requests counts only against a follower without a lease. A lease holder is
+// judged by the commits that it delays, because a busy leader may have caused the gap.
 void FollowerPace::note_request(Instant now, Duration round_trip) {
   const Duration silence = now - std::exchange(asked_at_, now);
   if (!is_holder_ && silence > config_.heartbeat_interval + stall_max())
@@ -52,7 +54,8 @@ void FollowerPace::note_request(Instant now, Duration round_trip) {
   round_trip_ = round_trip;
 }
 
-// A holder may be twice as far away as the quorum. One late answer alone is never too much.
+// A lease holder's round trip may take twice as long as the quorum's. Samples are capped and
+// averaged, so that a single late answer does not cost the lease.
 void FollowerPace::judge(Instant now, Duration usual_trip) {
   if (round_trip_ <= Duration()) return;
   usual_trip_ = usual_trip;
@@ -70,7 +73,8 @@ std::optional<Duration> FollowerPace::round_trip(Instant now) const {
   return is_recent && round_trip_ > Duration() ? std::optional(round_trip_) : std::nullopt;
 }
 
-// The probation doubles for a follower that fails again soon after it.
+// Denies the follower a lease for a probation period, which doubles if the follower is too slow
+// again soon after its last probation.
 void FollowerPace::distrust(Instant now, Fault fault) {
   if (std::exchange(is_holder_, false)) {
     const bool is_repeated = now - trusted_from_ < kProbationMax;

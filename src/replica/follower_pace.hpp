@@ -8,8 +8,8 @@
 
 namespace holdfast::replica {
 
-// A leader's judgement of whether a follower is fast enough for a lease. Commits wait for each
-// holder, so one that has been slow gets no lease until it has kept up for a while. Safety does not
+// Lets a leader decide whether a follower is fast enough for a read lease. Commits wait for every
+// lease holder, so a slow follower gets no lease until it has kept up for a while. Safety does not
 // depend on this class.
 //
 // A follower is too slow if its round trips are too long on average, or if it stalls commits too
@@ -27,21 +27,22 @@ class FollowerPace {
   // To be called whenever one of the indexes may have risen. A majority has the log up to `stored`
   // on disk, and the follower has it up to `received`.
   void note_progress(Instant now, Index stored, Index received);
-  // The follower has asked for a lease, and has told its last round trip to the leader.
+  // Records a lease request, in which the follower has reported its last round-trip time.
   void note_request(Instant now, Duration round_trip);
-  // To be called after note_request(), with the round trip that a quorum needs.
+  // Checks the follower's round-trip time against `usual_trip`, the time that a quorum needs. To be
+  // called after note_request().
   void judge(Instant now, Duration usual_trip);
   void note_grant() { is_holder_ = true; }
 
   bool keeps_up(Instant now) const;
   std::optional<Duration> round_trip(Instant now) const;  // nullopt unless it is recent
-  // Returns a value once for each time that a holder has become too slow.
+  // Returns a Loss, only once, each time the follower becomes too slow while it holds a lease.
   std::optional<Loss> take_loss() { return std::exchange(loss_, {}); }
 
  private:
   struct Debt {
     Index index;
-    Instant since;  // a majority has had this entry since then, and the follower has not
+    Instant since;  // when a majority had this entry, which the follower still lacks
   };
 
   Duration lateness_max() const { return config_.heartbeat_interval / 4; }
@@ -54,12 +55,12 @@ class FollowerPace {
   const raft::Config& config_;
   Index received_;
   std::optional<Debt> debt_;
-  Instant drained_at_;  // the bucket of stalls is empty from then on
+  Instant drained_at_;  // when the leaky bucket of stalls will be empty
   Instant asked_at_;
   Duration round_trip_{};
   Duration usual_trip_{};
   std::optional<Duration> lateness_;  // a moving average
-  bool is_holder_ = false;            // it has got a lease since it was last distrusted
+  bool is_holder_ = false;            // a lease was granted since the last distrust()
   Duration probation_{};
   Instant trusted_from_;
   std::optional<Loss> loss_;

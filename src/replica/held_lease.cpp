@@ -25,7 +25,7 @@ void HeldLease::receive(Instant now, NodeId from, const wire::LeaseGrant& grant)
   tenure_.granted_at = now;
 }
 
-// Grants that are still on their way are returned, too.
+// Gives up the lease. Grants that are still in flight will be ignored when they arrive.
 void HeldLease::give_back(Instant now) {
   tenure_.owes_return |= tenure_.grant.lasts > Duration();
   tenure_.grant.lasts = {};
@@ -58,7 +58,8 @@ void HeldLease::step(Instant now) {
                                           .round_trip = tenure_.round_trip}});
 }
 
-// The voters of a newer membership may not have promised anything.
+// A membership change after the grant voids the lease, because the new voters may not have promised
+// to withhold their votes.
 Instant HeldLease::end() const {
   const wire::LeaseGrant& grant = tenure_.grant;
   const bool has_entries = core_.verified_index() >= grant.index;
@@ -73,8 +74,8 @@ std::uint64_t HeldLease::earliest_ms(Instant now) const {
   return tenure_.grant.cluster_ms + static_cast<std::uint64_t>(passed.count());
 }
 
-// The leader's clock may be a tenth faster than this one, and it may correct the cluster time by
-// another tenth.
+// The elapsed time is increased by 25 %: the leader's clock may run 10 % faster than this node's,
+// and the leader may correct the cluster time by another 10 %.
 std::uint64_t HeldLease::latest_ms(Instant now) const {
   const Duration passed = (now - Instant(tenure_.grant.asked_at)) * 5 / 4;
   return tenure_.grant.cluster_ms + 1 +

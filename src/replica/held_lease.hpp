@@ -12,33 +12,35 @@ namespace holdfast::replica {
 // that is committed anywhere. See docs/internals/local-reads.md.
 class HeldLease {
  public:
-  // The core and the outbox must outlive this object. `process`: see Replica's nonce.
+  // `core` and `outbox` must outlive this object. `process` is the Replica's nonce, which
+  // distinguishes this process from earlier runs of the node.
   HeldLease(const raft::Core& core, std::vector<Outgoing>& outbox, std::uint64_t process)
       : core_(core), outbox_(outbox), process_(process) {}
 
   // While this is off, the node asks for no lease, and returns the one that it has.
   void set_on(bool is_on) { is_on_ = is_on; }
-  // The answer to a heartbeat renews the leader's own lease, so a request follows it.
+  // Makes step() request a lease. That is done after a heartbeat, because the heartbeat's response
+  // renews the leader's own lease.
   void heartbeat_arrived() { has_heartbeat_ = true; }
   void receive(Instant now, NodeId from, const wire::LeaseGrant& grant);
   // To be called after the core's effects were taken.
   void step(Instant now);
 
   Instant end() const;  // in the past if there is no valid lease
-  // The leader's cluster time lies between these two. REQUIRES: `now` is before end().
+  // Lower and upper bounds on the leader's cluster time. REQUIRES: `now` is before end().
   std::uint64_t earliest_ms(Instant now) const;
   std::uint64_t latest_ms(Instant now) const;
 
  private:
-  struct Tenure {  // all that belongs to one term
+  struct Tenure {  // the state that is reset in each new term
     Term term;
-    wire::LeaseGrant grant = {};  // the newest one; it lasts no time after a return
-    Instant granted_at = {};      // when it arrived
+    wire::LeaseGrant grant = {};  // the newest grant; give_back() sets its `lasts` to zero
+    Instant granted_at = {};      // when `grant` arrived
     Instant asked_at = {};
-    Instant answered = {};  // the time of the newest request that has got an answer
+    Instant answered = {};  // when the newest answered request was sent
     Instant returned_at = {};
     Duration round_trip = {};
-    Index receipt = {};  // the last one that was sent
+    Index receipt = {};  // the last index reported to the leader as received
     bool owes_return = false;
   };
 

@@ -10,7 +10,8 @@ namespace holdfast::replica {
 
 namespace {
 
-// A leader steps down if it can commit nothing for twice this time.
+// Maximum length of a lease. An unresponsive holder blocks commits until its lease ends, and a
+// leader steps down if it can commit nothing for twice this time.
 constexpr Duration kGrantMax = std::chrono::seconds(5);
 
 std::string loss_text(NodeId holder, FollowerPace::Loss loss) {
@@ -56,14 +57,15 @@ void LeaseGrants::receive(Instant now, NodeId from, const wire::LeaseRequest& re
   limit_commits();
 }
 
-// Returns how long the holder may use the lease. That is less than it lasts here, because the
-// holder's clock may be slower.
+// Returns how long the holder may use the lease, or zero if it gets none. The leader honours the
+// lease for longer than that, because the holder's clock may be slower.
 Duration LeaseGrants::grant(Instant now, const Holder& holder, const wire::LeaseRequest& request) {
   const raft::Config& config = core_.config();
   const auto shortened = [&](Duration time) {
     return time * (100 - config.lease_drift_percent) / 100;
   };
-  // The promise of this node must not outlast the one that it keeps after a restart.
+  // This node promises not to vote until `end`. After a restart it withholds its vote only for an
+  // election timeout, so the lease must not last longer.
   Instant end = now + std::min(shortened(config.election_timeout_min), kGrantMax);
   end = std::min(end, core_.lease_end());
   if (end <= now || !may_hold(now, holder.first)) return {};
@@ -87,7 +89,8 @@ bool LeaseGrants::may_hold(Instant now, NodeId node) const {
          paces_.at(node).keeps_up(now);
 }
 
-// The times are negated, because the shortest one is the best.
+// Returns the round-trip time within which a quorum answers. The times are negated, because
+// reached_by_quorum() treats higher values as better.
 Duration LeaseGrants::usual_round_trip(Instant now) const {
   constexpr Duration kUnknown = std::chrono::hours(1);
   return -core_.membership().reached_by_quorum([&](NodeId node) {
@@ -105,7 +108,7 @@ void LeaseGrants::step(Instant now) {
   for (auto& [node, pace] : paces_) {
     pace.note_progress(now, stored, core_.match_of(node));
     const auto loss = pace.take_loss();
-    // A node that has returned its lease, or whose lease has ended, has delayed no write.
+    // Warn only if the node still holds a lease, because otherwise it has delayed no write.
     if (loss && has_lease(node)) output_.warnings.push_back(loss_text(node, *loss));
   }
   std::erase_if(leases_, [&](const auto& held) { return held.second.end <= now; });
@@ -118,7 +121,8 @@ void LeaseGrants::step(Instant now) {
   if (is_on_) core_.renew_void_lease(now);
 }
 
-// An entry on a follower's disk counts for all of that follower's processes.
+// Caps the commit index at the last entry that all lease holders have received. Entries on a
+// follower's disk survive a restart, so they count for every process of that follower.
 void LeaseGrants::limit_commits() {
   std::optional<Index> limit;
   for (const auto& [holder, lease] : leases_) {

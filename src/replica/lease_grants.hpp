@@ -26,10 +26,11 @@ class LeaseGrants {
   Instant next_deadline() const;  // for step(); Instant::max() if no commit or transfer waits
 
  private:
-  // A process that starts has lost the entries that the one before had not synced.
+  // A node id and its process's nonce. Leases belong to a process, because a restart loses the
+  // entries that were received but not synced.
   using Holder = std::pair<NodeId, std::uint64_t>;
   struct Lease {
-    Duration asked_at{};  // of the newest request that was granted
+    Duration asked_at{};  // when the newest granted request was sent, on the holder's clock
     Instant end;
     Index received;
     bool is_recalled = false;
@@ -45,7 +46,7 @@ class LeaseGrants {
   raft::Core& core_;
   Output& output_;
   bool is_on_ = false;
-  Term term_;  // of the leadership that the maps belong to
+  Term term_;  // the term that leases_ and paces_ belong to; zero unless this node leads
   std::map<Holder, Lease> leases_;
   std::map<NodeId, FollowerPace> paces_;
 };

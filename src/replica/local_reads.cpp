@@ -34,7 +34,7 @@ std::optional<Freshness> LocalReads::freshness(Instant now) {
   if (!is_on() || now >= lease_end()) return std::nullopt;
   if (core_.is_leader())
     return Freshness{core_.commit_index(), now, clock_.read(now, machine_.cluster_time_ms())};
-  // Any of a follower's entries may be committed already.
+  // A follower uses its last index, because any of its entries may be committed already.
   return Freshness{core_.log().last_index(), now, held_.earliest_ms(now)};
 }
 
@@ -52,7 +52,8 @@ std::optional<std::uint64_t> LocalReads::admit(Instant now, const kv::Call& read
   const std::uint64_t earliest_ms = fresh->cluster_ms;
   const std::uint64_t latest_ms =
       std::max(leads ? earliest_ms : held_.latest_ms(now), unapplied_.time_ms());
-  // A barrier also stands for the invalidations of keys that expire.
+  // A barrier read also guarantees that cache invalidations for expired keys have been sent, so it
+  // must consider the expiry of every key.
   const bool may_see_expiry = is_barrier
                                   ? machine_.next_expiry_ms().value_or(UINT64_MAX) <= latest_ms
                                   : machine_.may_see_due_key(read, latest_ms);

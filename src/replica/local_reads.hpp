@@ -20,7 +20,8 @@ class LocalReads {
              std::uint64_t nonce);
 
   void set_leader_lease(bool is_on) { has_leader_lease_ = is_on; }  // `read-mode lease`
-  void stop() { is_stopping_ = true; }  // returns the lease, so that no write waits for its end
+  // Makes this node give its lease back, so that writes need not wait for the lease to expire.
+  void stop() { is_stopping_ = true; }
 
   void heartbeat_arrived() { held_.heartbeat_arrived(); }
   void receive(Instant now, NodeId from, const wire::LeaseRequest& request);
@@ -35,14 +36,15 @@ class LocalReads {
   bool is_on() const { return machine_.request_limits().reads_locally; }
   // Whether this node should have a lease for local reads now.
   bool wants_lease() const;
-  // Whether this node may answer reads by a lease. Its thread must then not wait for the
-  // disk, because reads and receipts would wait too.
+  // Whether this node may answer reads under a lease. If so, its thread must not block on the disk,
+  // which would delay those reads and the acknowledgements of received entries.
   bool uses_lease() const { return is_on() || (has_leader_lease_ && core_.is_leader()); }
-  // Returns what this node's lease proves at this moment; nullopt without a lease for local reads.
+  // Returns the index and cluster time that an up-to-date read must reflect, according to this
+  // node's lease. Returns nullopt without a lease for local reads.
   std::optional<Freshness> freshness(Instant now);
-  // If the present state and all later ones give a linearizable reply to this read, returns the
-  // cluster time for it. `is_barrier`: its client also relies on the state having all committed
-  // entries. REQUIRES: the clock showed `now` after the read had arrived.
+  // Returns the cluster time at which to execute `read`, if the present state and all later ones
+  // give a linearizable reply. With `is_barrier`, all committed entries must be applied as well.
+  // REQUIRES: `now` was taken after the read arrived.
   std::optional<std::uint64_t> admit(Instant now, const kv::Call& read, bool is_barrier);
 
   // The cluster time of the last read that was admitted while this node had applied all entries.
@@ -50,7 +52,8 @@ class LocalReads {
 
   const HeldLease& held() const { return held_; }
   Instant lease_end() const { return core_.is_leader() ? core_.lease_end() : held_.end(); }
-  // Whether this follower should learn of commits at once, because they may end a conflict.
+  // Whether this follower has had local reads recently. If so, it should learn of commits at once,
+  // because an unapplied write prevents local reads of its keys.
   bool is_in_use(Instant now) const { return now < used_until_; }
 
  private:

@@ -9,18 +9,18 @@
 
 namespace holdfast::replica {
 
-// Notices when entries take much longer to become durable than they do between snapshots. It times
-// one entry at a time.
+// Detects when log entries take much longer to become durable than they do while no snapshot is
+// being written. It times one entry at a time.
 class LogDelay {
  public:
-  // To be called in each turn, with the last entry of the log and the last durable one.
+  // To be called in each event-loop turn, with the log's last index and its last durable index.
   void observe(Instant now, Index last, Index durable, bool is_making_snapshot) {
     if (timed_) {
       const Duration taken = now - timed_->since;
-      // An entry that still waits counts too, so a stalled disk is noticed at once.
+      // Check even if the entry is not durable yet, so that a stalled disk is noticed at once.
       if (taken > limit()) high_until_ = now + kHighFor;
       if (durable < std::min(timed_->index, last)) return;
-      // A single stall must not change the usual time much.
+      // The sample is capped, so that a single stall barely changes the moving average.
       if (!is_making_snapshot) usual_ += (std::min(taken, limit()) - usual_) / kSmoothing;
       timed_.reset();
     }
@@ -30,10 +30,10 @@ class LogDelay {
   bool is_high(Instant now) const { return now < high_until_; }
 
  private:
-  // A sync may wait this long behind one step of a snapshot, even on a disk that keeps up.
+  // Even on a fast enough disk, a log sync may wait this long while part of a snapshot is written.
   static constexpr Duration kTolerance = std::chrono::milliseconds(5);
   static constexpr Duration kHighFor = std::chrono::milliseconds(200);
-  static constexpr int kSmoothing = 16;  // entries
+  static constexpr int kSmoothing = 16;  // the span of the moving average, in entries
 
   struct Timed {
     Index index;

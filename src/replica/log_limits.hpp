@@ -7,14 +7,14 @@
 
 namespace holdfast::replica {
 
-// Says how long the log may get, by the size of the state and the room on the disk. A long log
-// means fewer snapshots, and more patience with followers and archives. With the shortest limits,
-// the log and two snapshots take four times the state.
+// Computes the log's size limits from the size of the state and the available disk space. A longer
+// log means fewer snapshots, and lets followers and archives lag further. With the lowest limits,
+// the log and two snapshots take four times the size of the state.
 class LogLimits {
  public:
   explicit LogLimits(const Config& config) : config_(config) {}
 
-  // The disk has this many bytes for the log, beside the snapshots.
+  // Sets the disk space that is available for the log, not counting the space for snapshots.
   void set_room(std::uint64_t bytes) { room_ = bytes; }
 
   // A snapshot is due when the log since the last one has more bytes than this.
@@ -22,7 +22,8 @@ class LogLimits {
     const std::size_t least = config_.snapshot_log_states * state_bytes;
     return std::max(config_.snapshot_log_bytes, std::clamp(room_ / 2, least, least + least / 3));
   }
-  // Whether a snapshot can begin later than at a log of `log_bytes`, which grows until it ends.
+  // Whether there is enough disk space to postpone a snapshot when the log has `log_bytes`. This
+  // allows for the log's growth while the snapshot is written.
   bool has_room_beyond(std::size_t log_bytes, std::size_t state_bytes) const {
     return log_bytes + due_bytes(state_bytes) / 2 < room_;
   }
@@ -30,7 +31,7 @@ class LogLimits {
   std::size_t bytes_max(std::size_t state_bytes) const {
     return std::max(room_, 2 * unit(state_bytes));
   }
-  // A compaction leaves at most this much of the log for them.
+  // A compaction keeps at most this many bytes of the log for lagging followers and archives.
   std::size_t bytes_for_peers(std::size_t state_bytes) const {
     return std::min(config_.snapshot_log_for_peers * unit(state_bytes), bytes_max(state_bytes));
   }

@@ -8,14 +8,15 @@
 // propose kv::Renumber, whatever has happened since the cluster's first entry, and whichever
 // version of Holdfast has made or restored the backup.
 //
-// The id of such a cluster ends with 24 zero bits, or with 25 if it takes short floors. All other
-// ids are odd, except for those of the first release, which are checksums.
+// The id of a restored cluster ends with 24 zero bits, or with 25 for Floor::kShort. All other ids
+// are odd, except for those of the first release, which are checksums.
 
 namespace holdfast::replica {
 
 inline constexpr std::uint64_t kRestoredIdFactor = std::uint64_t{1} << 24;
 
-// The numbers of a new cluster begin above this floor; see kv/core/number_floor.hpp.
+// Selects the floor above which a new cluster's numbers, such as revisions, begin; see
+// kv/core/number_floor.hpp.
 enum class Floor : std::uint8_t { kNone, kLong, kShort };
 
 constexpr std::uint64_t new_cluster_id(std::uint64_t random, Floor floor) {

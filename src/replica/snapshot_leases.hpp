@@ -8,16 +8,16 @@
 
 namespace holdfast::replica {
 
-// Says which snapshots must stay because clients are fetching them (RAFT FETCH). Each request
-// renews the client's lease, and that for the end of the file ends it. A lease outlives its
-// connection, so that the client can continue on another one.
+// Tracks the snapshots that must be kept because clients are fetching them (RAFT FETCH). Each
+// request renews the client's lease, and the request for the file's last bytes ends the lease. A
+// lease outlives its connection, so that the client can reconnect and continue.
 class SnapshotLeases {
  public:
   static constexpr Duration kLeaseTime = std::chrono::minutes(1);
-  // This bounds the space on disk. A further lease ends the one that was renewed longest ago.
+  // Bounds the disk space used. At the limit, a new lease replaces the least recently renewed one.
   static constexpr std::size_t kLeasesMax = 4;
 
-  // The lease is counted from the next step().
+  // Starts or renews the client's lease. Its kLeaseTime begins at the next step().
   void renew(std::uint64_t client, const FetchRequest& request, const storage::SnapshotId& newest);
   // Returns the snapshots that must stay. A full disk ends all leases: the log needs the space.
   std::vector<storage::SnapshotId> step(Instant now, bool is_disk_full);
@@ -29,7 +29,7 @@ class SnapshotLeases {
     storage::SnapshotId id;
     Instant end = Instant::max();
   };
-  std::vector<Lease> leases_;  // in the order of their ends
+  std::vector<Lease> leases_;  // sorted by `end`
 };
 
 }  // namespace holdfast::replica

@@ -9,7 +9,8 @@ namespace holdfast::replica {
 
 namespace {
 
-// If this is more than a round trip, two nodes that ask at once learn of each other in time.
+// Minimum wait after joining the queue. If it exceeds a round trip, two nodes that join at the same
+// time learn of each other before either begins its snapshot.
 constexpr Duration kPlaceSettles = wire::kReportInterval;
 constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
@@ -17,8 +18,9 @@ constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
 bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& membership) {
   const auto voters = std::ranges::count_if(membership.members, &raft::Member::votes);
-  // A learner delays no commit, and with two voters each snapshot does. Both wait only for a node
-  // that joins: that node catches up sooner, and the voters can take turns afterwards.
+  // Taking turns is useless for a learner, which delays no commit, and with two voters, where every
+  // snapshot does. Such nodes postpone a snapshot only while a member is joining: the new member
+  // catches up sooner, and the voters can take turns afterwards.
   const bool has_turns = voters >= 3 && membership.is_voter(self_);
   if (!has_turns && std::ranges::none_of(membership.members, &raft::Member::joins)) return true;
   if (!is_waiting()) {

@@ -13,8 +13,8 @@ namespace holdfast::replica {
 // the log. Their logs grow alike, so they would otherwise all begin at the same entry.
 //
 // Each node reports its place in a queue: the index at which its snapshot became due, or kMaking.
-// It begins when the others have had time to report theirs, and fewer of them are before it than a
-// majority can do without. Ties go to the lower id.
+// A node begins once the others have had time to report their places, if a majority remains without
+// itself and the nodes ahead of it. Ties go to the lower id.
 //
 // No guarantee depends on the order. A node that is down or runs an older version has no place, and
 // SnapshotMaker limits the wait for a slow one.
@@ -25,10 +25,10 @@ class SnapshotTurns {
 
   explicit SnapshotTurns(NodeId self) : self_(self) {}
 
-  // This node's snapshot is due at the entry `applied`. Takes a place unless the node has one, and
-  // returns true if it may begin. To be called again at least every wire::kReportInterval.
+  // Joins the queue, if not yet in it, for a snapshot that is due at index `applied`. Returns true
+  // if the snapshot may begin. To be called again at least every wire::kReportInterval.
   bool ask(Instant now, Index applied, const raft::Membership& membership);
-  // This node does not wait for its turn.
+  // Stops waiting in the queue. `is_making` says whether this node is now writing a snapshot.
   void leave(bool is_making) { place_ = is_making ? kMaking : kNone; }
   bool is_waiting() const { return place_ != kNone && place_ != kMaking; }
 
@@ -38,7 +38,7 @@ class SnapshotTurns {
  private:
   struct PeerPlace {
     std::uint64_t place = kNone;
-    Instant until;  // the place is forgotten then, unless the peer repeats it
+    Instant until;  // when `place` expires, unless the peer reports it again
   };
 
   NodeId self_;

@@ -40,7 +40,8 @@ bool UnappliedWrites::may_change(const kv::Call& read, Index last) {
   return !is_bounded || is_any_written;
 }
 
-// Returns false if one of the entries may change any key.
+// Records the keys written by the entries up to `last`. Returns false if an unapplied entry may
+// change arbitrary keys.
 bool UnappliedWrites::examine_until(Index last) {
   const Index applied = machine_.applied_index();
   const raft::Log& log = core_.log();
@@ -59,12 +60,13 @@ bool UnappliedWrites::examine_until(Index last) {
   return unbounded_ <= applied;
 }
 
-// The stream of a feed changes with the keys that it covers, and with their expiry.
+// A feed's stream always counts as written: it changes whenever a covered key changes or expires.
 bool UnappliedWrites::is_written(std::string_view key) const {
   return last_write_[place_of(key)] > machine_.applied_index() || machine_.is_feed(key);
 }
 
-// A search costs much more than to read a few entries again.
+// Whether an unapplied entry may write a key that the searched index covers. The entries are parsed
+// again for each search, which is cheap compared with the search itself.
 bool UnappliedWrites::writes_documents_of(const kv::Call& search, Index last) {
   if (search.args.size() < 2 || search.row->reach != kv::Reach::kAllKeys) return true;
   const auto* index = machine_.index_definitions().find(search.database, search.args[1]);

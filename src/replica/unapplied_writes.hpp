@@ -10,16 +10,17 @@
 namespace holdfast::replica {
 
 // Tells whether the log entries that this node has not applied yet may change the reply to a read.
-// It may wrongly say yes. It examines an entry only when a read needs that, and then once.
+// False positives are possible. Entries are examined lazily, when a read needs them, and only once.
 class UnappliedWrites {
  public:
   // The arguments must outlive this object.
   UnappliedWrites(const raft::Core& core, const kv::StateMachine& machine)
       : core_(core), machine_(machine) {}
 
-  // Considers the entries up to `last`. REQUIRES: these stay in the log while the term lasts.
+  // Whether an unapplied entry up to `last` may change the reply to `read`.
+  // REQUIRES: those entries stay in the log for the rest of the term.
   bool may_change(const kv::Call& read, Index last);
-  // The latest cluster time in the entries that were examined. Keys that are due by then expire.
+  // The latest cluster time in the examined entries. Applying them expires keys up to this time.
   std::uint64_t time_ms() const { return time_ms_; }
 
  private:
@@ -33,9 +34,9 @@ class UnappliedWrites {
   Term term_;
   Index examined_;
   Index unbounded_;                // the last entry that may change any key
-  std::vector<Index> last_write_;  // by place_of() the key
+  std::vector<Index> last_write_;  // the last entry that writes a key, indexed by place_of(key)
   std::uint64_t time_ms_ = 0;
-  std::vector<std::string_view> words_;  // is reused
+  std::vector<std::string_view> words_;  // a scratch buffer
 };
 
 }  // namespace holdfast::replica
