@@ -17,8 +17,8 @@ namespace {
 
 using kv::RuleError;
 
-// Rules that come from a Redis may name commands that Holdfast does not have. They have no effect
-// until it has them. Only the commands of modules have a dot in their names.
+// Also accepts Redis commands that Holdfast lacks, because ACL rules copied from Redis may name
+// them. Such rules have no effect for now. A name with a dot is taken for a module's command.
 bool is_known_command(std::string_view name) {
   const std::size_t bar = name.find('|');
   if (find_spec(name) != nullptr || name.substr(0, bar).contains('.')) return true;
@@ -26,7 +26,7 @@ bool is_known_command(std::string_view name) {
   return !find_redis_command(name.substr(0, bar), name.substr(bar + 1)).empty();
 }
 
-// Redis has no rows for the subcommands of DEBUG, so a rule may allow any first argument of it.
+// Redis's command table lists no subcommands for DEBUG, so a rule may allow any first argument.
 bool has_subcommands(std::string_view name) {
   if (name == "debug") return false;
   if (const kv::Command* spec = find_spec(name)) return !subcommands(*spec).empty();
@@ -50,9 +50,9 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
   return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
 }
 
-// kv::Selector also asks about the categories that Redis 8 has added, such as @json.
-// Replicas refuse those before kv::feature::kCategoriesInAcl, whereas they accept the name of any
-// command.
+// Like check_name(), but also accepts the categories that Redis 8 has added, such as @json, which
+// kv::Selector passes here too. Replicas reject these categories before
+// kv::feature::kCategoriesInAcl, whereas they accept any command name.
 std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
   return name.starts_with('@') ? std::nullopt : check_name(allows, name);
 }
@@ -75,7 +75,7 @@ std::expected<std::vector<std::string>, Reply> join_selectors(kv::Args args) {
       Reply::error("ERR Unmatched parenthesis in acl selector starting at " + quoted(*open) + "."));
 }
 
-// The log and the state have only the hashes of passwords.
+// Replaces a password in the rule with its hash, so that no password reaches the log or the state.
 std::string with_hash(const std::string& rule) {
   const bool adds = rule.starts_with('>');
   if (!adds && !rule.starts_with('<')) return rule;
@@ -84,7 +84,8 @@ std::string with_hash(const std::string& rule) {
 
 // Removes rules that ACL LIST of Redis or Valkey prints, and that change nothing here:
 //  - Every user may use all databases, so `alldbs` says nothing new.
-//  - After "%RW~* ~a", they print "~* ~a". Among other rules, that stays an error as it is there.
+//  - They print "%RW~* ~a" as "~* ~a". The redundant "~a" is dropped only if the rules look like
+//    the output of ACL LIST. Otherwise it stays an error, as in Redis.
 // Returns an error for a rule that limits the databases, because the user would get all of them.
 std::optional<Reply> drop_needless_rules(std::vector<std::string>& rules) {
   const auto has_one_of = [&](std::initializer_list<std::string_view> words) {
@@ -106,7 +107,7 @@ std::optional<Reply> drop_needless_rules(std::vector<std::string>& rules) {
   return std::nullopt;
 }
 
-// The same for a selector such as "(alldbs +get)". Other rules stay as they are.
+// Drops the needless rules inside a selector such as "(alldbs +get)". Ignores a non-selector.
 std::optional<Reply> drop_needless_rules(std::string& rule) {
   if (!rule.starts_with('(')) return std::nullopt;
   std::vector<std::string> inner;

@@ -10,9 +10,9 @@
 
 namespace holdfast::frontend {
 
-// Checks the rules of ACL SETUSER for this user, and returns them in a form that all replicas take
-// under the rules for log entries `version`. Replicas don't check the names of commands, because
-// they may know different ones.
+// Validates the ACL SETUSER rules in `args` for `user`, and returns them in a form that all
+// replicas accept. `version` is the version of the rules for log entries. Command names are checked
+// here and not by the replicas, which may each know different commands.
 std::expected<std::vector<std::string>, kv::Reply> rules_for_log(kv::Args args, kv::User user,
                                                                  std::uint32_t version);
 

@@ -7,8 +7,8 @@
 
 namespace holdfast::frontend {
 
-// Adds the sections of INFO that the client has asked for. The sentinel port has only those that
-// Redis's sentinels share with its servers.
+// Adds the sections of INFO that the client has asked for. At the sentinel port, it adds only the
+// sections that Redis Sentinel and a Redis server have in common.
 void add_info_sections(const LocalCall& call, kv::InfoText& text);
 
 // Adds the fields of a section that describe parts of Redis which Holdfast does not have. Monitors

@@ -11,7 +11,7 @@ struct IdleFields {
   std::string_view names;
 };
 
-// docs/internals/info-and-config.md says why each of these parts is missing.
+// INFO fields for features of Redis that Holdfast lacks; see docs/internals/info-and-config.md.
 constexpr IdleFields kIdleFields[] = {
     {"Server", "0", "redis_git_dirty redis_build_id"},
     {"Server", "atomic-builtin", "atomicvar_api"},

@@ -6,8 +6,8 @@
 
 #include "frontend/core/local_command.hpp"
 
-// Libraries ask for the modules of Redis before they use their commands, which Holdfast has built
-// in. A module is named only when the rules in force allow its commands.
+// Client libraries check for a Redis module before using its commands, so Holdfast lists its
+// built-in equivalents, each once the version of the rules for log entries allows its commands.
 
 namespace holdfast::frontend {
 
@@ -15,7 +15,7 @@ inline constexpr std::uint64_t kModuleVersion = 80000;
 
 std::vector<std::string_view> usable_modules(const LocalCall& call);
 kv::Reply describe_modules(const LocalCall& call);  // for HELLO and MODULE LIST
-// Returns an empty name for a command of Redis itself.
+// Returns the name of the command's module, or an empty name for a core Redis command.
 std::string_view module_of(const kv::Command& spec);
 bool is_of_unusable_module(const kv::Command& spec, const LocalCall& call);
 

@@ -16,24 +16,25 @@ namespace {
 
 struct SearchOption {
   enum class Takes : std::uint8_t {
-    kNumber,  // from `least` on
+    kNumber,  // an integer >= `least`
     kChoice,
-    // The option limits results in Redis, and Holdfast has no such limit. Applications raise it to
-    // get whole results. One that sets it below `least` relies on it, and is refused.
+    // A limit on results that Holdfast does not enforce. Applications raise it to get complete
+    // results. A value below `least` is rejected, because the application would rely on the limit.
     kHigherLimit,
-    kSameValue,  // another value would change results
-    kNothing,    // Redis takes the option only at its start
+    kSameValue,  // only `initial` is accepted, because another value would change results
+    kNothing,    // can't be set, because Redis accepts the option only at startup
   };
 
   std::string_view name;
   Takes takes;
-  std::string_view initial;  // an empty one is shown as null
+  std::string_view initial;  // the default value; shown as null if empty
   std::int64_t least = 0;
   std::string_view choices = "true|false";
 };
 
 constexpr std::string_view kUnlimited = "unlimited";
-constexpr std::string_view kHighestLimit = "9223372036854775807";  // where Redis shows a number
+// Stands for "no limit" in the options that Redis always shows as a number.
+constexpr std::string_view kHighestLimit = "9223372036854775807";
 
 constexpr auto kSearchOptions = [] {
   using enum SearchOption::Takes;

@@ -39,7 +39,7 @@ Fields sentinel_entry(const LocalCall& call, const std::string& name, const Addr
   fields.add("last-ping-sent", "0");
   fields.add("last-ok-ping-reply", std::to_string(silence));
   fields.add("last-ping-reply", std::to_string(silence));
-  // rueidis avoids a replica by this field, and not by the flag.
+  // The client library rueidis detects a dead replica by this field, not by the s_down flag.
   if (flags.starts_with("s_down")) fields.add("s-down-time", std::to_string(silence));
   fields.add("down-after-milliseconds",
              std::to_string(config::down_after(call.settings) / std::chrono::milliseconds(1)));
@@ -152,7 +152,7 @@ Reply do_sentinel_myid(LocalCall& call) {
   return Reply::bulk(node_name(call.settings.node));
 }
 
-// Only voters elect a leader, so only they count.
+// SENTINEL CKQUORUM counts only voters, because only they elect a leader.
 Reply do_sentinel_ckquorum(LocalCall& call) {
   if (!names_this_cluster(call)) return no_such_master();
   const auto is_up = [&](NodeId id) { return call.services.cluster.state_of(id).is_up; };
@@ -247,7 +247,7 @@ Reply do_sentinel_info(LocalCall& call) {
   return text.take();
 }
 
-// The row of a subcommand whose answer depends on the leader.
+// Builds the command table's row for a subcommand whose reply depends on who the leader is.
 constexpr LocalCommand about_master(std::string_view name, LocalHandler run,
                                     std::string_view summary, int arity = 3) {
   return {.spec = {.name = name,

@@ -1,4 +1,4 @@
-// SHARD, with which `holdfast shard` looks at a store and makes it; see docs/shards.md.
+// The SHARD command, which `holdfast shard` uses to inspect and set up a store; see docs/shards.md.
 
 #include <fmt/format.h>
 
@@ -104,7 +104,7 @@ std::optional<Reply> submit_shard_meet(LocalCall& call, std::uint64_t request) {
   return std::nullopt;
 }
 
-// The internal command has the same arguments.
+// Submits a SHARD subcommand to the log as the internal command `kName`, with the same arguments.
 template <const std::string_view& kName>
 std::optional<Reply> submit_as_internal(LocalCall& call, std::uint64_t request) {
   std::vector<std::string_view> words(call.args.begin() + 1, call.args.end());
@@ -113,7 +113,8 @@ std::optional<Reply> submit_as_internal(LocalCall& call, std::uint64_t request) 
   return std::nullopt;
 }
 
-// The catalog has the users, so a client that may replace it could give itself any right.
+// Only unrestricted users may access the catalog: it contains the ACL users, so a client that can
+// replace it could give itself any permission.
 std::optional<Reply> refuse_catalog(const LocalCall& call) {
   if (!kv::has(call.services.machine.rules(), kv::feature::kShardRecovery))
     return kv::not_in_force("shard");

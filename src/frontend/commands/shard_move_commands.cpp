@@ -57,7 +57,7 @@ Reply do_shard_moves(LocalCall& call) {
   return Reply::array(std::move(shards));
 }
 
-// In "slot_bytes", each slot that has keys is followed by their memory.
+// SHARD SIZES. Its field "slot_bytes" is a flat list of (slot, bytes) pairs for non-empty slots.
 Reply do_shard_sizes(LocalCall& call) {
   const kv::StateMachine& machine = call.services.machine;
   const kv::Keyspace& keyspace = machine.keyspace(0);

@@ -55,7 +55,7 @@ void CacheOrder::go_on() {
                                  std::vector<std::string_view>(keys.begin(), keys.end()));
 }
 
-// The reply to CLIENT TRACKING waits until the shards know the prefixes.
+// With BCAST, the reply to CLIENT TRACKING is held until the shards know the tracked prefixes.
 void CacheOrder::tracking_changed() {
   c_.services.router->tracking_changed();
   if (!c_.client.tracking.is_on) read_.reset();
@@ -78,7 +78,8 @@ void CacheOrder::shard_lost(ShardId shard) {
   lost_.set(shard.value());
 }
 
-// With BCAST, the client may have cached what it has read through other connections meanwhile.
+// A BCAST client's cache is flushed again, because the client may have filled it through other
+// connections while the shard's invalidations were being lost.
 void CacheOrder::shard_is_back(ShardId shard) {
   if (!lost_[shard.value()]) return;
   lost_.reset(shard.value());

@@ -6,26 +6,27 @@
 
 namespace holdfast::frontend {
 
-// Keeps a client's own cache from being older than a reply or a message of another shard.
+// Keeps a client-side cache (CLIENT TRACKING) from lagging behind another shard's reply or message.
 //
-// Each shard's invalidations come in order with its own replies, but not with those of the others.
-// So the output is held until a barrier has passed at the other shards whose keys the client may
-// have. An invalidation that comes meanwhile is sent twice: before the held output, which may
-// depend on the change, and in its place, because that output may have the old value.
+// A shard's invalidations are ordered with its own replies, but not with those of other shards. So
+// the output is held until a barrier (see Router) has passed at the other shards whose keys the
+// client may have cached. An invalidation that arrives meanwhile is sent twice: before the held
+// output, which may depend on the change, and after it, because that output may have the old value.
 class CacheOrder {
  public:
   explicit CacheOrder(ConnectionContext& context);
 
-  // The client may cache keys that it has read from this node's shard while that was the only one.
+  // Notes that the client may have cached keys of this node's shard while it was the only shard.
   void note_own_keys();
   // A reply or a message of these shards is about to be added to the output.
   void note_output(ShardSet from, bool is_cached);
-  // The parts of a reply arrive one by one, so a key may change before the reply is complete.
+  // These two bracket a request that is split into parts. A key may change before the last part is
+  // answered, so if any invalidation arrives in between, a read's keys are invalidated again.
   void begin_parts(std::uint64_t request);
   void end_parts(const replica::Completion& completion);
   void tracking_changed();
 
-  // See Executor for the others.
+  // See Executor and ShardEvents for the following functions.
   bool note_invalidation(ShardId from);
   void keys_dropped(ShardId shard);
   void shard_lost(ShardId shard);
@@ -39,12 +40,13 @@ class CacheOrder {
   ConnectionContext& c_;
   ShardSet read_;  // the client has cached replies of these shards
   ShardSet lost_;
-  ShardSet needed_;   // by the output that is not held yet
-  ShardSet awaited_;  // by the held output
+  ShardSet needed_;   // shards at which the output that is not held yet needs a barrier
+  ShardSet awaited_;  // shards whose barrier the held output is waiting for
   std::uint64_t barrier_ = 0;
   std::uint64_t invalidations_ = 0;
-  std::map<std::uint64_t, std::uint64_t> in_parts_;  // requests, with invalidations_ at their start
-  kv::KeyNames doubtful_;                            // are invalidated after the last reply
+  // Maps each unfinished split request to the value of invalidations_ at its start.
+  std::map<std::uint64_t, std::uint64_t> in_parts_;
+  kv::KeyNames doubtful_;  // keys to invalidate after the latest reply
 };
 
 // Returns the shards of the store.

@@ -17,7 +17,8 @@ namespace {
 
 constexpr Duration kDispatchPauseMin = std::chrono::milliseconds(2);
 constexpr Duration kDispatchPauseMax = std::chrono::milliseconds(200);
-// A request may be held until its time is over, and then be redirected. It gets so many tries.
+// A refused request gets this many retries even if its timeout has passed, because a shard may hold
+// a request for the whole timeout and only then redirect it.
 constexpr int kRefusalsAfterTimeout = 3;
 constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
 
@@ -26,7 +27,8 @@ bool is_try(const Dispatch& dispatch) {
          dispatch.how.kind != FarRequest::Kind::kLog;
 }
 
-// A read has no kv::Routing, so it gets the usual error.
+// Whether the reply says that the shard lacks a script. A read carries no kv::Routing, so it gets
+// the usual NOSCRIPT error instead of a kv::Refusal.
 bool lacks_script(const Dispatch& dispatch, const kv::Reply& reply) {
   if (!dispatch.has_scripts || !reply.is_error()) return false;
   if (dispatch.how.kind == FarRequest::Kind::kRead)
@@ -122,7 +124,7 @@ void Dispatcher::pause(Instant since) {
 void Dispatcher::send_due() {
   while (!unsent_.empty() && c_.now >= retry_at_) {
     Dispatch& next = open_.at(*unsent_.begin());
-    // Time does not count while the client leaves its replies unread.
+    // A read waits while the client's output buffer is full, and its timeout restarts afterwards.
     const bool is_unread =
         next.how.kind == FarRequest::Kind::kRead && c_.out.bytes.size() >= c_.output_bytes_max();
     if (std::exchange(next.awaits_client, is_unread)) next.since = c_.now;
@@ -155,7 +157,7 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
                                 : std::nullopt) {
     finish(id, {{}, std::move(*refusal)});
   } else if (const ShardId down = find_unready(dispatch)) {
-    // The requests behind one that has waited for a shard in vain don't wait again.
+    // The timeout runs per shard, so that pipelined requests don't each wait for a dead shard.
     std::optional<Instant>& down_since = lines_[down].down_since;
     down_since = down_since.value_or(dispatch.since);
     if (c_.now - *down_since < timeout) {
@@ -272,7 +274,8 @@ bool Dispatcher::receive(replica::Completion& completion) {
   return true;
 }
 
-// A read is repeated with an earlier one of its slot, which could otherwise see a newer value.
+// Whether this read has overtaken an earlier request for its slot that waits for a retry. If so,
+// the read is retried too, because the earlier request could otherwise see a newer value.
 bool Dispatcher::is_early_read(const Dispatch& dispatch) const {
   if (dispatch.how.kind != FarRequest::Kind::kRead || !dispatch.route.slot ||
       dispatch.command.empty())
@@ -295,13 +298,13 @@ void Dispatcher::note_refusal(Dispatch& dispatch, replica::Completion& completio
     }
     dispatch.how.kind = FarRequest::Kind::kLog;
   }
-  // A script without keys has shown its slot. MOVED names any slot of the home shard for the other
-  // databases.
+  // MOVED reveals the slot of a script that declares no keys. For databases other than 0, MOVED
+  // names an arbitrary slot of the home shard, so kHomeSlot is used instead.
   const auto moved = kv::moved_slot(completion.reply);
   if (moved && dispatch.route.slot.value_or(kHomeSlot) == kHomeSlot)
     dispatch.route.slot = moved->owner == kHomeShard ? kHomeSlot : moved->slot;
   unsent_.insert(dispatch.id);
-  // A request is not to blame if it was refused behind another one.
+  // Only the oldest request's refusals count, because they may cause those of later requests.
   if (dispatch.id == open_.begin()->first && ++dispatch.refusals > 2) pause(dispatch.since);
 }
 
@@ -314,7 +317,7 @@ void Dispatcher::note_executed(const Dispatch& dispatch, const kv::Reply& reply)
   note_overtaking(dispatch.id.request, *slot, dispatch.how.may_write);
 }
 
-// The first unsent part gets the mark, so that no further part of its request is sent.
+// is_overtaken is set on a request's first unsent part, so that none of its further parts is sent.
 void Dispatcher::note_overtaking(std::uint64_t request, std::uint16_t slot, bool may_write) {
   for (auto at = unsent_.begin(); at != unsent_.end() && at->request < request; ++at) {
     const Dispatch& earlier = open_.at(*at);
@@ -336,7 +339,7 @@ void Dispatcher::finish(Dispatch::Id id, replica::Completion completion) {
   done_.push_back({std::move(dispatch), std::move(completion)});
 }
 
-// Ends all unsent parts of the request. REQUIRES: no earlier request is unsent.
+// Fails all unsent parts of the request with CLUSTERDOWN. REQUIRES: no earlier request is unsent.
 void Dispatcher::give_up(std::uint64_t request, const std::string& reason) {
   const auto error =
       kv::Reply::error(resp::ErrorCode::kClusterDown, {reason + "; the command was not executed"});

@@ -12,9 +12,9 @@ namespace holdfast::frontend {
 struct Dispatch {
   struct Id {
     std::uint64_t request = 0;  // its number in the ReplyQueue
-    std::uint64_t part = 0;     // from one on; zero for a whole request
+    std::uint64_t part = 0;     // counts from 1; zero for a whole request
 
-    // A replica::RequestKey has both numbers in one.
+    // Both numbers are packed into one integer, to fit into a replica::RequestKey.
     static constexpr int kPartShift = 48;
     std::uint64_t packed() const { return part << kPartShift | request; }
     static Id unpack(std::uint64_t id) {
@@ -25,26 +25,27 @@ struct Dispatch {
 
   Id id;
   Route route = {};
-  FarRequest how = {};       // without its command
-  std::string command = {};  // is empty while only this node's replica has it
+  FarRequest how = {};       // how.command is unused; see `command`
+  std::string command = {};  // empty if the request went straight to this node's replica
   Instant since = {};
-  ShardId shard = {};   // to which it was sent last; it is fixed if FarRequest::slots is set
-  ShardSet needs = {};  // further shards that must be up before it is sent
+  ShardId shard = {};   // the latest destination; fixed if FarRequest::slots is set
+  ShardSet needs = {};  // shards that must also be up before the request is sent
   std::uint64_t flush_id = 0;
-  bool has_scripts = false;  // it is refused at a shard that lacks one of them
+  bool has_scripts = false;  // names scripts by hash, so a shard that lacks one refuses it
   bool brings_scripts = false;
-  bool is_overtaken = false;   // a later request for its slot was executed, so it can't be repeated
-  bool awaits_client = false;  // which must first read earlier replies
+  // A later request for the same slot was executed, so this request must not be retried.
+  bool is_overtaken = false;
+  bool awaits_client = false;  // held back until the client has read its earlier replies
   int refusals = 0;
-  std::size_t bytes = 0;  // that count for SharedState::forwarded_bytes
+  std::size_t bytes = 0;  // this request's share of SharedState::forwarded_bytes
 };
 
-// Brings the requests of one connection to the owners of their slots, and sends those again that
-// were refused. They keep the order of their routes:
-//   - All that are under way together were routed by the same map, so a slot's take the same way.
-//   - After a refusal, nothing is sent until all have come back. Then the refused ones go first.
-//   - A request that must follow all writes waits for those at other shards. Its own shard refuses
-//     it if it may have refused one of the others; see kv::Routing::refusals_max.
+// Sends one connection's requests to the shards that own their slots, and retries refused ones.
+// These rules keep the order that Route::Ordering demands:
+//   - All requests in flight were routed by the same slot map, so those for a slot share one path.
+//   - After a refusal, nothing is sent until all requests are answered. The refused ones go first.
+//   - A kAfterWrites request waits for the writes in flight at other shards. Its own shard refuses
+//     it if an earlier write may have been refused there; see kv::Routing::refusals_max.
 class Dispatcher {
  public:
   struct Done {
@@ -59,37 +60,42 @@ class Dispatcher {
 
   bool empty() const { return open_.empty(); }
   bool may_add(const Route& route) const;
-  // Whether the request must follow a write that got UNKNOWN, and may still be executed elsewhere.
+  // Whether the request is ordered after a write that got UNKNOWN, and that another shard may still
+  // execute.
   bool follows_doubt(const Route& route) const;
-  bool has_room(ShardId shard) const;  // each shard has a share of the node's limit
+  // Whether max-pending-bytes allows another request for `shard`. Each shard has a share of it.
+  bool has_room(ShardId shard) const;
 
-  // The caller submits this request to the replica itself, with the returned kv::Call::routing.
+  // Tracks a request that the caller submits to this node's replica itself. Returns the value for
+  // kv::Call::routing.
   std::string add_submitted(Dispatch dispatch);
-  // The request leaves in a later call of send_due().
+  // Queues the request, which a later send_due() sends.
   void add(Dispatch dispatch);
   void send_due();
   void wake() { retry_at_ = {}; }
-  void pause(Instant since);  // sends nothing for a time that grows with the age of the trouble
+  // Backs off: sends nothing for a delay that grows with the time elapsed after `since`.
+  void pause(Instant since);
   // Forgets the request, and returns true, unless it is a write that was sent.
   bool withdraw(Dispatch::Id id);
 
-  // Takes the answer of a shard. Returns false, and leaves it as it is, if the request is unknown.
+  // Takes a shard's answer. Returns false, leaving `completion` intact, if the request is unknown.
   bool receive(replica::Completion& completion);
-  // A request for this slot was executed. If an earlier one was refused, and one of the two writes,
-  // the earlier one can't be repeated.
+  // Notes that `request` was executed. An earlier, refused request for the same slot must no longer
+  // be retried, unless both are reads.
   void note_overtaking(std::uint64_t request, std::uint16_t slot, bool may_write);
   bool has_done() const { return !done_.empty(); }
   std::optional<Done> take_done();
-  // The client has got all replies, so its next requests don't fail because earlier ones have.
+  // To be called when the client has all its replies. Forgets past failures, so that they don't
+  // make later requests fail.
   void end_pipeline();
 
  private:
-  // The requests that are under way to one shard.
+  // The state of the requests that are in flight to one shard.
   struct Line {
     std::size_t requests = 0;
     std::size_t writes = 0;
-    std::uint64_t refusals = 0;  // of the shard, when the first of them was sent
-    bool is_ordered = false;     // no further request may overtake one of them
+    std::uint64_t refusals = 0;  // the shard's refusal count when the first request was sent
+    bool is_ordered = false;     // later requests must not overtake the ones in flight
     std::optional<Instant> down_since;
   };
 
@@ -110,16 +116,16 @@ class Dispatcher {
 
   ConnectionContext& c_;
   std::map<Dispatch::Id, Dispatch> open_;
-  std::set<Dispatch::Id> unsent_;  // of open_
+  std::set<Dispatch::Id> unsent_;  // the requests in open_ that wait to be sent or resent
   std::deque<Done> done_;
   std::map<ShardId, Line> lines_;
   std::size_t under_way_ = 0;
-  std::size_t writes_ = 0;     // that are under way
-  std::uint64_t version_ = 0;  // of the owners, when the requests under way were routed
-  bool has_refusal_ = false;   // since nothing was under way
+  std::size_t writes_ = 0;     // the number of writes in flight
+  std::uint64_t version_ = 0;  // Router::owners_version() when the requests in flight were routed
+  bool has_refusal_ = false;   // a request was refused since under_way_ was last zero
   Instant retry_at_;
-  std::set<ShardId> unknown_at_;  // have answered a write of this pipeline with UNKNOWN
-  SlotSet doubtful_;              // have got UNKNOWN at this node's shard
+  std::set<ShardId> unknown_at_;  // shards that answered a write of this pipeline with UNKNOWN
+  SlotSet doubtful_;              // slots for which a write got UNKNOWN at this node's shard
 };
 
 // Returns the source of a script that a client of this node has sent, or null.

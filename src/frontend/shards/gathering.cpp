@@ -31,7 +31,7 @@ bool Gathering::begin(Dispatch whole, const kv::Call& call) {
   return true;
 }
 
-// No part leaves while one of the shards is down, so a write is seldom done in part.
+// The first part waits until all shards involved are up, which makes partial writes rare.
 std::vector<Dispatch> Gathering::parts_of(Open& open) const {
   std::vector<Dispatch> parts;
   const auto add_part = [&](ShardId shard, std::string command) -> Dispatch& {
@@ -75,7 +75,8 @@ std::optional<Gathering::Whole> Gathering::add(Dispatcher::Done part) {
   return whole;
 }
 
-// A shard whose slots have changed may have executed the command before it has refused it.
+// Takes one shard's reply, and returns the final reply once there is one. A refusal counts as a
+// possible write, because a shard whose slots have changed may refuse a command after executing it.
 std::optional<kv::Reply> Gathering::add_of_shard(Open& open, const Dispatch& part,
                                                  kv::Reply reply) {
   auto& whole = std::get<WholeStoreRequest>(open.request);

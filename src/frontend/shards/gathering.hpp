@@ -9,14 +9,14 @@
 
 namespace holdfast::frontend {
 
-// Sends the parts of those requests of a connection that concern several slots, and makes one reply
-// of their replies.
+// Scatter-gather for a connection's requests that span several slots: sends each request in parts,
+// and merges the parts' replies into one.
 class Gathering {
  public:
   struct Whole {
     replica::Completion completion;
-    ShardSet shards;                   // that have answered
-    kv::DetachedRead long_merge = {};  // unless it is empty, it makes the reply
+    ShardSet shards;                   // the shards that have answered
+    kv::DetachedRead long_merge = {};  // if set, it must be executed to get the reply
   };
 
   Gathering(ConnectionContext& context, Dispatcher& dispatcher)
@@ -24,16 +24,16 @@ class Gathering {
 
   // Returns false, and does nothing, if too many requests wait for one of the shards.
   bool begin(Dispatch whole, const kv::Call& call);
-  // Returns the reply if that was the last part.
+  // Takes the reply to one part. Returns the merged reply once all parts are answered.
   std::optional<Whole> add(Dispatcher::Done part);
 
  private:
   struct Open {
-    Dispatch pattern;  // for the parts
+    Dispatch pattern;  // the template from which each part is copied
     std::string command;
     std::variant<SplitRequest, WholeStoreRequest> request;
     ShardSet shards = {};
-    bool may_have_written = false;  // at some shard, also in an earlier try
+    bool may_have_written = false;  // some shard may have written, in this or an earlier attempt
   };
 
   std::vector<Dispatch> parts_of(Open& open) const;

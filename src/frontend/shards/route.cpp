@@ -29,12 +29,13 @@ bool hands_work_over(const kv::Command& row) {
   if (row.has(kRunsScript | kTransaction)) return true;
   if (!row.is_write()) return false;
   if (row.has(kPubsub | kMovesValue) || row.names_database_from != nullptr) return true;
-  // XGROUP SETID adds nothing, but offers entries again.
+  // Subcommands count because XGROUP SETID, though it adds nothing, makes entries readable again.
   return (row.has(kDenyOom) || row.is_subcommand()) && (kv::categories_of(row) & kAwaitable) != 0;
 }
 
-// A request that is refused at any shard stays here, and so does a change of the catalog, which
-// this node sends home. A script without keys shows its slot only when it runs.
+// These requests get no slot, and so start at this node: a request that every shard would reject, a
+// change of the catalog (which the node passes to the home shard), and a script without keys, whose
+// slot is known only when it runs.
 Route route_of(const ConnectionContext& c, const kv::Call& call) {
   using enum Route::Ordering;
   if (!is_routed(c, call) || !call.is_valid()) return {};
@@ -49,12 +50,13 @@ Route route_of(const ConnectionContext& c, const kv::Call& call) {
   if (const auto slot = guard.any_slot())
     return {slot,
             BlockedCommand::may_wait(call) ? kAlone : ordering_if(hands_work_over(*call.row), c)};
-  // Only one shard may record the reply, wherever the client repeats the request.
+  // A keyless ONCE request goes to the home shard, so a retry at any node finds its recorded reply.
   if (call.once || (is_script && call.database != 0)) return {kHomeSlot, kAlone};
   return {.ordering = is_script ? kAlone : kAfterWrites};
 }
 
-// A local command may be SELECT, which changes the slots of the later ones.
+// Routes by the first command that has a slot. The search stops at a local command, because that
+// may be SELECT, which changes where later commands belong.
 Route route_of(const ConnectionContext& c, const Transaction& transaction) {
   for (const Transaction::Queued& queued : transaction.commands()) {
     if (queued.row == nullptr) break;

@@ -10,8 +10,8 @@ namespace holdfast::frontend {
 // connection may be in flight at the same time.
 struct Route {
   enum class Ordering : std::uint8_t {
-    kBySlot,       // it follows only the earlier requests for its slot
-    kAfterWrites,  // it also follows all earlier writes
+    kBySlot,       // the request is ordered only after earlier requests for its slot
+    kAfterWrites,  // the request is also ordered after all earlier writes
     kAlone,
   };
   enum class Parts : std::uint8_t {
@@ -20,18 +20,19 @@ struct Route {
     kBySlot,   // see SplitRequest
   };
 
-  std::optional<std::uint16_t> slot = {};  // may be kHomeSlot; none: this node begins with it
+  // The slot may be kHomeSlot. Without a slot, the request is first tried at this node.
+  std::optional<std::uint16_t> slot = {};
   Ordering ordering = Ordering::kAfterWrites;
   Parts parts = Parts::kOne;
 };
 
 Route route_of(const ConnectionContext& c, const kv::Call& call);
-// The same before a transaction has its words for the log.
+// Returns the route of a queued transaction, which has not been encoded as a kv::Call yet.
 Route route_of(const ConnectionContext& c, const Transaction& transaction);
 ShardId shard_for(const ConnectionContext& c, std::optional<std::uint16_t> slot);
 
-// Whether the command can make another client act: it can wake one, or is a message, a script or a
-// transaction.
+// Whether the command can make another client act: it can wake a blocked client, publishes a
+// message, or is a script or a transaction.
 bool hands_work_over(const kv::Command& row);
 
 }  // namespace holdfast::frontend

@@ -19,7 +19,7 @@ kv::Reply too_many_forwarded() {
                           {"too many requests wait for that shard; the command was not executed"});
 }
 
-// Remembers the sources in the call. Returns true if it names a script by its hash.
+// Caches the script sources in the call. Returns true if the call names a script by its hash.
 bool note_scripts(const ConnectionContext& c, const kv::Call& call) {
   if (call.has(kv::flag::kTransaction)) {
     const auto transaction = kv::parse_transaction(call.args).value_or(kv::Transaction());
@@ -36,7 +36,8 @@ bool note_scripts(const ConnectionContext& c, const kv::Call& call) {
   return kv::names_script_by_hash(call);
 }
 
-// EVALSHA works at any shard for a script whose source this node has.
+// Amends a SCRIPT EXISTS reply with the scripts whose source this node has, because EVALSHA works
+// for them at any shard.
 void add_known_scripts(const ConnectionContext& c, replica::Completion& completion) {
   auto* found = std::get_if<kv::Reply::Array>(&completion.reply.value);
   const auto words = kv::decoded_command(completion.timings.command.view());
@@ -55,7 +56,8 @@ void show_known_script(const ConnectionContext& c, replica::Completion& completi
 
 }  // namespace
 
-// A blocked command is the last request, and follows its slot by itself.
+// A blocked command is left out of inherited_: it is the connection's last request, and handles a
+// move of its slot by itself.
 ShardedExecutor::ShardedExecutor(ConnectionContext& context, BlockedCommand& blocked)
     : Executor(context), blocked_(blocked), inherited_(c_.out.replies.unanswered_requests()) {
   if (blocked.exists()) inherited_.erase(blocked.request());
@@ -69,7 +71,8 @@ bool ShardedExecutor::admits(const ClientCall& call) {
   const bool is_exec = call.is(LocalCommand::Kind::kExec) || call.is_exec_in_once();
   route_.reset();
   if (is_exec || !call.is_on_data()) {
-    // CacheOrder puts invalidations before the unsent output, which must be whole replies in RESP3.
+    // A change of tracking waits until all output is sent, because CacheOrder inserts invalidations
+    // before the unsent output, which must therefore consist of whole RESP3 replies.
     if (call.local->changes_tracking) return c_.out.replies.empty() && c_.out.untaken() == 0;
     if (is_exec && is_routed(c_) && awaits_scripts()) return false;
     if (!subscriptions_.admits(call)) return false;
@@ -77,13 +80,16 @@ bool ShardedExecutor::admits(const ClientCall& call) {
   }
   if (!is_routed(c_)) {
     if (!is_routed(c_, call)) return dispatcher_.empty();
-    if (!c_.out.replies.empty()) return false;  // the dispatcher does not know these requests
+    // Wait for the earlier requests, because the dispatcher does not know them and can't order
+    // them.
+    if (!c_.out.replies.empty()) return false;
   }
   route_ = is_exec ? route_of(c_, c_.client.transaction) : route_of(c_, call);
   return is_released();
 }
 
-// The question is a request of its own, whose reply the client does not get.
+// Returns true if EXEC must wait while the shards are asked for missing scripts. That query is a
+// separate request, whose reply is not sent to the client.
 bool ShardedExecutor::awaits_scripts() {
   ReplyQueue& replies = c_.out.replies;
   const std::vector<std::string_view> words = scripts_.question();
@@ -105,7 +111,7 @@ bool ShardedExecutor::is_released() const {
   return inherited_.empty() && !merging_ && !dispatcher_.has_done() && dispatcher_.may_add(*route_);
 }
 
-// The owner judges its own memory.
+// The memory check is skipped for a forwarded request, because the executing shard does its own.
 std::optional<kv::Reply> ShardedExecutor::refuse(const ClientCall& call) const {
   const Route route = route_.value_or(Route());
   const bool is_split = route.parts == Route::Parts::kBySlot;
@@ -123,7 +129,7 @@ Dispatch ShardedExecutor::dispatch_of(std::uint64_t request, const kv::Call& cal
                  .max_stale = c_.max_stale(),
                  .is_no_touch = c_.client.is_no_touch,
                  .is_cached = replies.cached_keys_of(request) != nullptr};
-  // The reply to a step of a search is for this node.
+  // A step of a paged search is not encoded for the client, because this node consumes its reply.
   if (c_.long_read_encoder() != nullptr && call.search_form.paging.empty())
     how.long_read_protocol = replies.protocol_of(request);
   return {.id = {request},
@@ -139,8 +145,8 @@ kv::Call ShardedExecutor::as_logged(kv::Call call) const {
 }
 
 bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write) {
-  // If the store has shrunk to one shard, the request is noted, because a shard may be added before
-  // its reply comes.
+  // If the store has shrunk to one shard, the request is still tracked in inherited_, because a
+  // shard may be added before the reply comes.
   const bool is_alone = !route_ && !c_.services.machine.shards().has_several();
   if (is_alone) cache_.note_own_keys();
   if (BlockedCommand::may_wait(call)) return false;
@@ -160,7 +166,7 @@ bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write
   }
 
   kv::Call logged = as_logged(call);
-  // A command such as FLUSHALL is the same in all databases, but only 0 is everywhere.
+  // Use database 0, the only one that all shards have. FLUSHALL and the like act the same in any.
   if (route.parts == Route::Parts::kByShard) {
     logged.database = 0;
     logged.search_form.is_part = kv::reads_indexes(*call.row);
@@ -180,7 +186,7 @@ bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write
   return true;
 }
 
-// Returns false, and refuses the request, if too many wait for one of its shards.
+// Returns false, and replies TRYAGAIN, if too many requests are pending for one of the shards.
 bool ShardedExecutor::send_parts(Dispatch whole, const kv::Call& call) {
   const std::uint64_t request = whole.id.request;
   if (!gathering_.begin(std::move(whole), call)) {
@@ -211,7 +217,8 @@ bool ShardedExecutor::take_back(replica::Completion& completion) {
   return false;
 }
 
-// Goes on with a request from before the second shard, if its slot has moved or it must be split.
+// Handles the completion of a request that was submitted while the store had one shard. Returns
+// true if the request is dispatched again, because its slot has moved or it must be split.
 bool ShardedExecutor::take_over(replica::Completion& completion) {
   refuse_if_partial(c_, completion);
   const auto words = kv::decoded_command(completion.timings.command.view());
@@ -298,7 +305,8 @@ void ShardedExecutor::end_turn() {
     dispatcher_.end_pipeline();
 }
 
-// This node may know of a slot's return before its own replica does, and would then go in circles.
+// If the slot has come to this node's shard, the attempt is delayed. The router may learn of the
+// move before the local replica does, and the request would bounce between them in a busy loop.
 void ShardedExecutor::forward_try(std::uint64_t request, const kv::Call& call,
                                   FarRequest::Kind kind, std::uint64_t place) {
   const bool may_write = kind != FarRequest::Kind::kWait && call.outer()->is_write();
@@ -322,7 +330,8 @@ bool ShardedExecutor::withdraw(std::uint64_t request) {
   return dispatcher_.withdraw({request});
 }
 
-// A waiting client follows its slot at once, so that it is there before this node's later clients.
+// When a blocked client's slot has moved, the client queues at the new owner at once, to stay ahead
+// of this node's later clients.
 void ShardedExecutor::wake() {
   dispatcher_.wake();
   if (!blocked_.has_found_nothing() || !route_) return;

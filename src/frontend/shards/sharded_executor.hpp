@@ -11,7 +11,7 @@
 namespace holdfast::frontend {
 
 // Makes a store with several shards look like one Redis; see docs/internals/forwarding.md. The
-// requests of a client that knows the shards stay at this node.
+// requests of a shard-aware client are not forwarded.
 class ShardedExecutor final : public Executor, public FarTries, public ShardEvents {
  public:
   ShardedExecutor(ConnectionContext& context, BlockedCommand& blocked);
@@ -67,11 +67,11 @@ class ShardedExecutor final : public Executor, public FarTries, public ShardEven
   CacheOrder cache_{c_};
   SubscriptionStart subscriptions_{c_};
   ScriptSearch scripts_{c_};
-  std::optional<Route> route_;                // of the command that admits() has seen last
+  std::optional<Route> route_;                // the route of the last command passed to admits()
   std::string routing_;                       // see Dispatcher::add_submitted()
-  std::vector<replica::Completion> replies_;  // that the Dispatcher does not have
-  ShardId waits_at_;                          // may keep a place for the client
-  std::optional<std::uint64_t> merging_;      // the request of the LongMerge that is under way
+  std::vector<replica::Completion> replies_;  // finished replies that bypass the Dispatcher
+  ShardId waits_at_;                          // the shard where the blocked client may be queued
+  std::optional<std::uint64_t> merging_;      // the request whose LongMerge is running
   // These unanswered requests went to the replica while the store had only one shard.
   std::set<std::uint64_t> inherited_;
 };

@@ -8,23 +8,23 @@
 
 namespace holdfast::frontend {
 
-// A command with kv::flag::kSplits, such as MGET or DEL, as one command for each slot of its keys.
+// Splits a command with kv::flag::kSplits, such as MGET or DEL, into one command for each slot.
 class SplitRequest {
  public:
   struct Part {
     std::uint16_t slot = 0;
-    std::string command;            // kv::LoggedWords, by kv::put_command()
-    std::vector<std::size_t> keys;  // their positions among those of the whole command
+    std::string command;            // kv::LoggedWords, encoded by kv::put_command()
+    std::vector<std::size_t> keys;  // the indexes of this part's keys among the command's keys
   };
 
-  // Returns the error if the words alone show that some part would fail. No part is sent then.
+  // Returns an error if the arguments alone show that a part would fail, so that none is sent.
   static std::optional<kv::Reply> find_error(const kv::Call& call);
-  explicit SplitRequest(const kv::Call& call);  // REQUIRES: find_error() has found none
+  explicit SplitRequest(const kv::Call& call);  // REQUIRES: find_error(call) returns nullopt
 
   std::vector<Part>& parts() { return parts_; }
-  // Returns true if that was the last reply.
+  // Takes the reply to one part. Returns true once all parts are answered.
   bool add(std::size_t part, kv::Reply reply);
-  // The reply is UNKNOWN for a write that may have been done in part.
+  // Returns the merged reply, or UNKNOWN for a write that may have been executed only in part.
   kv::Reply outcome();
 
  private:
@@ -34,7 +34,7 @@ class SplitRequest {
   bool is_write_;
   bool may_have_written_ = false;
   kv::Reply whole_;
-  std::optional<kv::Reply> error_;  // the first one
+  std::optional<kv::Reply> error_;  // the first error that a part got
 };
 
 }  // namespace holdfast::frontend

@@ -47,7 +47,7 @@ void SubscriptionStart::go_on() {
   c_.services.router->settle_subscriptions(c_.client.id);
 }
 
-// Until its command has run, the client gets only the messages of its earlier subscriptions.
+// While the subscribing command is held, messages are safe: they belong to earlier subscriptions.
 bool SubscriptionStart::admits_message(ShardId from) {
   if (!unconfirmed_[from.value()] || is_waiting()) return true;
   c_.services.audit.report_closed_client(

@@ -4,16 +4,17 @@
 
 namespace holdfast::frontend {
 
-// Holds a command that subscribes until the other shards know the names, and this node has
-// delivered their earlier messages. So the client gets exactly the later ones.
+// Holds SUBSCRIBE and similar commands until the other shards know the channels or patterns, and
+// this node has delivered those shards' earlier messages. So the client gets exactly the messages
+// published after it subscribed.
 //
-// A shard that is down is not awaited. If it sends a message before it is known to be back, that
-// may be older than the subscription, and the client is disconnected.
+// A shard that is down is not awaited. If that shard sends a message before it is known to be back,
+// the message may predate the subscription, so the client is disconnected.
 class SubscriptionStart {
  public:
   explicit SubscriptionStart(ConnectionContext& context) : c_(context) {}
 
-  // See Executor. The call is a local command, or EXEC.
+  // See Executor::admits(). REQUIRES: `call` is a local command, or EXEC.
   bool admits(const ClientCall& call);
   bool is_waiting() const;
   bool admits_message(ShardId from);
@@ -25,8 +26,8 @@ class SubscriptionStart {
 
  private:
   ConnectionContext& c_;
-  std::uint64_t barrier_ = 0;  // is zero unless a command is held or under way
-  std::uint64_t held_ = 0;     // the number of that command in the ReplyQueue
+  std::uint64_t barrier_ = 0;  // zero unless a subscribing command is held or running
+  std::uint64_t held_ = 0;     // the subscribing command's number in the ReplyQueue
   ShardSet unconfirmed_;
 };
 

@@ -30,7 +30,8 @@ WholeStoreRequest::WholeStoreRequest(std::string_view command, kv::SlotMap owner
     return;
   }
   std::set<ShardId> shards;
-  // Even without slots, the home shard has the other databases and the newest definitions.
+  // Writes and searches include the home shard even if it owns no slots, because it has the
+  // databases other than 0 and the newest index definitions.
   if (call.row->is_write() || !search_.empty()) shards.insert(kHomeShard);
   for (const kv::SlotRange& range : owners_.ranges()) shards.insert(range.owner);
   shards_.assign(shards.begin(), shards.end());
@@ -64,7 +65,7 @@ kv::Reply WholeStoreRequest::outcome(const ConnectionContext& c, std::uint64_t r
   return whole;
 }
 
-// A shard's chance follows the number of keys in its last report.
+// Picks one of the shards' random keys, weighted by the key count that each shard last reported.
 kv::Reply WholeStoreRequest::random_key(const ConnectionContext& c, std::uint64_t request) {
   Prng prng(Prng(c.services.process.unix_time_us() + c.client.id).next() + request);
   kv::Reply chosen = kv::Reply::null();

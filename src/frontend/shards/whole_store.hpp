@@ -10,8 +10,8 @@
 
 namespace holdfast::frontend {
 
-// One try at a command that concerns all keys; see kv::Reach::kAllKeys. Each shard answers only if
-// it has exactly the slots that `owners` gives it, so the parts cover each slot once.
+// One attempt at a command on all keys; see kv::Reach::kAllKeys. Each shard answers only if it has
+// exactly the slots that `owners` gives it, so the replies together cover each slot once.
 //
 // SCAN asks only the owner of its cursor's slot, and its page ends where another owner begins. A
 // cursor means the same at all shards, so a scan misses no key that moves.
@@ -21,11 +21,11 @@ class WholeStoreRequest {
 
   const std::vector<ShardId>& shards() const { return shards_; }
   std::uint64_t slots_of(ShardId shard) const { return owners_.digest_of(shard); }
-  // Returns true if that was the last part.
+  // Takes one shard's reply. Returns true once all shards have answered.
   bool add(ShardId from, kv::Reply part);
-  // It has a kv::Refusal if the whole command must be tried again.
+  // Returns the merged reply, which has a kv::Refusal if the whole command must be retried.
   kv::Reply outcome(const ConnectionContext& c, std::uint64_t request);
-  // If this is not empty after outcome(), it must be executed to get the reply.
+  // To be called after outcome(). If a job is returned, it must be executed to get the reply.
   kv::DetachedRead take_long_merge() { return std::exchange(long_merge_, {}); }
 
  private:
@@ -33,22 +33,22 @@ class WholeStoreRequest {
   kv::Reply scan_page();
 
   kv::SlotMap owners_;
-  std::string_view name_;        // of the command's row
-  std::uint16_t scan_slot_ = 0;  // at which the page begins
+  std::string_view name_;        // the command's name in the command table
+  std::uint16_t scan_slot_ = 0;  // the slot at which the page of SCAN begins
   std::string search_;           // the encoded command, if it reads an index
   std::vector<ShardId> shards_;
   std::vector<kv::Reply> parts_;
-  std::vector<ShardId> senders_;  // of parts_
+  std::vector<ShardId> senders_;  // the shard that sent each element of parts_
   kv::DetachedRead long_merge_;
   bool is_refused_ = false;
 };
 
-// Returns the reply to a part unless the shard has exactly these slots. Epochs only rise, so if the
-// slots are right before and after a request, they were in between.
+// Returns an error if this shard's slots don't match the digest `slots`, or if some are lost. Slot
+// epochs only rise, so a digest that matches before and after a request also matched in between.
 std::optional<kv::Reply> refuse_for_slots(const kv::ShardState& shards, std::uint64_t slots);
 
-// Replaces the reply to a command for all keys that began before this node knew of a second shard,
-// and so was executed only here.
+// Replaces the reply with an error if a command on all keys began before this node knew of a second
+// shard, and so was executed only at this shard.
 void refuse_if_partial(const ConnectionContext& c, replica::Completion& completion);
 
 }  // namespace holdfast::frontend

@@ -7,7 +7,7 @@
 namespace holdfast::frontend {
 
 void AbandonedWrites::add(Write write, std::uint64_t client) {
-  for (const std::uint16_t slot : {write.slot, kSomeSlot}) {
+  for (const std::uint16_t slot : {write.slot, kSummarySlot}) {
     Entry& entry = writes_[{write.stage, slot, write.close}];
     ++entry.count;
     entry.client = client;
@@ -15,7 +15,7 @@ void AbandonedWrites::add(Write write, std::uint64_t client) {
 }
 
 void AbandonedWrites::remove(Write write) {
-  for (const std::uint16_t slot : {write.slot, kSomeSlot}) {
+  for (const std::uint16_t slot : {write.slot, kSummarySlot}) {
     const auto found = writes_.find({write.stage, slot, write.close});
     CHECK(found != writes_.end());
     if (--found->second.count > 0) continue;
@@ -30,7 +30,7 @@ void AbandonedWrites::end_doubt() {
   for (const Write write : std::exchange(in_doubt_, {})) remove(write);
 }
 
-// Returns the write with this stage and slot whose close is the newest up to that of `limit`.
+// Returns the newest write that has the stage and slot of `limit`, and a close <= `limit.close`.
 AbandonedWrites::Writes::iterator AbandonedWrites::find_newest(Write limit) {
   auto found = writes_.upper_bound(limit);
   if (found == writes_.begin()) return writes_.end();
@@ -39,14 +39,14 @@ AbandonedWrites::Writes::iterator AbandonedWrites::find_newest(Write limit) {
   return matches ? found : writes_.end();
 }
 
-// A client waits for the newest write, because that one mostly ends last. So a long line of closed
-// connections wakes each of them only once.
+// A client waits for the newest conflicting write, which usually finishes last. So even behind many
+// closed connections, a client is usually woken only once.
 bool AbandonedWrites::wait(std::uint64_t client, Stage stage, std::span<const std::uint16_t> slots,
                            std::uint64_t until) {
   if (slots.empty()) return false;
   auto newest = find_newest({stage, kAnySlot, until});
   for (const std::uint16_t slot : slots) {
-    const auto found = find_newest({stage, slot == kAnySlot ? kSomeSlot : slot, until});
+    const auto found = find_newest({stage, slot == kAnySlot ? kSummarySlot : slot, until});
     if (found == writes_.end()) continue;
     if (newest == writes_.end() || found->first.close > newest->first.close) newest = found;
   }

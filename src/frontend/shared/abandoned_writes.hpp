@@ -18,8 +18,8 @@ inline constexpr std::uint16_t kAnySlot = UINT16_MAX;
 class AbandonedWrites {
  public:
   enum class Stage : std::uint8_t {
-    kInInput,    // the connection has not come to the command yet
-    kSubmitted,  // it is under way, or has got UNKNOWN and may still be executed
+    kInInput,    // the command is still in the connection's input buffer
+    kSubmitted,  // the write is in flight, or has got UNKNOWN and may still be executed
   };
   struct Write {
     Stage stage = Stage::kInInput;
@@ -35,19 +35,21 @@ class AbandonedWrites {
   // Each add() needs one remove(). `client` is the one that has sent the write.
   void add(Write write, std::uint64_t client);
   void remove(Write write);
-  // The write has got UNKNOWN. end_doubt() removes it, when the node has opened its next epoch.
+  // Defers the removal of a write that got UNKNOWN until end_doubt(), which is called when the node
+  // has opened its next epoch and the write can no longer be executed.
   void remove_after_doubt(Write write) { in_doubt_.push_back(write); }
   void end_doubt();
   void note_progress(Instant now) { progress_at_ = now; }
-  Instant progress_at() const { return progress_at_; }  // when one of them was last executed
+  // Returns when an abandoned write was last executed.
+  Instant progress_at() const { return progress_at_; }
 
-  // Returns false unless a close up to the number `until` has left a write in this stage for one of
-  // the slots. Otherwise take_woken() names the client when that write is removed.
+  // Returns true if `client` must wait because a close numbered at most `until` has left a write in
+  // `stage` for one of `slots`. take_woken() returns the client once that write is removed.
   bool wait(std::uint64_t client, Stage stage, std::span<const std::uint16_t> slots,
             std::uint64_t until);
   void wake_at(std::uint64_t client, Instant deadline) { deadlines_.emplace(deadline, client); }
-  // Whether a client has begun to wait for a write in the input of this close. That also wakes the
-  // client of the close.
+  // Whether another client waits for a write that is still in the input buffer of this closed
+  // connection. wait() wakes the closed connection when that becomes true.
   bool is_input_awaited(std::uint64_t close) const { return awaited_.contains(close); }
   std::vector<std::uint64_t> take_woken(Instant now);
   Instant next_deadline() const;
@@ -60,14 +62,15 @@ class AbandonedWrites {
   };
   using Writes = std::map<Write, Entry>;
 
-  // Each write is also counted under this slot, where a request with kAnySlot looks for it.
-  static constexpr std::uint16_t kSomeSlot = kAnySlot - 1;
+  // Each write is also counted under this pseudo-slot, so that a request with kAnySlot can find the
+  // newest write of all slots in one lookup.
+  static constexpr std::uint16_t kSummarySlot = kAnySlot - 1;
 
   Writes::iterator find_newest(Write limit);
 
   Writes writes_;
   std::vector<Write> in_doubt_;
-  std::set<std::uint64_t> awaited_;  // closes
+  std::set<std::uint64_t> awaited_;  // the closes for which is_input_awaited() is true
   std::vector<std::uint64_t> woken_;
   std::set<std::pair<Instant, std::uint64_t>> deadlines_;
   std::uint64_t last_close_ = 0;

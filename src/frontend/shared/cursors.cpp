@@ -8,7 +8,7 @@
 namespace holdfast::frontend {
 namespace {
 
-// A cursor is not idle while its next page is loaded.
+// A cursor is kept at least this long while its next page is loaded, whatever its idle timeout.
 constexpr Duration kPageTimeMax = std::chrono::minutes(1);
 
 }  // namespace
@@ -52,7 +52,7 @@ kv::Reply Cursors::answer(Instant now, kv::Args request) {
     close(id);
     return kv::Reply::ok();
   }
-  // Another client may have read the page meanwhile.
+  // Reject `pass` if the offset has changed: another client has read the page since the `peek`.
   if (number(4) != cursor.offset) return kv::Reply::null();
   cursor.offset = number(5);
   const bool has_more = cursor.offset < cursor.row_bytes().size();

@@ -13,12 +13,12 @@
 
 namespace holdfast::frontend {
 
-// The cursors that FT.AGGREGATE has opened at this node. Clients of any node can read them, so they
-// are used by these requests, which CursorRequests sends:
+// The cursors that FT.AGGREGATE has opened at this node. Clients of any node can read them, so all
+// access goes through these internal requests, which CursorRequests sends:
 //
 //   |cursor peek ID OWNER COUNT     Replies with the command, the next page, and two offsets.
-//   |cursor pass ID OWNER FROM TO   Moves on between these offsets. Replies 0 at the end, or
-//   else 1. |cursor close ID OWNER          Replies with OK.
+//   |cursor pass ID OWNER FROM TO   Advances the offset. Replies 0 at the end, otherwise 1.
+//   |cursor close ID OWNER          Replies with OK.
 //
 // The reply is null if there is no such cursor. A page counts as read only after `pass`, so an
 // error before that loses no rows.
@@ -32,7 +32,7 @@ class Cursors {
     kv::Reply rows;       // a bulk string; see search::Paging::Kind::kOpenCursor
     std::uint64_t count = 0;
     Duration idle_max = {};
-    std::size_t offset = 0;  // in the rows
+    std::size_t offset = 0;  // of the next page in `rows`, in bytes
     Instant deadline = {};
 
     std::string_view row_bytes() const;

@@ -8,7 +8,7 @@ namespace {
 
 using VisitAddition = std::function<void(const Addition&)>;
 
-// Returns nullopt unless the command is one of a type for which clients can wait.
+// Returns the data type that the command works on, or nullopt if clients can't block on that type.
 std::optional<kv::Type> awaited_type_of(const kv::Command& row) {
   const kv::Categories all = kv::categories_of(row);
   if ((all & kv::categories({"list"})) != 0) return kv::Type::kList;
@@ -17,7 +17,7 @@ std::optional<kv::Type> awaited_type_of(const kv::Command& row) {
   return std::nullopt;
 }
 
-// `words` is the number of arguments behind the key.
+// Returns how many elements a command adds, given the number of arguments after its key (`words`).
 std::uint64_t elements_in(kv::Type type, std::size_t words) {
   if (type == kv::Type::kStream) return 1;
   return type == kv::Type::kList ? words : words / 2;

@@ -9,11 +9,11 @@
 
 namespace holdfast::frontend {
 
-// The elements that writes on their way to the log will add to a key. This is a guess from their
-// words alone. A wrong guess costs time, but the log still decides who gets an element.
+// The number of elements that in-flight writes will add to a key, guessed from their arguments
+// alone. A wrong guess only costs time, because the log decides which client gets an element.
 struct ExpectedElements {
-  std::uint64_t likely = 0;    // as by LPUSH
-  std::uint64_t possible = 0;  // further ones, as by a script that names the key
+  std::uint64_t likely = 0;    // from commands such as LPUSH
+  std::uint64_t possible = 0;  // in addition to `likely`, e.g. from a script that names the key
 
   bool operator==(const ExpectedElements&) const = default;
   void operator+=(const ExpectedElements& more) {
@@ -33,7 +33,7 @@ struct Addition {
 bool is_push(const kv::Command& row);
 // Whether for_each_addition() visits the key at this position of a command.
 bool is_addition(const kv::Command& row, std::size_t at);
-// Visits what the write may add to lists, sorted sets and streams.
+// Calls `visit` for each list, sorted set or stream to which the write may add elements.
 void for_each_addition(const kv::Call& call, const std::function<void(const Addition&)>& visit);
 
 }  // namespace holdfast::frontend

@@ -12,8 +12,8 @@ class IndexDefinitions;
 
 namespace holdfast::frontend {
 
-// Counts how much the clients of this node have written below each indexed prefix, and how much of
-// that the indexes are known to have read. Both only rise, until the definitions change.
+// For each key prefix of a search index, counts the bytes that this node's clients have written,
+// and how many of them are known to be indexed. Both counts only rise until the definitions change.
 class IndexDebts {
  public:
   struct Debt {
@@ -21,8 +21,8 @@ class IndexDebts {
     std::uint64_t read_bytes = 0;
   };
 
-  // Returns that of the longest prefix, or null if no index covers the key. The pointer is valid
-  // until the definitions change.
+  // Returns the counts for the longest indexed prefix of `key`, or null if no index covers the key.
+  // The pointer is valid until the definitions change.
   Debt* find(const kv::IndexDefinitions& definitions, std::uint32_t database, std::string_view key);
 
  private:

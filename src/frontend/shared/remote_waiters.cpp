@@ -10,7 +10,7 @@ bool RemoteWaiters::set(NodeId node, const kv::Awaited& awaited, Places places) 
   Key& key = keys_[awaited];
   Places& known = key.places[node];
   const bool has_changed = known != places;
-  // The time counts from the last progress, which is that the first remote waiter has left.
+  // The node's first waiter has left the queue. That is progress, so reset the kPatience timer.
   if (!known.empty() && (places.empty() || places.front() > known.front())) {
     set_yielding({}, awaited, false);
   }

@@ -14,7 +14,7 @@
 
 namespace holdfast::frontend {
 
-// Orders what clients wait for, and also finds all of that for one key.
+// A comparator for kv::Awaited that also allows lookups by key name alone.
 struct AwaitedOrder {
   using is_transparent = void;
   bool operator()(const kv::Awaited& a, const kv::Awaited& b) const { return a < b; }
@@ -22,11 +22,11 @@ struct AwaitedOrder {
   bool operator()(std::string_view key, const kv::Awaited& a) const { return key < a.key; }
 };
 
-// The first clients that wait for each key at other nodes, as those nodes have told; see Waiters.
+// For each key, the queue positions ("places") of the first clients that are blocked on it at other
+// nodes, as reported by those nodes; see Waiters.
 //
-// The information may be outdated, and a node may hang. So an element is left to a remote waiter
-// for at most kPatience. Then the remote waiters for that key are forgotten, until their nodes name
-// them again.
+// A report may be outdated, and a node may hang. So an element is reserved for a remote waiter for
+// at most kPatience. After that, the key's remote waiters are forgotten until reported again.
 class RemoteWaiters {
  public:
   using Places = std::vector<std::uint64_t>;
@@ -38,15 +38,16 @@ class RemoteWaiters {
 
   bool empty() const { return keys_.empty(); }
   bool wait_for(const kv::Awaited& awaited) const { return keys_.contains(awaited); }
-  // Calls visit(awaited) for all that remote clients wait for in this key.
+  // Calls visit(awaited) for each kv::Awaited with this key name that has remote waiters.
   void for_each_in(std::string_view key, const auto& visit) const {
     const auto [begin, end] = keys_.equal_range(key);
     for (auto at = begin; at != end; ++at) visit(at->first);
   }
-  // How many remote waiters have an earlier place.
+  // Returns how many remote waiters are ahead of `place` in the queue.
   std::size_t ahead_of(const kv::Awaited& awaited, std::uint64_t place) const;
 
-  // Tells whether a client of this node would take an element now if there were no remote waiters.
+  // Starts or stops the kPatience timer. `is_yielding` means that a client of this node would take
+  // an element now if there were no remote waiters.
   void set_yielding(Instant now, const kv::Awaited& awaited, bool is_yielding);
   // Forgets the remote waiters that have not taken their element in time, and returns their keys.
   std::vector<kv::Awaited> take_overdue(Instant now);
@@ -56,7 +57,7 @@ class RemoteWaiters {
 
  private:
   struct Key {
-    std::map<NodeId, Places> places;  // none is empty
+    std::map<NodeId, Places> places;  // has no empty lists
     Instant deadline = Instant::max();
   };
 

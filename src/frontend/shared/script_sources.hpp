@@ -7,12 +7,12 @@
 
 namespace holdfast::frontend {
 
-// The scripts that this node's clients have sent by EVAL, which only the executing shard keeps. A
-// client that knows no shards goes on with EVALSHA for any key, so the node brings the source to a
-// shard that lacks it.
+// Caches the scripts that this node's clients have sent by EVAL. Only the executing shard stores
+// such a script, but a client that is unaware of shards may use EVALSHA with any key. The node then
+// sends the cached source to the shard that lacks it.
 class ScriptSources {
  public:
-  // Forgets all scripts if this number of SCRIPT FLUSH is new.
+  // Forgets all scripts if `flushes`, the count of SCRIPT FLUSH commands so far, has changed.
   void note_flushes(std::uint64_t flushes);
   void remember(std::string_view source, std::uint64_t maxmemory);
   // Returns null if the script is unknown. REQUIRES: the hash is in lower case.
