@@ -16,8 +16,8 @@ struct MemberChange {
 
   Kind kind = Kind::kAdd;
   std::uint64_t node = 0;
-  std::uint64_t replaced = 0;  // with kReplace
-  std::string address = {};    // at which the other nodes reach `node`
+  std::uint64_t replaced = 0;  // for kReplace: the node that leaves
+  std::string address = {};    // the peer address of `node`
 };
 
 // Waits until the change is done, and meanwhile prints how far a new voter has caught up.
@@ -37,9 +37,11 @@ int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards
 int show_status(Environment& environment, const Endpoints& endpoints, bool json, bool digest);
 
 struct Diagnosis {
-  health::View view;  // of the first shard in the endpoints; has no members if no node has answered
+  // The view of the first shard in the endpoints. It has no members if no node has answered.
+  health::View view;
   health::Verdict verdict = {};
-  std::vector<std::string> notes = {};  // about what may be intended, or could not be examined
+  // Remarks on things that may be intentional, or that could not be examined.
+  std::vector<std::string> notes = {};
   std::vector<std::pair<Endpoints, health::View>> other_shards = {};
 
   std::string text() const;

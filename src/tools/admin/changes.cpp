@@ -14,8 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Calls `work` with the attempts that reach the leader by the deadline. Its Failure says whether
-// anything may have changed.
+// Calls `work` with a retry policy that seeks the leader until `deadline`. A Failure is rethrown
+// with a message that says whether the change may have happened.
 template <class Work>
 auto at_leader(Environment& environment, Cluster& cluster, Instant deadline, const Work& work) {
   try {
@@ -75,7 +75,7 @@ void show_progress_of(Environment& environment, Cluster& cluster, std::uint64_t 
   });
 }
 
-// Returns the request, and what is true of the node after it.
+// Returns the RAFT command, and the text to print after "node N" on success.
 std::pair<Words, std::string> request_for(const MemberChange& change) {
   const std::string id = std::to_string(change.node);
   const std::string replaced = std::to_string(change.replaced);
@@ -121,7 +121,7 @@ void warn_of_few_voters(Environment& environment, const std::vector<Fields>& mem
 int change_members(Environment& environment, Cluster& cluster, const MemberChange& change,
                    Duration timeout) {
   const Instant deadline = environment.now() + timeout;
-  std::vector<Fields> members;  // before a removal
+  std::vector<Fields> members;  // the members before a removal
   if (change.kind == MemberChange::Kind::kRemove) {
     members = at_leader(environment, cluster, deadline, [&](Attempts attempts) {
       return cluster.run(attempts, [](const Cluster::Node& leader) { return leader.members; });
@@ -143,8 +143,8 @@ int change_members(Environment& environment, Cluster& cluster, const MemberChang
 
 int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_t target,
                         Duration timeout) {
-  // The old leader gives up a failed transfer after an election timeout, and then goes on leading
-  // or is replaced soon after.
+  // How long to wait for a new leader. The old leader abandons a failed transfer after an election
+  // timeout, and then either keeps leading or is soon replaced.
   constexpr auto kPatience = 3s;
   const Instant deadline = environment.now() + timeout;
   const std::uint64_t old_leader =

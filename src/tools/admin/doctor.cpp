@@ -26,12 +26,13 @@ constexpr int kHasOnlyWarnings = 3;
 struct Patient {
   Endpoints endpoints;
   std::string sentinel_password;
-  std::uint64_t cluster = 0;  // zero: the endpoints decide
+  std::uint64_t cluster = 0;  // zero: whichever cluster the endpoints lead to
 };
 
 using AddressesByShard = std::map<std::uint64_t, std::vector<Address>>;
 
-// Release 0.4.0 does not tell the cluster ids of other shards, and a starting node has none.
+// Compares cluster ids, or addresses if an id is unknown: release 0.4.0 does not report the ids of
+// other shards, and a starting node has none.
 bool is_node_of(const health::ShardHealth& shard, const Address& address, const Testimony& view) {
   const auto has = [&](const std::string& text) {
     return std::ranges::count(shard.nodes, text, &health::ShardHealth::Node::address) > 0;
@@ -42,8 +43,8 @@ bool is_node_of(const health::ShardHealth& shard, const Address& address, const 
          std::ranges::any_of(view->members, has, &health::Member::address);
 }
 
-// One round of questions: to the endpoints, and then to the other members that those know. Then
-// all members are visited.
+// One pass of the doctor. It gets the health view from the endpoints, then from the other members
+// that they report, and finally runs visit_members().
 class Round {
  public:
   Round(Environment& environment, const Patient& patient)
@@ -128,7 +129,8 @@ class Round {
   }
 
  private:
-  // The others may take a busy node for a frozen one, whose restart would be the wrong advice.
+  // Reports busy nodes, replacing any report that they are frozen or down. Peers may mistake a busy
+  // node for a frozen one, but advising a restart would be wrong.
   void add_busy_nodes(std::vector<Problem>& found) const {
     for (const auto& [address, failure] : failures_) {
       if (failure.busy.empty()) continue;
@@ -146,7 +148,7 @@ class Round {
     return view.cluster != 0 && view_.cluster != 0 && view.cluster != view_.cluster;
   }
 
-  // Asks all at once, so that frozen nodes cost one timeout together.
+  // Asks all nodes in parallel, so that the timeouts of frozen nodes overlap.
   void ask(Environment& environment, const std::vector<Address>& addresses) {
     std::vector<Testimony> answers(addresses.size());
     std::vector<std::unique_ptr<Task>> tasks(addresses.size());
@@ -188,9 +190,11 @@ class Round {
   AddressesByShard elsewhere_;
 };
 
-// Nodes that have only just started need a moment to elect a leader and to catch up. And while one
-// round waits for a frozen node, the others notice that it is silent. An election may also spoil a
-// visit, and a long request may have ended just before its node was asked about it.
+// Repeats the Round if its findings may be transient:
+// - Newly started nodes need a moment to elect a leader and catch up.
+// - Peers may notice a frozen node only while the first round is waiting for it.
+// - An election may make a visit fail.
+// - A long request may have ended just before its node was asked whether it is busy.
 std::unique_ptr<Round> settled_round(Environment& environment, const Patient& patient) {
   constexpr auto kTimeToSettle = std::chrono::seconds(5);
   const auto is_starting = [](const health::Member& member) {
@@ -226,7 +230,7 @@ std::string backup_note(const health::View& view) {
                                         : " The archive ends " + ago(archive.lag_seconds) + ".");
 }
 
-// The program's own pages would make the ratio of a small node look high.
+// Nodes with little memory are skipped, because the program's own pages would inflate their ratio.
 void note_fragmentation(const health::View& view, std::vector<std::string>& notes) {
   constexpr std::uint64_t kSmallBytes = 32 << 20;
   std::vector<std::string> ratios;
@@ -243,7 +247,8 @@ void note_fragmentation(const health::View& view, std::vector<std::string>& note
                               is_high ? " It falls by itself unless activedefrag is no." : ""));
 }
 
-// A learner is often meant to be one, but hardly if its vote would let the cluster survive more.
+// Learners are often intentional, so they are mentioned only if promoting them would let the
+// cluster tolerate more failures.
 void note_learners(const health::View& view, std::vector<std::string>& notes) {
   const auto voters = std::ranges::count_if(view.members, &health::Member::is_voter);
   const auto learners = std::ssize(view.members) - voters;
@@ -334,7 +339,8 @@ std::vector<Address> addresses_to_ask(const health::ShardHealth& shard,
   return given;
 }
 
-// A shard that the doctor can't reach may serve all the same, so its own report stays in force.
+// Merges the doctor's findings into `shard`. If the doctor could not reach the shard, its own
+// report is kept, because it may still be serving.
 void take_checkup(Checkup& found, health::ShardHealth& shard) {
   found.judgement.shard = shard.shard;
   if (!found.view.members.empty()) {
@@ -353,7 +359,7 @@ void take_checkup(Checkup& found, health::ShardHealth& shard) {
   }
 }
 
-// All shards are examined at once, so that the nodes of a frozen machine cost one timeout together.
+// Examines all shards in parallel, so that the timeouts for a frozen machine's nodes overlap.
 void check_other_shards(Environment& environment, const Patient& first, Checkup& own,
                         Diagnosis& all) {
   std::vector<health::ShardHealth>& shards = all.view.other_shards;

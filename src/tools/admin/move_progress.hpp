@@ -4,17 +4,17 @@
 
 namespace holdfast::tools {
 
-// The state of the plan of moves.
+// The progress of the current plan of slot moves.
 struct MoveProgress {
   struct Sender {
-    std::uint64_t sent_bytes = 0;  // by its leader, since that has started
+    std::uint64_t sent_bytes = 0;  // by the shard's leader, since that node started
     std::uint64_t left_bytes = 0;
     std::uint64_t left_ms = 0;  // zero if it is not known
     std::string trouble = {};
   };
 
   MoveProgress() = default;
-  explicit MoveProgress(std::vector<client::Fields> rows);  // those of SHARD MOVES
+  explicit MoveProgress(std::vector<client::Fields> rows);  // from the reply to SHARD MOVES
 
   // Lines about the moves that are under way. Empty if there are none.
   std::string text() const;
@@ -23,13 +23,14 @@ struct MoveProgress {
 
   std::uint64_t plan = 0;
   Shares coming;
-  SlotSet left;  // of these, without those that stay
+  SlotSet left;  // the slots in `coming`, minus those in `stays`
   std::map<ShardId, Sender> senders;
-  std::map<std::uint16_t, std::string> stays;  // each with the key that changes too much
+  // The slots that can't be moved, each with the key that changes too fast.
+  std::map<std::uint16_t, std::string> stays;
   bool is_sending = false;
-  bool is_stopped = false;  // by the trouble, which only the operator can end
+  bool is_stopped = false;  // `trouble` has stopped the plan, and needs an operator
   std::string trouble;
-  // A sound move has trouble for a moment, too, for example while its target changes its leader.
+  // False for brief trouble, which healthy moves have too, such as an election at the target.
   bool is_trouble_lasting = false;
 };
 

@@ -17,7 +17,7 @@ bool may_have_relays(Cluster& cluster) {
   });
 }
 
-// Returns nothing if no node tells the facts of its cluster.
+// Returns the members whose health::Facts are known, or none if no node answers.
 std::vector<health::Member> members_with_facts(Cluster& cluster) {
   for (const Address& address : std::vector(cluster.group().addresses())) {
     Testimony view = ask_for_view(cluster, address);
@@ -107,7 +107,8 @@ void Newcomer::check_loyalty(const ListedShard& home) const {
       "lost, see `holdfast shard replace`");
 }
 
-// Only release 0.5.0 has both ways of forwarding; see node::StoreRules.
+// Shards of 0.4.0 can't work with 0.6.0 or later, because they forward requests differently. Only
+// 0.5.0 supports both ways; see node::StoreRules.
 void Newcomer::check_versions(Cluster& store) {
   if (!may_have_relays(store) && !may_have_relays(cluster())) return;
   std::string relaying;
@@ -129,7 +130,7 @@ void Newcomer::check_versions(Cluster& store) {
                   relaying));
 }
 
-// Release 0.4.0 does not tell it.
+// Release 0.4.0 has no field `answered`, so a missing field counts as an answer.
 void Newcomer::await_answer_of(ShardId other) {
   shards_.await([&]() -> std::string {
     const client::ShardMap map = look();

@@ -10,14 +10,15 @@ namespace holdfast::tools {
 // The command that introduces this shard to another one. Throws if a node lacks its shard port.
 Words meeting_with(const ListedShard& shard);
 
-// The cluster that is to become a shard. Its users become the store's on the way, so this class
-// logs in with whichever of the two logins works.
+// The cluster that is about to become a shard. While it joins, its ACL users are replaced by the
+// store's, so this class uses whichever works: the store's login or OtherLogin.
 class Newcomer {
  public:
   Newcomer(Environment& environment, const ShardedStore& shards, const Endpoints& endpoints,
            const OtherLogin& login);
 
-  // These three tell what the cluster said at first. Of a removed shard, only the ids are known.
+  // These three describe the cluster as it was at construction. For a removed shard, shard() has
+  // only the ids.
   const client::ShardMap& map() const { return map_; }
   const ListedShard& shard() const { return shard_; }
   bool was_removed() const { return map_.find(shard_.id) == nullptr; }
@@ -30,7 +31,8 @@ class Newcomer {
   void check_loyalty(const ListedShard& home) const;
   // Throws if this cluster and the store's have nodes that would refuse each other as shards.
   void check_versions(Cluster& store);
-  // Returns when a node of that shard has answered it, which proves the secret and the network.
+  // Waits until a node of shard `other` has answered this cluster, which shows that the cluster
+  // secret and the network work.
   void await_answer_of(ShardId other);
 
  private:

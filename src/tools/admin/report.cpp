@@ -9,7 +9,7 @@ namespace holdfast::tools {
 
 namespace {
 
-// Nodes show no secrets anyway.
+// This filter is only a precaution: nodes don't reveal secrets in the first place.
 bool is_private_field(std::string_view name) {
   return name.contains("pass") || name.contains("secret") || name.ends_with("auth");
 }
@@ -37,7 +37,8 @@ std::string member_lines(const resp::Value& reply) {
   return text;
 }
 
-// An entry has its id, time, microseconds and words. All words but the first may be private.
+// A SLOWLOG entry is [id, time, microseconds, arguments]. Only the command's name is printed,
+// because the arguments may be private.
 std::string slow_command_lines(const resp::Value& reply) {
   std::string text;
   for (const resp::Value& entry : items_in(reply)) {
@@ -78,7 +79,7 @@ std::string describe_node(Link& link) {
 
 }  // namespace
 
-// The endpoints come first, because the address that a member hands out may be the bug.
+// The user's endpoints are asked first, because a member's advertised address may itself be wrong.
 std::string describe_members(Environment& environment, const Endpoints& endpoints,
                              const health::View& view) {
   Cluster cluster(environment, endpoints);

@@ -63,7 +63,8 @@ void check_same_backup(Environment& environment, const ShardedStore& shards,
   throw Failure(text + ". Restore all shards from the same one, or join them with --force");
 }
 
-// Each node has the facts of all members.
+// Throws if recent requests have spanned slots, which shards would refuse. One answer is enough,
+// because each node has the health facts of all members.
 void check_requests(Cluster& store, const ListedShard& home) {
   std::vector<Address> addresses = store.group().addresses();
   std::ranges::copy(home.client_addresses(), std::back_inserter(addresses));
@@ -82,8 +83,8 @@ void check_requests(Cluster& store, const ListedShard& home) {
                 "); see `holdfast doctor`, or use --force");
 }
 
-// Each new cluster elects its first node, and shards often share their machines. The store works
-// with any leader, so a failure is ignored.
+// Spreads the shards' leaders over the machines: each new cluster elects its first node, and shards
+// often share machines. A failure is ignored, because any leader works.
 void spread_leader(Cluster& cluster, const ListedShard& shard) {
   const Fields& node = shard.nodes[(shard.id.value() - 1) % shard.nodes.size()];
   if (node.number("id") == shard.fields.number("leader")) return;
@@ -93,13 +94,14 @@ void spread_leader(Cluster& cluster, const ListedShard& shard) {
   }
 }
 
-// The store changes last, when the new cluster has accepted its part and has reached shard 1.
+// Introduces the new cluster and shard 1 to each other. The store is changed last, after the new
+// cluster has accepted SHARD MEET and has reached shard 1.
 void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home,
             const ListedShard* known) {
   const ListedShard& shard = added.shard();
   const Words readmission{"SHARD", "READMIT", std::to_string(shard.id.value()),
                           fmt::format("{:x}", shard.cluster)};
-  const bool can_readmit = home.fields.fields.contains("answered");  // not so release 0.4.0
+  const bool can_readmit = home.fields.fields.contains("answered");  // false for release 0.4.0
   if (added.was_removed()) {
     if (!can_readmit)
       throw Failure("that cluster was removed from a store. Start it with empty folders");
@@ -109,12 +111,13 @@ void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home
   }
   const Words meeting = meeting_with(shard);
   added.demand(meeting_with(home));
-  // A shard of the store may know only old addresses of shard 1, which then has to call it.
+  // Don't wait if the shard is already listed: it may have stale addresses of shard 1, in which
+  // case shard 1 has to connect first.
   if (known == nullptr || known->cluster == 0) added.await_answer_of(kHomeShard);
   try {
     shards.demand(kHomeShard, meeting);
   } catch (const Failure& failure) {
-    // A shard that was removed while it was down may not know that.
+    // A shard that was removed while it was down may not know of its removal, so try SHARD READMIT.
     const bool may_be_removed = known == nullptr && added.map().find(kHomeShard) != nullptr;
     if (failure.kind != Failure::Kind::kFailed || !can_readmit || !may_be_removed ||
         number_in(shards.demand(kHomeShard, readmission)) != 1U)

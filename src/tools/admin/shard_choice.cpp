@@ -29,8 +29,8 @@ ShardId ask_for_shard(Environment& environment, const Endpoints& node,
   }
 }
 
-// The map knows nodes that are down, but neither learners nor other names of an address. The
-// addresses of no known shard are listed under zero.
+// Groups the endpoints by shard; unknown ones go under zero. The map lists nodes that are down, but
+// not learners or aliases of an address, so unlisted endpoints are asked directly.
 EndpointsByShard sort_endpoints(Environment& environment, Cluster& entry, ShardId first,
                                 const client::ShardMap& map) {
   EndpointsByShard sorted;
@@ -73,7 +73,8 @@ std::set<ShardId> choose_shards(ShardChoice choice, ShardId first,
   for (const ShardId shard : endpoints | std::views::keys) shards.insert(shard);
   const bool has_unknown = shards.erase(ShardId()) > 0;
   const bool takes_each = choice.of_several == ShardChoice::OfSeveral::kEach;
-  // An address that does not answer may be another name of any node that is down.
+  // An unreachable endpoint may be an alias of any node that is down, so include those nodes'
+  // shards.
   const auto is_down = [](const Fields& node) { return node.number("connected") == 0; };
   if (has_unknown && takes_each && !choice.prefers_endpoints) {
     for (const client::ShardMap::Shard& shard : map.shards) {

@@ -32,7 +32,8 @@ class Moving {
   const MoveProgress& progress() const { return progress_; }
   ShardSizes sizes() const { return {environment_, entry_, map_, rows_}; }
 
-  // Returns when all slots have moved, except those that stay. A dry run only shows them.
+  // Returns when all slots have moved, except those that change too fast to be moved. A dry run
+  // only prints the plan.
   void carry_out(const Shares& shares) {
     if (options_.is_dry_run) environment_.print(sizes().describe(shares));
     if (map_.shards.size() == 1) return;
@@ -41,7 +42,8 @@ class Moving {
     if (!options_.is_dry_run) await(submit(shares), shares);
   }
 
-  // If slots stay, others move in their place.
+  // Carries out the planner's result. Slots that can't be moved are pinned, and the planner runs
+  // again, so that other slots move instead.
   void balance(const Planner& planner) {
     for (SlotSet pinned;;) {
       const Shares shares = planner(pinned);
@@ -83,7 +85,7 @@ class Moving {
     progress_ = MoveProgress(rows_);
   }
 
-  // The slots of `shares` that are elsewhere.
+  // Returns the slots that are not yet at the shard to which `shares` assigns them.
   SlotSet missing(const Shares& shares) const {
     SlotSet all;
     for (auto [shard, slots] : shares) {
@@ -113,7 +115,8 @@ class Moving {
     }
   }
 
-  // A limit that was just raised at a follower takes a moment to be known.
+  // Throws if a shard lacks the memory for its slots. Checks twice, because a memory limit that was
+  // just raised at a follower takes a moment to propagate.
   void check_room(const Shares& shares) const {
     if (sizes().lack_of_room(shares, options_.may_evict).empty()) return;
     environment_.pause(std::chrono::milliseconds(600));
@@ -136,7 +139,7 @@ class Moving {
     return client::number_in(store_.demand(kHomeShard, words)).value_or(0);
   }
 
-  // Nobody expects slots to move after their command has failed.
+  // Cancels the plan and throws, so that no slots keep moving after the command has failed.
   [[noreturn]] void give_up(const Shares& shares, std::size_t slots) {
     const std::string reason = progress_.trouble;
     follow(submit({}), 0);
@@ -153,7 +156,7 @@ class Moving {
            std::ranges::none_of(map_.shards, is_late);
   }
 
-  // Returns false if the plan has stopped.
+  // Shows the progress until the plan is done. Returns false if an error has stopped the plan.
   bool follow(std::uint64_t plan, std::size_t slots) {
     using std::chrono::milliseconds;
     const Instant begin = environment_.now();
@@ -201,7 +204,7 @@ class Moving {
   ShardedStore store_;
   const MoveOptions& options_;
   client::ShardMap map_;
-  std::vector<Fields> rows_;  // of SHARD MOVES
+  std::vector<Fields> rows_;  // the reply to SHARD MOVES
   MoveProgress progress_;
 };
 

@@ -8,7 +8,7 @@
 namespace holdfast::tools {
 
 struct MoveOptions {
-  Duration timeout = std::chrono::minutes(1);  // for a time without progress
+  Duration timeout = std::chrono::minutes(1);  // maximum time without progress
   Duration pause_max = std::chrono::milliseconds(100);
   std::uint64_t bytes_per_second = 100 << 20;  // for each shard that sends
   bool may_evict = false;
@@ -22,7 +22,7 @@ int move_slots(Environment& environment, Cluster& store, SlotSpan span, ShardId 
                const MoveOptions& options);
 int cancel_moves(Environment& environment, Cluster& store, Duration timeout);
 
-// Throws Failure if the cluster, which is about to become this shard, lacks the room for its part.
+// Throws Failure if `newcomer`, which is about to become `shard`, lacks the memory for its slots.
 void check_share(Environment& environment, Cluster& store, Cluster& newcomer, ShardId shard,
                  const MoveOptions& options);
 // Gives a new shard its part of the slots. For a dry run, it need not belong to the store.
@@ -31,7 +31,8 @@ void give_share(Environment& environment, Cluster& store, ShardId shard,
 // Waits for the slots that are on their way to the shard, and plans no others.
 void await_share(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options);
-// Returns when the shard has no slots, and is to get none. REQUIRES: it is not the home shard.
+// Moves all slots off the shard, and returns when it owns none and none are planned for it.
+// REQUIRES: `shard` is not the home shard.
 void drain_shard(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options);
 

@@ -9,7 +9,8 @@
 namespace holdfast::tools {
 namespace {
 
-// A shard without slots can give none to the one that leaves, so it may be down.
+// Whether the removal must wait for this shard. A shard without slots may be down, because it can't
+// give slots to the leaving shard.
 bool takes_part_in_removal(const ListedShard& shard) {
   return shard.id == kHomeShard || !shard.slots.empty() || is_serving(shard);
 }
@@ -28,7 +29,8 @@ std::string obstacle_to_removal(const client::ShardMap& map, ShardId leaving) {
 
 }  // namespace
 
-// When all owners of slots know the plan, none of them can give a slot to the shard that leaves.
+// Waits until all slot owners know the plan before removing the shard, so that none of them can
+// still give it a slot.
 int remove_shard(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options) {
   if (shard == kHomeShard)

@@ -81,8 +81,8 @@ class Replacing {
     return "";
   }
 
-  // The other shards must agree first, so that the catalog tells the new one of each slot that the
-  // lost one has given away.
+  // Replaces a shard other than shard 1. The remaining shards must agree on the slot owners first,
+  // so that the replacement's catalog shows every slot that the lost shard had given away.
   void replace_further_shard(const ListedShard& lost) {
     const ListedShard& added = added_.shard();
     const bool is_listed = lost.cluster == added.cluster;
@@ -108,7 +108,7 @@ class Replacing {
 
   struct Survivors {
     std::vector<ShardId> ids;
-    std::string catalog;  // the newest one that they have
+    std::string catalog;  // the newest catalog among the surviving shards
     std::uint64_t version = 0;
     bool lists_newcomer = false;
   };
@@ -147,14 +147,15 @@ class Replacing {
     return survivors;
   }
 
-  // A shard refuses a catalog for a moment if its clock is behind the last move.
+  // Retries `send` while the shard refuses the catalog because its clock is behind the last move.
   void hand_over(const std::function<resp::Value()>& send) const {
     shards_.await([&]() -> std::string {
       return number_in(send()) ? "a shard's clock is behind those of the others" : "";
     });
   }
 
-  // If shard 1 was lost during an upgrade, the others have older rules than its replacement.
+  // Encodes the catalog for the survivor's version of the rules for log entries. That version may
+  // be older than the replacement's if shard 1 was lost during an upgrade.
   resp::Value send_catalog(Cluster& survivor, const std::string& bytes) const {
     const auto catalog = kv::Catalog::decode(bytes, kv::kRules, {});
     const Fields status = Fields::of_pairs(shards_.demand(survivor, {"RAFT", "STATUS"}));
@@ -170,7 +171,8 @@ class Replacing {
     if (!survivors.lists_newcomer || is_stopped(added_.shard()))
       hand_over([&] { return added_.demand({"SHARD", "ADOPT", survivors.catalog}); });
     for (const ShardId id : survivors.ids) added_.await_answer_of(id);
-    added_.demand({"SCRIPT", "EXISTS", "none"});  // the node has applied the adoption
+    // This linearizable read waits until the node has applied SHARD ADOPT.
+    added_.demand({"SCRIPT", "EXISTS", "none"});
     const std::string catalog = text_in(added_.demand({"SHARD", "CATALOG"}));
     after_first_change([&] {
       for (const ShardId id : survivors.ids)
@@ -179,7 +181,8 @@ class Replacing {
     });
   }
 
-  // A shard that has the others' reports learns their slots before it serves; see node::ShardGate.
+  // Resumes the new shard only after `others` have connected to it, so that it learns their slots
+  // from their reports before it serves; see node::ShardGate.
   void resume_when_connected(const std::vector<ShardId>& others) {
     shards_.await([&]() -> std::string {
       for (const ListedShard& shard : added_.look().shards) {
@@ -199,7 +202,8 @@ class Replacing {
         matters);
   }
 
-  // `holdfast shard status` at another shard would fail until the next report.
+  // Also waits until the change has propagated. Until then, `holdfast shard status` at another
+  // shard would still fail.
   void accept_lost_slots() {
     added_.demand({"SHARD", "ACCEPT"});
     shards_.await([this]() -> std::string {
@@ -216,7 +220,7 @@ class Replacing {
   void finish() {
     await_listing(added_.shard().cluster,
                   [this](const ListedShard& shard) { return shard.id == id_; });
-    added_.demand({"SCRIPT", "EXISTS", "none"});  // the shard serves
+    added_.demand({"SCRIPT", "EXISTS", "none"});  // a read that waits until the shard serves
     if (options_.accepts_loss) accept_lost_slots();
     environment_.print(fmt::format("shard {} is replaced\n", id_.value()));
     if (options_.accepts_loss) return;
@@ -242,8 +246,8 @@ bool is_other_listed_shard(const ListedShard& shard) {
   return shard.id != kHomeShard && shard.cluster != 0;
 }
 
-// Whether the address and --endpoints name the same shard 1, and no other shard is left from which
-// it could get a catalog. It must have stopped, unless the command is being repeated.
+// Whether the replacement and --endpoints are the same shard 1, and no other shard is left to
+// supply a catalog. Shard 1 must have stopped serving, unless the command is being repeated.
 bool is_last_shard(Environment& environment, const ShardedStore& shards, Cluster& store,
                    const Replacement& options) {
   const client::ShardMap map = shards.look_when_connected(store);
@@ -260,7 +264,8 @@ bool is_last_shard(Environment& environment, const ShardedStore& shards, Cluster
   return added.shard().cluster == home->cluster;
 }
 
-// A shard 1 that knows no other shard notices a running one only by its attempts to connect.
+// Waits until no shard of the old store tries to connect. If shard 1 lists no other shards, these
+// attempts are the only sign that one still runs.
 void await_silence_of_old_shards(const ShardedStore& shards, Cluster& store) {
   shards.await([&]() -> std::string {
     const auto view = health::decode_view(text_in(shards.demand(store, {"RAFT", "HEALTH", "RAW"})));
@@ -286,8 +291,8 @@ void resume_last_shard(const ShardedStore& shards, Cluster& store, const Replace
   }
   if (!is_stopped(*map.find(kHomeShard))) return;
   await_silence_of_old_shards(shards, store);
-  // The lost shards may have told of newer versions of the catalog, which adopting it leaves
-  // behind.
+  // Shard 1 adopts its own catalog, which supersedes any newer catalog versions that the lost
+  // shards may have reported.
   if (knows_others) {
     shards.demand(store, {"SHARD", "ADOPT", text_in(shards.demand(store, {"SHARD", "CATALOG"}))});
   }

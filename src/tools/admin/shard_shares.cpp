@@ -11,7 +11,7 @@ namespace {
 
 using ShardAmounts = std::map<ShardId, std::uint64_t>;
 
-// Among equals, the lower number gets more.
+// poorest() and richest() break ties so that the shard with the lower number ends up with more.
 ShardAmounts::value_type& poorest(ShardAmounts& all) {
   return *std::ranges::min_element(all, {}, &ShardAmounts::value_type::second);
 }
@@ -19,7 +19,7 @@ ShardAmounts::value_type& richest(ShardAmounts& all) {
   return *std::ranges::max_element(all.rbegin(), all.rend(), {}, &ShardAmounts::value_type::second);
 }
 
-// The slots that none of the counted shards owns go to the poorest ones.
+// Counts the slots of each shard except `without`. Leftover slots go to the shards with the fewest.
 ShardAmounts slot_counts(const client::ShardMap& map, ShardId without = {}) {
   ShardAmounts counts;
   std::size_t spare = kSlotCount;
@@ -32,7 +32,8 @@ ShardAmounts slot_counts(const client::ShardMap& map, ShardId without = {}) {
   return counts;
 }
 
-// Each shard keeps its lowest slots.
+// Assigns each shard the number of slots in `missing`. A shard keeps its pinned slots first, and
+// then its lowest ones.
 Shares shares_of_sizes(const client::ShardMap& map, ShardAmounts missing, const SlotSet& pinned) {
   Shares shares;
   SlotSet spare{SlotSpan()};
@@ -57,7 +58,8 @@ Shares shares_of_sizes(const client::ShardMap& map, ShardAmounts missing, const 
   return shares;
 }
 
-// Large slots are placed one by one. The small ones then fill the gaps, in long ranges.
+// Balances the shards by memory. Large slots are placed one by one, and long ranges of small slots
+// then even out the rest.
 class MemoryBalance {
  public:
   MemoryBalance(const client::ShardMap& map, const StoreBytes& bytes, const SlotSet& pinned)
@@ -87,7 +89,8 @@ class MemoryBalance {
     return loads;
   }
 
-  // The bytes that each shard should have, except for those whose fixed bytes exceed them.
+  // Returns the target bytes per shard. Shards that exceed the average with their `fixed_` slots
+  // alone are left out of the average.
   std::uint64_t find_level() const {
     ShardAmounts loads = loads_of(fixed_);
     for (std::uint64_t total = bytes_.of_shard(kHomeShard, SlotSet(SlotSpan()));;) {

@@ -21,13 +21,13 @@ struct StoreBytes {
   }
 };
 
-// The numbers of slots differ by at most one, with the fewest moves.
+// Evens out the shards' slot counts to within one, moving as few slots as possible.
 Shares even_shares(const client::ShardMap& map, const SlotSet& pinned = {});
-// The new shard gets its part from those with the most slots. No other slot moves.
+// The new shard gets its slots from the shards with the most. No other slot moves.
 Shares shares_with(const client::ShardMap& map, ShardId added, const SlotSet& pinned = {});
 // The slots of `leaving` go to the shards with the fewest. No other slot moves.
 Shares shares_without(const client::ShardMap& map, ShardId leaving);
-// The memory differs by a few percent, as far as the sizes of single slots allow.
+// Evens out the shards' memory to within a few percent, as far as the sizes of single slots allow.
 Shares shares_by_memory(const client::ShardMap& map, const StoreBytes& bytes,
                         const SlotSet& pinned = {});
 

@@ -70,7 +70,8 @@ SlotSet ShardSizes::slots_after(ShardId shard, const Shares& shares) const {
   return slots;
 }
 
-// With eviction, the keys of one step can make room for those of the next. But each slot must fit.
+// Returns the free memory that shard `to` needs. With `may_evict`, evictable keys don't count,
+// because later steps of the move can evict them. The largest slot must still fit.
 std::uint64_t ShardSizes::room_needed(ShardId to, const Shares& shares, bool may_evict) const {
   std::uint64_t lasting = 0, largest = 0;
   for (const auto& [from, told] : told_) {

@@ -5,22 +5,22 @@
 
 namespace holdfast::tools {
 
-// The memory of each slot and the room of each shard, by which a plan is judged before it begins.
+// The memory used by each slot and available at each shard, for checking a plan before it starts.
 class ShardSizes {
  public:
-  // Asks each shard. For one that does not tell, its row of SHARD MOVES in `moves` counts, and its
-  // slots are taken to be equally large.
+  // Asks each shard for its sizes. If a shard does not report them, its SHARD MOVES row in `moves`
+  // is used, and its slots are assumed to be equally large.
   ShardSizes(Environment& environment, Cluster& entry, client::ShardMap map,
              const std::vector<Fields>& moves);
 
-  // Also counts the room of a cluster that is about to become this shard.
+  // Adds the free memory of a cluster that is about to become `shard`.
   void add_newcomer(ShardId shard, Cluster& cluster);
 
   const StoreBytes& bytes() const { return bytes_; }
   // Says which shard has not told its sizes, and why. Empty if all have.
   const std::string& doubt() const { return doubt_; }
 
-  // Says which shard lacks the room for its share, and what helps. Empty if none does.
+  // Says which shard lacks the memory for its slots, and what to do. Empty if everything fits.
   std::string lack_of_room(const Shares& shares, bool may_evict) const;
   // The moves, and a table of the shards before and after them.
   std::string describe(const Shares& shares) const;
@@ -33,7 +33,7 @@ class ShardSizes {
 
   client::ShardMap map_;
   StoreBytes bytes_;
-  std::map<ShardId, Fields> told_;  // of the shards that are up
+  std::map<ShardId, Fields> told_;  // the sizes reported by each shard that is up
   std::string doubt_;
 };
 

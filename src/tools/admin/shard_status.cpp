@@ -74,7 +74,8 @@ std::string losses_of(const ListedShard& shard) {
       shard.id.value(), shard.fields.number("lost_slots"));
 }
 
-// The rows of the shards tell only whether these have a leader.
+// Returns why the contacted shard does not serve, or an empty string. This needs RAFT HEALTH,
+// because SHARD STATUS shows only whether a shard has a leader.
 std::string refusal_of_entry(Cluster& store, Duration timeout) {
   const auto view =
       health::decode_view(text_in(store.call({"RAFT", "HEALTH", "RAW"}, {.patience = timeout})));
@@ -97,7 +98,7 @@ int show_shards(Environment& environment, Cluster& store, bool json, Duration ti
       fmt::format(kShardColumns, "SHARD", "SLOTS", "UP", "LEADER", "KEYS", "MEMORY", "RANGES");
   std::string losses;
   for (ListedShard& shard : map.shards) {
-    // Release 0.4.0 has the lost slots only in these rows.
+    // Release 0.4.0 reports `lost_slots` only in SHARD MOVES, so copy the field from there.
     for (Fields& row : rows) {
       if (row.number("shard") == shard.id.value())
         shard.fields.fields["lost_slots"] = row.fields["lost_slots"];

@@ -34,8 +34,8 @@ client::ShardMap ShardedStore::look(Cluster& cluster) const {
   return ShardMap::of(cluster.demand({"SHARD", "STATUS"}, attempts()));
 }
 
-// The read waits for the earlier changes, also if a restore then refuses it. A restore that has
-// lost a shard can end only after that shard was replaced.
+// SCRIPT EXISTS is a read barrier, even if it is then refused because a restore is running. That
+// error is ignored, because a restore that has lost a shard can't end until the shard is replaced.
 client::ShardMap ShardedStore::look_at_present(std::vector<Fields>* moves) const {
   return entry_.run(attempts(), [moves](Cluster::Node& node) {
     const resp::Value read = node.link.call({"SCRIPT", "EXISTS", "none"});
@@ -69,7 +69,8 @@ client::ShardMap ShardedStore::look_from_member(bool allows_unlisted) const {
   return map;
 }
 
-// A node that starts answers the read when it knows its shard. One that was not added yet refuses.
+// SCRIPT EXISTS waits until a starting node knows its shard. The reply is ignored, because a shard
+// that was not added yet refuses the command.
 client::ShardMap ShardedStore::look_when_connected(Cluster& cluster) const {
   cluster.run(attempts(), [](Cluster::Node& node) {
     return node.link.call({"SCRIPT", "EXISTS", "none"});
@@ -90,7 +91,7 @@ resp::Value ShardedStore::demand(ShardId shard, const Words& words) const {
   return demand(Store(environment_, entry_, attempts()).at(shard), words);
 }
 
-// A new cluster needs a moment to put its newest rules in force.
+// Retries on kNotInForce, because a new cluster needs a moment to enable its newest features.
 resp::Value ShardedStore::demand(Cluster& cluster, const Words& words) const {
   for (int tries = 0; tries < 100; ++tries) {
     resp::Value reply;

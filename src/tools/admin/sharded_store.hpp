@@ -22,7 +22,7 @@ inline bool is_stopped_as(const ListedShard& shard, kv::StopReason reason) {
 // kUnknown, because exit code 1 promises that nothing was changed.
 void after_first_change(const std::function<void()>& steps);
 
-// The view that one command of `holdfast shard` has of the store, and its time.
+// Gives one `holdfast shard` command access to the store, and tracks the command's deadline.
 class ShardedStore {
  public:
   using ShardMap = client::ShardMap;
@@ -32,21 +32,23 @@ class ShardedStore {
 
   ShardMap look() const { return look(entry_); }
   ShardMap look(Cluster& cluster) const;
-  // The same when the node has applied all earlier changes, with the rows of SHARD MOVES if asked.
+  // Like look(), but first waits until the node has applied all earlier changes. If `moves` is not
+  // null, it receives the rows of SHARD MOVES.
   ShardMap look_at_present(std::vector<Fields>* moves = nullptr) const;
-  // Nodes that have only just started need a moment to tell each other their ports.
+  // Like look(), but gives newly started nodes a few seconds to learn each other's shard ports.
   ShardMap look_when_connected(Cluster& cluster) const;
 
-  // Like look_at_present(), but throws unless the entry can speak for its store. A shard 1 that is
-  // not listed can only do so for a new store.
+  // Like look_at_present(), but throws unless the contacted cluster is a current shard of its
+  // store. `allows_unlisted` also accepts a restored, unlisted shard 1, which can found a new
+  // store.
   ShardMap look_from_member(bool allows_unlisted = false) const;
 
-  // Sends a command that may be repeated to any node of the shard.
+  // Sends an idempotent command to any node of the shard.
   resp::Value demand(ShardId shard, const Words& words) const;
   resp::Value demand(Cluster& cluster, const Words& words) const;
 
-  // Returns when the condition holds, and all nodes that are up know the same slots and catalog.
-  // The shards that do not matter may be down.
+  // await_agreement() waits until `is_done` holds and all running nodes agree on the slots and the
+  // catalog. Shards for which `matters` returns false may be down.
   using Selection = std::function<bool(const ListedShard&)>;
   ShardMap await_agreement(const std::function<bool(const ShardMap&)>& is_done,
                            const Selection& matters) const;

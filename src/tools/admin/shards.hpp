@@ -11,7 +11,7 @@ namespace holdfast::tools {
 
 int show_shards(Environment& environment, Cluster& store, bool json, Duration timeout);
 
-// A restored cluster has the users of its backup until it gets the store's.
+// The login for a restored cluster, which has its backup's ACL users until it gets the store's.
 struct OtherLogin {
   std::string user = {};
   std::string password = {};
@@ -20,16 +20,16 @@ struct OtherLogin {
 struct Addition {
   std::vector<Address> addresses;  // client addresses of the new shard's nodes
   bool rebalances = true;
-  bool is_forced = false;  // although requests have spanned slots, or the backups differ
+  bool is_forced = false;  // add it even if requests have spanned slots, or the backups differ
   OtherLogin login = {};
 };
 int add_shard(Environment& environment, Cluster& store, const Addition& addition,
               const MoveOptions& options);
 
 struct Replacement {
-  std::vector<Address> addresses;  // of a cluster that is restored, empty or put back
+  std::vector<Address> addresses;  // the new cluster: restored, empty or on old folders
   bool accepts_loss = false;
-  bool is_forced = false;  // although further shards are down
+  bool is_forced = false;  // proceed even if other shards are down too
   OtherLogin login = {};
 };
 int replace_shard(Environment& environment, Cluster& store, const Replacement& replacement,

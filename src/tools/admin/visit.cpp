@@ -15,7 +15,7 @@ namespace {
 using health::Member;
 using resp::ErrorCode;
 
-// The operating system and OpenSSL give their reasons only as texts.
+// Some cases match on the message, because errors of the OS and OpenSSL arrive only as text.
 std::string advice_for(const Failure& failure) {
   const std::string_view text = failure.what();
   if (failure.error().refuses_login()) return "Check the options --user and --password-file.";
@@ -72,7 +72,7 @@ class MemberVisit {
       const Testimony seen = view_at(link);
       if (!seen) return cannot_ask(address, seen.error(), setting);
       if (seen->observer != member_.id) return leads_elsewhere(address, seen->observer, setting);
-      // Other checks name the reason if the node knows that it can't answer.
+      // Skip the read if the node knows that it can't serve. Other checks report the reason.
       if (health::refusal_at(*seen, seen->own()).empty()) try_read(link);
     } catch (const Failure& failure) {
       if (!add_if_busy(failure, address)) cannot_ask(address, no_view(failure, address), setting);
@@ -91,7 +91,7 @@ class MemberVisit {
         link.demand({"AUTH", password}, kDoctorPatience);
       }
       const std::string name = text_in(link.demand({"SENTINEL", "MYID"}, kDoctorPatience));
-      std::uint64_t id = 0;  // its first eight digits
+      std::uint64_t id = 0;  // the node id is in the first eight hex digits of the name
       std::from_chars(name.data(), name.data() + std::min<std::size_t>(name.size(), 8), id, 16);
       if (NodeId(id) != member_.id) return leads_elsewhere(address, NodeId(id), kOfSentinel);
       if (member_.facts->raft.is_caught_up) ask_for_master(link, given);
@@ -167,7 +167,7 @@ class MemberVisit {
     }
   }
 
-  // The addresses of the members are tried anyway, so the master's need only be one of them.
+  // Checks that the sentinel names a running member. Members' addresses are tested separately.
   void ask_for_master(Link& link, const Endpoints& given) {
     const auto name = member_.facts->settings.find("sentinel-name");
     if (name == member_.facts->settings.end()) return;
@@ -198,7 +198,7 @@ class MemberVisit {
 
 Findings visit_member(MemberVisit visit, const Endpoints& endpoints, const health::View& view,
                       const Member& member, const std::string& sentinel_password) {
-  // An address that several members hand out is a problem already.
+  // Skip an address that several members advertise, because another check reports it.
   const bool is_shared = std::ranges::any_of(view.members, [&](const Member& other) {
     return other.is_up && other.id != member.id && other.address == member.address;
   });
@@ -247,7 +247,7 @@ std::optional<Address> dialed_address(const std::string& text, const Endpoints& 
   return address;
 }
 
-// All members are visited at once, so that addresses which hang cost one timeout together.
+// Visits all members in parallel, so that the timeouts of hanging addresses overlap.
 Findings visit_members(Environment& environment, const client::Group& group,
                        const Endpoints& endpoints, const health::View& view,
                        const std::string& sentinel_password) {

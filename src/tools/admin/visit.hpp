@@ -4,7 +4,7 @@
 
 #include "tools/admin/admin.hpp"
 
-// The doctor's visits to single nodes, which it makes as a client would.
+// The checks for which `holdfast doctor` connects to individual nodes, as a client would.
 namespace holdfast::tools {
 
 inline constexpr Duration kDoctorPatience = std::chrono::seconds(2);  // for each reply
@@ -22,12 +22,13 @@ struct NoView {
 using Testimony = std::expected<health::View, NoView>;
 
 Testimony ask_for_view(Cluster& cluster, const Address& address);
-// Returns the health::Busy::text() of a silent node, or nothing if it does not answer that either.
+// Asks a node that has timed out whether it is busy. Returns its health::Busy::text(), or an empty
+// string if it does not answer this either.
 std::string ask_whether_busy(Environment& environment, const Cluster& cluster,
                              const Address& address);
 
-// Returns where the doctor connects for an address that the cluster hands out. One on all
-// interfaces belongs to the machine of the first endpoint.
+// Returns the address to connect to for an advertised address. A wildcard host such as 0.0.0.0 is
+// replaced with the host of the first endpoint.
 std::optional<Address> dialed_address(const std::string& text, const Endpoints& endpoints);
 
 struct Findings {

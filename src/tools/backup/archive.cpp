@@ -12,7 +12,8 @@ namespace holdfast::tools {
 namespace {
 
 constexpr std::uint64_t kUnknownEnd = INT64_MAX;
-// A process may usually open 1024 files. The oldest ones are held, because they are removed first.
+// A process may usually open only 1024 files. The oldest files are the ones held open, because the
+// archiver removes them first.
 constexpr std::size_t kLogsHeldMax = 600;
 constexpr std::size_t kBasesHeldMax = 200;
 constexpr int kLoadsMax = 10;
@@ -26,8 +27,9 @@ Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms, std
   correct_ends(now_ms);
 }
 
-// The head is read first. The files that it counts on are older, so the list has them, unless they
-// were removed. A base backup is removed before its log, and is therefore opened after it.
+// The order matters if an archiver is running. The head is read before the directory is listed, so
+// the listing has every file that the head refers to, unless it was removed. Base backups are
+// opened after the logs, because the archiver removes a base backup before its log.
 bool Archive::load() {
   head_ = {};
   head_damage_.reset();
@@ -61,8 +63,9 @@ bool Archive::load() {
   return has_all;
 }
 
-// A bucket may have a log file twice, if an archiver has continued it after a crash. The later name
-// has the longer one. Its many files are not opened if their names show that there is no gap.
+// A bucket may have two versions of a log file if an archiver continued it after a crash. The name
+// that sorts last is the longer version. A file in a bucket is not opened if the names show that no
+// gap precedes it.
 bool Archive::load_logs(std::vector<LogFile> files, std::optional<std::string> newest) {
   std::erase_if(files, [this](const LogFile& file) { return file.first > head_.log; });
   if (newest && head_.log) {
@@ -99,8 +102,9 @@ std::shared_ptr<storage::File> Archive::open(const std::string& path) const {
   throw bucket::Removed(path);
 }
 
-// A span that claims to end after the next one has begun, or in the future, ends with its last
-// entry. The first block after a gap has the time of that entry.
+// Corrects end times that came from a wrong clock. If a span claims to end in the future or after
+// the next span begins, the time of its last entry is used instead. The first block after a gap
+// records that time.
 void Archive::correct_ends(std::uint64_t now_ms) {
   const auto is_after = [](std::uint64_t ms, std::uint64_t other_ms) {
     return ms > other_ms && ms - other_ms > kClockErrorMaxMs;
@@ -192,7 +196,8 @@ std::string Archive::describe_gaps() const {
 }
 
 void Archive::read(Index first, const EntryVisitor& visit, const DamageVisitor& damaged) const {
-  // The oldest base backup may need entries before those of the oldest log file.
+  // Report damage if the entries between the oldest base backup and the oldest log file are
+  // missing.
   const Index first_in_files = logs_.empty() ? head_.last.next() : logs_.front().file.first;
   const bool begins_after_gap = !gaps_.empty() && gaps_.front().first == first_in_files;
   const Index last_removed = begins_after_gap ? gaps_.front().previous : first_in_files.prev();
@@ -208,7 +213,7 @@ void Archive::read(Index first, const EntryVisitor& visit, const DamageVisitor& 
     } catch (const Damage& error) {
       damaged(head_damage_ && &log == &logs_.back() ? *head_damage_ : error);
     } catch (const bucket::Removed&) {
-      // The archiver removes the log before the oldest base backup little by little.
+      // Log files before the oldest base backup may be gone: the archiver removes them gradually.
       if (bases_.empty() || log.last > bases_.front().index) throw;
     }
   }

@@ -34,23 +34,23 @@ struct ArchiveSpan {
   }
 };
 
-// Reads an archive as it was when this object was made. It holds the files open, and needs no lock
-// and no right to write. So `backup --follow` may go on meanwhile, and may remove these files.
-// Objects in a bucket can't be held, so reading one that is gone throws bucket::Removed. Errors are
-// thrown as Failure.
+// Reads an archive as it was when this object was constructed, without a lock or write permission.
+// The files are held open, so `backup --follow` may keep running and remove them. Objects in a
+// bucket can't be held open, so reading a removed one throws bucket::Removed. Errors are thrown as
+// Failure.
 class Archive {
  public:
   // Returns false to end the reading.
   using EntryVisitor = std::function<bool(const ArchivedEntry&)>;
   using DamageVisitor = std::function<void(const Damage&)>;
 
-  // An end of the archive that is far after `now_ms` is not believed: 0.3.0 took it from the nodes'
-  // wall clocks. `archives` is the number of those that share this process's open files.
+  // A recorded end time far after `now_ms` is ignored, because 0.3.0 took it from the nodes' wall
+  // clocks. `archives` is the number of archives that share this process's limit on open files.
   Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms = UINT64_MAX,
           std::size_t archives = 1);
 
   const std::string& dir() const { return dir_; }
-  // If the head is damaged, its `last` and `complete_ms` are beyond all others.
+  // If the head is damaged, its `last` and `complete_ms` are INT64_MAX.
   const ArchiveHead& head() const { return head_; }
   const std::optional<Damage>& head_damage() const { return head_damage_; }
   bool has_log_in_head() const { return has_log_in_head_; }
@@ -63,17 +63,17 @@ class Archive {
 
   std::shared_ptr<storage::File> open(const std::string& path) const;
   ArchiveSpan span_of(const BaseFile& base) const;
-  std::vector<ArchiveSpan> spans() const;  // the longest ones
+  std::vector<ArchiveSpan> spans() const;  // omits spans that lie within another span
   bool contains(const Moment& moment) const;
-  // Says in a line for each span and each gap what can be restored.
+  // Describes what can be restored, with one line per span and per gap.
   std::string describe() const;
-  // The same for the log of a shard, whose moments also depend on the other shards.
+  // Like describe(), for one shard's log, whose restorable moments also depend on the other shards.
   std::string describe_as_part() const;
 
   // Visits the entries from `first` on, across gaps. After damage, the reading continues with the
   // next file, unless `damaged` throws.
   void read(Index first, const EntryVisitor& visit, const DamageVisitor& damaged) const;
-  // Throws if the backup that was read from the file does not belong here.
+  // Throws if the backup read from `base` does not match its file name or this archive.
   void check_base(const BaseFile& base, const raft::SnapshotMeta& meta,
                   std::uint64_t time_ms) const;
 
@@ -94,7 +94,7 @@ class Archive {
   // Returns null if the file does not exist.
   std::shared_ptr<storage::File> open_if_present(const std::string& path) const;
   bool load_logs(std::vector<LogFile> files, std::optional<std::string> newest);
-  // `opened` is null if the file is known to follow the last one without a gap.
+  // `opened` is null if the file is known to follow the previous log file without a gap.
   void add_log(const LogFile& file, storage::File* opened);
   void correct_ends(std::uint64_t now_ms);
   bool read_log(const Log& log, Index first, const EntryVisitor& visit) const;
@@ -109,7 +109,8 @@ class Archive {
   std::vector<Log> logs_;
   std::vector<ArchiveLogHeader> gaps_;
   std::map<std::string, std::shared_ptr<storage::File>> held_;  // by path
-  mutable BlockPlace last_read_;  // a reading that goes on need not walk through its file again
+  // Lets the next read() resume at this block without scanning its file again.
+  mutable BlockPlace last_read_;
 };
 
 // Returns a sentence without a full stop. REQUIRES: the header follows a gap.

@@ -26,7 +26,7 @@ std::string with_checksum(std::string bytes, std::uint64_t seed = 0) {
   return bytes;
 }
 
-// Returns a reader of the bytes before the checksum. It has failed if the checksum is wrong.
+// Returns a reader of the bytes before the checksum, in the failed state if the checksum is wrong.
 Reader without_checksum(std::string_view bytes, std::uint64_t seed = 0) {
   const std::string_view body =
       bytes.substr(0, std::max(bytes.size(), kChecksumBytes) - kChecksumBytes);
@@ -78,7 +78,7 @@ std::string begin_head(const ArchiveHead& head, std::uint32_t version) {
   return bytes;
 }
 
-// Reads FIRST or FIRST-LAST.
+// Parses the part of a log file's name that has its indexes: FIRST or FIRST-LAST.
 std::optional<LogFile> log_file_named(std::string_view indexes, const std::string& path) {
   const std::size_t dash = indexes.find('-');
   const auto first = parse_unsigned<std::uint64_t>(indexes.substr(0, dash));
@@ -143,7 +143,7 @@ StoredHead decode_archive_head(std::string_view bytes, const std::string& path) 
   return stored;
 }
 
-// An object is read by one request, because it may be replaced at any time.
+// In a bucket, the head is read with a single request, because it may be replaced at any time.
 StoredHead read_stored_head(storage::Disk& disk, const std::string& dir) {
   const std::string path = archive_head_path(dir);
   const auto read_all = [&](storage::File& file) {
@@ -245,7 +245,8 @@ bool is_archive(storage::Disk& disk, const std::string& path) {
   return names && sort_archive_files(disk, path, *names).is_archive();
 }
 
-// A user who reads a backup needs no permission to list the bucket.
+// Checks for a single object first, so that reading a backup needs no permission to list the
+// bucket.
 bool is_archive(Environment& environment, const std::string& path) {
   storage::Disk& disk = bucket::disk_for(environment, path);
   const bool is_object =

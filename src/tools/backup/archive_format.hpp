@@ -18,28 +18,29 @@ namespace holdfast::tools {
 inline constexpr std::uint32_t kArchiveVersion = 1;
 inline constexpr std::uint32_t kHeadWithLogVersion = 2;
 
-// The file `archive`. It is replaced when new entries are durable, and only the entries up to
-// `last` count. So readers can tell a write in progress from an archive that was cut off.
+// The contents of the file named `archive`, which is replaced once new entries are durable. Only
+// entries up to `last` are valid, so readers can tell a write in progress from a truncated archive.
 struct ArchiveHead {
   std::uint64_t cluster = 0;  // zero until a node has answered
   Index last = {};
   std::uint64_t last_checksum = 0;  // see entry_checksum(); zero if it is unknown
   std::uint64_t last_ms = 0;        // the cluster time after entry `last`
-  std::uint64_t complete_ms = 0;    // no entry before this time comes after `last`
+  std::uint64_t complete_ms = 0;    // the cluster has no entry after `last` with an earlier time
   Index log = {};                   // the first entry of the newest log file; zero: there is none
-  std::uint64_t log_bytes = 0;      // of that file, up to entry `last`
+  std::uint64_t log_bytes = 0;      // the size of the newest log file up to entry `last`
   std::uint64_t keep_ms = 0;        // the setting --keep
   std::uint64_t bytes_max = 0;      // the setting --max-size; zero: no limit
-  std::uint64_t generation = 0;     // rises when a shard that was put back goes on with another log
-  // Only in a bucket. Older base backups don't count, because their log may be gone. An archiver
-  // that was overtaken can still finish the upload of one.
+  // Increases when a shard is rolled back to older data and continues with a different log.
+  std::uint64_t generation = 0;
+  // Used only in a bucket. Base backups before this index are ignored, because their log may be
+  // gone. They can still appear if a superseded archiver finishes an upload.
   Index oldest_base = {};
 };
 std::string archive_head_path(const std::string& dir);
 std::string encode(const ArchiveHead& head);
 ArchiveHead read_archive_head(storage::Disk& disk, const std::string& dir);
 
-// In a bucket, the same file also has the newest log file.
+// The head as it is stored. In a bucket, the object `archive` also contains the newest log file.
 struct StoredHead {
   ArchiveHead head;
   std::optional<std::string> log = {};
@@ -63,7 +64,7 @@ inline constexpr std::uint64_t kArchiveLogHeaderBytes = 52;
 std::string encode(const ArchiveLogHeader& header);
 ArchiveLogHeader read_archive_log_header(storage::File& file, const std::string& path);
 
-// A block of a log file is this head, and compressed entries in the form of replica::EntryView.
+// The header of a block in a log file. Compressed entries follow it, encoded as replica::EntryView.
 struct ArchiveBlock {
   Index first;
   std::uint32_t count = 0;
@@ -83,7 +84,7 @@ std::string read_archive_entries(storage::File& file, const std::string& path, s
                                  const ArchiveBlock& block);
 
 std::uint64_t entry_checksum(const replica::EntryView& entry);  // never zero
-// The cluster time after the entry, if it was `before_ms` before it.
+// Returns the cluster time after the entry. `before_ms` is the cluster time before the entry.
 std::uint64_t cluster_time_after(const replica::EntryView& entry, std::uint64_t before_ms);
 
 // A backup in an archive. Its name has the index and the cluster time of its last entry.
@@ -95,7 +96,7 @@ struct BaseFile {
 struct LogFile {
   Index first;
   std::string path;
-  std::optional<Index> last = {};  // only the names in a bucket have it
+  std::optional<Index> last = {};  // known only in a bucket, from the object's name
 };
 std::string base_file_path(const std::string& dir, Index index, std::uint64_t time_ms);
 std::string log_file_path(const std::string& dir, Index first);
@@ -106,14 +107,14 @@ struct ArchiveFiles {
   bool has_head = false;
   std::vector<BaseFile> bases;
   std::vector<LogFile> logs;
-  std::vector<std::string> others;  // names
+  std::vector<std::string> others;  // the names of all other files
 
   bool is_archive() const { return has_head || !bases.empty() || !logs.empty(); }
 };
 ArchiveFiles list_archive(storage::Disk& disk, const std::string& dir);
-// False also if the path is no folder, or can't be read.
+// Also returns false if the path is not a directory or can't be read.
 bool is_archive(storage::Disk& disk, const std::string& path);
-// The same for a path that the user has named, which may be in a bucket.
+// This overload takes a path from the user, which may be a bucket URL.
 bool is_archive(Environment& environment, const std::string& path);
 
 }  // namespace holdfast::tools

@@ -1,9 +1,9 @@
-// An object can't grow, and a bucket has no locks. So the object `archive` has both the head and
-// the newest log file, and is replaced only if it is still the version that this writer knows. That
-// one request adds entries, and fails for the slower of two archivers.
+// Objects can't be appended to, and a bucket has no locks. So the object `archive` holds both the
+// head and the newest log file, and is replaced by a conditional write on its ETag. That write
+// commits new entries. If two archivers race, it fails for the slower one.
 //
-// All other objects have only entries that such a request has added before, and their names say
-// which. So even an archiver that has been overtaken can write nothing false.
+// All other objects hold only entries that were already committed in this way, and are named after
+// their indexes. So even a superseded archiver can't write wrong data.
 
 #include <fmt/format.h>
 
@@ -18,12 +18,13 @@
 namespace holdfast::tools {
 namespace {
 
-// A log file becomes an object of its own when it is this large, or has been sent so often.
+// The newest log file is uploaded again with every head. It becomes a separate object when its size
+// or the sum of these uploads reaches its limit below.
 constexpr std::uint64_t kLogObjectBytes = 1 << 20;
 constexpr std::uint64_t kResentBytesMax = 4 << 20;
-// More would hold up the new entries.
+// Maximum objects removed per write of the head, so that new entries are not delayed.
 constexpr int kRemovalsPerHead = 16;
-// An archiver that works writes the head more often.
+// A running archiver rewrites the head at least once in this time.
 constexpr auto kHeadWatchTime = std::chrono::seconds(2);
 
 class BucketStore final : public ArchiveStore {
@@ -46,7 +47,8 @@ class BucketStore final : public ArchiveStore {
     return sizes_[name];
   }
 
-  // The last request of an archiver that was killed may arrive late, so one change means nothing.
+  // Watches the head, and throws if it keeps changing. One change is tolerated, because the last
+  // request of a killed archiver may arrive late.
   void await_other_writer() override {
     for (int pauses = 0;; ++pauses) {
       auto stored = bucket::get(session_, head_path_, 0, kArchiveHeadBytesMax);
@@ -110,7 +112,8 @@ class BucketStore final : public ArchiveStore {
     return Failure("another `holdfast backup --follow` writes to " + dir_);
   }
 
-  // Some servers ignore conditions. They get the bytes that they have already.
+  // Throws if the server ignores the conditions of writes. The probes write the head's current
+  // `bytes`, so they do no harm if they succeed.
   void check_conditions(const std::string& bytes) {
     for (const bucket::Headers& unmet :
          {bucket::if_version(R"("00000000000000000000000000000000")"), bucket::if_absent()}) {
@@ -122,7 +125,7 @@ class BucketStore final : public ArchiveStore {
     }
   }
 
-  // After a refusal, the later files stay, too: a base backup needs its log.
+  // If a removal is refused, the remaining files are kept too, because a base backup needs its log.
   void remove_some() {
     for (int count = 0; count < kRemovalsPerHead && !unneeded_.empty(); ++count) {
       const std::string path = std::move(unneeded_.front());
@@ -139,8 +142,8 @@ class BucketStore final : public ArchiveStore {
   bucket::Session& session_;
   std::string dir_;
   bucket::Path head_path_;
-  std::string etag_;   // of the head; empty if there is none yet
-  std::string found_;  // that head, until resume()
+  std::string etag_;   // the head's ETag; empty if there is no head yet
+  std::string found_;  // the head that await_other_writer() read, kept for resume()
   std::string log_;    // the newest log file
   std::uint64_t resent_bytes_ = 0;
   std::map<std::string, std::uint64_t> sizes_;  // by name; these objects never change

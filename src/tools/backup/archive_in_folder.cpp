@@ -11,7 +11,7 @@ namespace {
 constexpr std::string_view kBaseDraftSuffix = ".part";
 constexpr std::uint64_t kLogFileBytes = 64 << 20;
 
-// These names may exist before the head does.
+// Whether a file of this name may exist in a new archive before its head is written.
 bool is_expected_in_new_archive(const std::string& name) {
   return name == "lost+found" || name == "archive.lock" || name == "archive.tmp";
 }
@@ -49,7 +49,8 @@ class FolderStore final : public ArchiveStore {
     return or_throw(or_throw(disk_.open(path, storage::OpenMode::kRead))->size());
   }
 
-  // A crash may have left bytes and files that the head does not count. The bytes are overwritten.
+  // Removes files that a crash has left and the head does not cover. Extra bytes at the end of the
+  // log file are overwritten by later appends.
   void resume(const Archive& archive) override {
     if (archive.has_log_in_head()) {
       throw Failure(dir_ +
@@ -95,7 +96,7 @@ class FolderStore final : public ArchiveStore {
   void publish_base(storage::SnapshotDraft& draft, const std::string& path) override {
     written(draft.publish(path));
   }
-  // A file must not come back after a power loss when a later one is gone.
+  // Syncs after each removal, so that the order of the removals survives a power loss.
   void remove(std::vector<std::string> paths) override {
     for (const std::string& path : paths) {
       or_throw(disk_.remove(path));

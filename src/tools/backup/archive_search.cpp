@@ -34,8 +34,8 @@ std::string request_text(const LoggedRequest& request) {
   return text + " EXEC";
 }
 
-// The scripts follow the header, so the rest of the file need not be read. If it is damaged, the
-// search knows fewer scripts.
+// Passes the scripts in a base backup to `search`. They directly follow the header, so the rest of
+// the file is not read. Damage is ignored: the search merely knows fewer scripts.
 void note_scripts_of(const Archive& archive, const BaseFile& base, LogSearch& search) {
   kv::StateReader reader;
   [[maybe_unused]] const auto ended =
@@ -51,10 +51,11 @@ void note_scripts_of(const Archive& archive, const BaseFile& base, LogSearch& se
       });
 }
 
-// The value of --from or --until. An entry stands for its time in the other logs.
+// The value of --from or --until. If it names an entry of one shard, the other shards' logs are
+// bounded by that entry's time.
 struct SearchBound {
   Cut cut;
-  bool is_plain_index = false;  // then only its own log is searched
+  bool is_plain_index = false;  // an index without a shard: only `cut.log` is searched
 
   Moment in(const ShardLog& log) const {
     return {&log == cut.log ? cut.moment.index : Index(), cut.moment.unix_ms};
@@ -86,7 +87,7 @@ class EntryFormatter {
                       IndexDrops& drops) const {
     Moment begin{entry.index, entry.time_ms};
     std::vector<std::string> found;
-    std::map<std::string_view, std::uint64_t> others;  // by name
+    std::map<std::string_view, std::uint64_t> others;  // counts non-matching requests by command
     const bool is_decoded = visit_requests(entry.entry, [&](const LoggedRequest& request) {
       const Moment first_step = drops.add(request.call, {entry.index, entry.time_ms});
       if (search.is_empty() || search.matches(request)) {
@@ -155,12 +156,12 @@ class EntryFormatter {
   std::optional<StoreHistory> history_;  // only with shards
 };
 
-// Searches one log a little ahead of the printing.
+// Searches one log, and buffers a few matches until they are printed.
 class SearchCursor {
  public:
   SearchCursor(const ShardLog& log, LogSearch search, Moment from, Moment until)
       : log_(log), search_(std::move(search)), from_(from), until_(until) {
-    // The entries between a base backup and `from` may load scripts.
+    // Start at the last base backup before `from`, because the entries in between may load scripts.
     for (const BaseFile& base : log.archive.bases()) {
       if (!from.is_reached_by(base.index, base.time_ms)) next_ = base.index.next();
     }
@@ -171,7 +172,7 @@ class SearchCursor {
     if (from.index && !search_.needs_scripts()) next_ = from.index;
   }
 
-  // Finds up to `count` further entries, unless some are waiting.
+  // If the buffer is empty, refills it with up to `count` matching entries.
   void fill(const EntryFormatter& formatter, std::uint64_t count,
             const Archive::DamageVisitor& damaged) {
     const auto visit = [&](const ArchivedEntry& entry) {

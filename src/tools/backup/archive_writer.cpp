@@ -10,18 +10,19 @@ namespace holdfast::tools {
 
 namespace {
 
-// A base backup is due after a quarter of the time to keep, so the archive is at most that much
-// longer than promised. It is due after a day or much log, too, so that a restore stays short.
+// A base backup is due after a quarter of --keep, so the archive exceeds --keep by at most a
+// quarter. One is also due after a day or when the log is large, so that restores stay fast.
 constexpr std::uint64_t kBasesInKeep = 4;
 constexpr std::uint64_t kBaseAgeMinMs = 1000;
 constexpr std::uint64_t kBaseAgeMaxMs = 24 * 3600 * 1000;
 constexpr std::uint64_t kLogBytesPerBaseMin = 256 << 20;
 constexpr std::uint64_t kLogBytesPerBaseByte = 4;
-// With a limit of size, it is also due when the log has taken a quarter of that.
+// A base backup is also due when the log since the last one takes a quarter of --max-size.
 constexpr std::uint64_t kBasesInLimit = 4;
-// On a disk that is filling up, it is due while it still fits. A shorter --keep can then make room.
+// On a nearly full disk, a base backup is made early, while it still fits, so that a shorter --keep
+// can free space. At least this much log must have been written since the last one.
 constexpr std::uint64_t kLogBytesOnFullDiskMin = 1 << 20;
-// A new leader's cluster time may be a second behind that of the one before it.
+// A new leader's cluster time may be a second behind that of the previous leader.
 constexpr std::uint64_t kTimeGoesBackMaxMs = 2000;
 
 std::uint64_t in_ms(Duration time) {
@@ -113,7 +114,8 @@ void ArchiveWriter::append(std::string_view entries, std::uint64_t complete_ms) 
     log_bytes_since_base_ += bytes.size();
     spare_bytes_ -= std::min<std::uint64_t>(spare_bytes_, bytes.size());
   }
-  // An end that lies after the cluster's present, or after a new entry, came from a wrong clock.
+  // If the stored `complete_ms` is well ahead of the cluster's current time or of a new entry, it
+  // came from a wrong clock and is lowered.
   const std::uint64_t reached_ms = std::max(head_.last_ms, complete_ms);
   const bool is_disproved = (complete_ms != 0 || head_.last_ms != before.last_ms) &&
                             head_.complete_ms > reached_ms + kTimeGoesBackMaxMs;
@@ -163,7 +165,7 @@ void ArchiveWriter::end_log_file() {
 }
 
 ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std::size_t& oldest) {
-  // The files are added up from the newest one on. The next base backup needs room, too.
+  // Sum the file sizes from newest to oldest, after reserving space for the next base backup.
   std::uint64_t bytes = base_bytes_;
   std::size_t log = files.logs.size();
   for (std::size_t base = files.bases.size(); base-- > oldest;) {
@@ -182,14 +184,14 @@ ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std
   return SizeState::kEnough;
 }
 
-// The earlier of the two times counts. So nothing is removed while the cluster is down, or because
-// the clock of this machine or the cluster time has jumped.
+// Ages are measured from the earlier of the local time and the cluster time. So nothing is removed
+// while the cluster is down, or because one of the two clocks has jumped.
 ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms) {
   const ArchiveFiles files = list_files();
   spare_bytes_ = head_.bytes_max;
   if (files.bases.empty()) return SizeState::kEnough;
   const std::uint64_t end_ms = std::min(now_ms, std::max(head_.last_ms, cluster_ms));
-  std::size_t needed = 0;  // the newest base backup before the oldest promised moment
+  std::size_t needed = 0;  // the newest base backup that is older than --keep
   while (needed + 1 < files.bases.size() &&
          (files.bases[needed].index < head_.oldest_base ||
           files.bases[needed + 1].time_ms + head_.keep_ms < end_ms)) {

@@ -15,24 +15,24 @@ namespace holdfast::tools {
 // Adds entries and base backups to an archive, and removes those that are too old. Each change is
 // durable when its function returns, and a crash at any point leaves a sound archive.
 //
-// Errors are thrown as Failure. The object may only be destroyed then, except that
-// reopen() may follow DiskFull.
+// Errors are thrown as Failure. After an error the object may only be destroyed, except that
+// reopen() recovers from DiskFull.
 class ArchiveWriter {
  public:
   static constexpr Duration kDefaultKeep = std::chrono::days(7);
 
-  // How the limit of size affects the archive.
+  // How --max-size affects the archive.
   enum class SizeState : std::uint8_t {
     kEnough,
-    kShortensKeep,  // files were removed that the time to keep asks for
-    kTooSmall,      // even for the newest base backup, its log, and the next base backup
+    kShortensKeep,  // files were removed that --keep would have retained
+    kTooSmall,      // even the newest base backup, its log and the next base backup don't fit
   };
 
-  // Creates the archive if necessary. A setting that is left out stays as it was. The
-  // next append() stores the others, so that prune() can make room before.
+  // Creates the archive if necessary. An omitted setting keeps its stored value. New values are not
+  // stored until the next append(), so that prune() can free disk space first.
   ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string dir, std::optional<Duration> keep,
                 std::optional<std::uint64_t> bytes_max = {});
-  // Goes back to what is durable. REQUIRES: no draft of a base backup exists.
+  // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
   void reopen();
 
   const std::string& dir() const { return dir_; }
@@ -49,20 +49,21 @@ class ArchiveWriter {
 
   // Whether the newest entry can be restored.
   bool has_base() const { return base_ && base_->index.next() >= gap_end_; }
-  bool has_gap() const { return gap_end_ > Index(1); }  // or begins after the first entry
+  // Also true if the log begins after entry 1.
+  bool has_gap() const { return gap_end_ > Index(1); }
   // Whether a new base backup is due, because the last one is old or much log follows it.
   bool needs_base() const;
   // Returns an empty draft for add_base(). See ArchiveStore::draft_base().
   storage::SnapshotDraft draft_base(std::string_view name = "base") const;
   // REQUIRES: the backup does not reach beyond head().last.
   void add_base(storage::SnapshotDraft& draft, const BackupSummary& backup);
-  // The same for one that has its place in the archive already.
+  // Like add_base(), for a backup that is already stored in the archive.
   void note_base(const BackupSummary& backup);
   // Begins a new log file, unless the newest one is empty. Only whole files can be removed.
   void end_log_file();
-  // Removes the files that no moment within the time to keep needs, and then the oldest ones until
-  // the limit of size is met. The newest base backup and its log always stay. `now_ms` is the time
-  // of this machine, and `cluster_ms` one that the cluster has reached, or zero.
+  // Removes the files that no moment within --keep needs, and then the oldest files until
+  // --max-size is met. The newest base backup and its log always stay. `now_ms` is the local wall
+  // clock. `cluster_ms` is a time that the cluster has reached, or zero.
   SizeState prune(std::uint64_t now_ms, std::uint64_t cluster_ms = 0);
   // Whether the archive has outgrown its limit since the last prune().
   bool needs_pruning() const { return head_.bytes_max != 0 && spare_bytes_ == 0; }
@@ -70,9 +71,9 @@ class ArchiveWriter {
  private:
   void open_existing();
   ArchiveFiles list_files() const;
-  // Advances `oldest`, the first base backup to stay, as far as the limit of size demands.
+  // Advances `oldest`, the position of the first base backup to keep, until --max-size is met.
   SizeState fit_limit(const ArchiveFiles& files, std::size_t& oldest);
-  void begin_log(Index first);  // it counts after write_head()
+  void begin_log(Index first);  // takes effect with the next write_head()
   void write_head();
 
   std::unique_ptr<ArchiveStore> store_;
@@ -81,10 +82,10 @@ class ArchiveWriter {
   bool is_head_stored_ = false;
   storage::Compressor compressor_;
   Index gap_end_;                 // the first entry after the newest gap
-  std::optional<BaseFile> base_;  // the newest one
+  std::optional<BaseFile> base_;  // the newest base backup
   std::uint64_t base_bytes_ = 0;
   std::uint64_t log_bytes_since_base_ = 0;
-  std::uint64_t spare_bytes_ = 0;  // that may be appended before the limit is looked at again
+  std::uint64_t spare_bytes_ = 0;  // bytes to append before --max-size is checked again
 };
 
 }  // namespace holdfast::tools

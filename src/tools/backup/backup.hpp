@@ -20,7 +20,7 @@ namespace holdfast::tools {
 struct ReplayOptions {
   std::string until = {};  // as the user has typed it; empty: to the end
   bool stops_at_damage = false;
-  // If it is set, it has the index of an entry while that is executed; see server::EntryMonitor.
+  // If not null, receives the index of each entry while it executes; see server::EntryMonitor.
   std::atomic<std::uint64_t>* executing = nullptr;
 };
 
@@ -37,10 +37,10 @@ struct BackupOptions {
 
 struct ArchiveOptions {
   std::string dir;
-  // Without these, the last settings stay.
+  // If `keep` or `bytes_max` is not set, the archive retains its stored value.
   std::optional<Duration> keep = {};
   std::optional<std::uint64_t> bytes_max = {};  // zero: no limit
-  std::optional<Duration> stall_max = {};       // it fails if the archive stands still for so long
+  std::optional<Duration> stall_max = {};       // fail after this long without progress
   std::function<void()> when_working = {};      // called when the archive has first advanced
 };
 
@@ -53,8 +53,8 @@ struct LogOptions {
   ShardId shard = {};                // zero: all shards of an archive
 };
 
-// These use only the environment, so the simulator can run them. It can read what they have written
-// with read_backup(), load_backup() and replay_archive().
+// These functions do all I/O through `environment`, so the simulator can run them. The simulator
+// reads their output with read_backup(), load_backup() and replay_archive().
 int back_up_to_file(Environment& environment, const Endpoints& endpoints,
                     const BackupOptions& options);
 // Runs until it is interrupted. Returns zero if the archive's last entry can be restored.
@@ -62,13 +62,13 @@ int keep_archive(Environment& environment, const Endpoints& endpoints,
                  const ArchiveOptions& options);
 int print_log(Environment& environment, const LogOptions& options);
 
-// These also know the owners of files, pipes, devices and the standard streams of the process.
+// These functions also handle file ownership, pipes, devices and the standard streams.
 int follow_cluster(Environment& environment, const Endpoints& endpoints,
                    const ArchiveOptions& options);
 int back_up(Environment& environment, const Endpoints& endpoints, const BackupOptions& options);
 int verify(Environment& environment, const std::string& path, bool json);
 
-// How the servers from a version on differ in the RDB files that they load.
+// The variant of the RDB format that a server loads, from the version in `name` on.
 struct ExportServer {
   enum class FieldExpiries : std::uint8_t { kNone, kOfRedis, kOfValkey };
 
@@ -86,17 +86,17 @@ inline constexpr std::array<ExportServer, 5> kExportServers{
 struct ExportOptions {
   std::string file;  // the backup to export; if empty, the running cluster is exported
   std::string output = "-";
-  bool has_endpoints = false;         // on the command line
+  bool has_endpoints = false;         // whether --endpoints was on the command line
   std::vector<std::string> prefixes;  // if there are none, everything is exported
   std::optional<std::uint32_t> database;
-  std::optional<SlotSet> slots;  // those of one master of a Redis Cluster
+  std::optional<SlotSet> slots;  // only these slots, for one master of a Redis Cluster
   bool is_partial = false;       // shards may be missing
   bool is_rdb = false;
-  const ExportServer* server = nullptr;  // null: an RDB file must suit all of them
+  const ExportServer* server = nullptr;  // null: an RDB file must suit all kExportServers
   bool drops_field_expiries = false;
 };
 
-// Also takes pipes, devices and the standard streams of the process. Throws Failure.
+// `holdfast export`. The paths may also be pipes, devices or standard streams. Throws Failure.
 int export_data(Environment& environment, const Endpoints& endpoints, ExportOptions options);
 
 }  // namespace holdfast::tools

@@ -16,9 +16,10 @@ namespace {
 
 constexpr std::uint64_t kPartBytesMin = 16 << 10;
 constexpr std::uint64_t kPartBytesMax = 1 << 20;
-constexpr std::size_t kPartsAhead = 4;  // requested before earlier ones have arrived
+constexpr std::size_t kPartsAhead = 4;  // maximum requests in flight
 constexpr auto kPartSilenceMax = std::chrono::seconds(30);
-constexpr Duration kReconnectTimeMax = std::chrono::minutes(1);  // the node's lease ends then
+// After this long without a request, the node's lease on the snapshot file expires.
+constexpr Duration kReconnectTimeMax = std::chrono::minutes(1);
 constexpr auto kReconnectPause = std::chrono::milliseconds(500);
 
 // The node does not have the snapshot any more.
@@ -26,11 +27,11 @@ struct SnapshotReplaced : LinkLost {
   using LinkLost::LinkLost;
 };
 
-// Gets the file of a node's newest snapshot, part by part. Each request renews the lease under
-// which the node keeps the file, so a part is only as large as the line carries in a second.
+// Downloads a node's newest snapshot file in parts. Each request renews the lease under which the
+// node keeps the file, so a part is sized to transfer in about a second.
 //
-// Its functions throw LinkLost if the backup must begin anew. The link has no replies outstanding
-// after SnapshotReplaced.
+// The methods throw LinkLost if the backup must start over. After SnapshotReplaced, the link has no
+// replies outstanding.
 class SnapshotDownload {
  public:
   // `link` belongs to a member of the cluster. It is replaced if the connection breaks.
@@ -66,7 +67,7 @@ class SnapshotDownload {
     }
   }
 
-  // Says that the backup can't begin anew, so a broken connection is worth the longest wait.
+  // Call this once the backup can't start over. Reconnecting is then tried for kReconnectTimeMax.
   void insist() { insists_ = true; }
 
  private:
@@ -107,7 +108,8 @@ class SnapshotDownload {
     return part;
   }
 
-  // Another node has another file. So it pays to wait as long as the download has taken so far.
+  // Switching nodes would restart the download, because their snapshot files differ. So this
+  // retries the same node for as long as the download has taken so far.
   void reconnect(const LinkLost& cause) {
     const Duration patience =
         insists_ ? kReconnectTimeMax : std::min(received_at_ - begin_, kReconnectTimeMax);
@@ -136,7 +138,7 @@ class SnapshotDownload {
   std::uint64_t last_entry_ = 0;
   std::uint64_t size_ = 0;
   std::uint64_t received_ = 0;
-  std::deque<std::uint64_t> requested_ends_;  // of the parts that are under way
+  std::deque<std::uint64_t> requested_ends_;  // the end offsets of the requests in flight
   std::string first_part_;                    // until next_part() has returned it
   bool insists_ = false;
 };
@@ -148,15 +150,16 @@ constexpr auto kSnapshotTime = std::chrono::hours(1);
 
 using DownloadReader = std::function<void(SnapshotDownload&)>;
 
-// Throws an error reply as LinkLost, because another node may do better.
+// Throws an error reply as LinkLost, so that another node is tried.
 resp::Value ask_source(Link& link, const Words& words, Duration time = kAnswerTime) {
   resp::Value reply = link.call(words, time);
   if (const std::string* error = error_in(reply)) throw LinkLost(link.name() + ": " + *error);
   return reply;
 }
 
-// A node whose disk hangs still answers. So at first, each node gets only the time that a slow disk
-// needs for its data.
+// Returns the timeout for RAFT SNAPSHOT in the first round over the nodes: the time that a slow
+// disk needs for the node's data. Only a timeout reveals a hung disk, because its node still
+// answers.
 Duration usual_snapshot_time(Link& link) {
   constexpr std::uint64_t kBytesPerSecond = 5 << 20;
   const auto bytes =
@@ -191,8 +194,8 @@ std::string download_from(Environment& environment, Cluster& cluster, Link& link
   throw LinkLost("it replaced each snapshot with a newer one before it could be fetched");
 }
 
-// A cluster that is down refuses at once, and the command ends at once. If the first round has
-// taken long, the line may be slow or have stalled, and more patience may help.
+// Tries each node once, and then retries for a time proportional to that first round. So the
+// command fails at once if the cluster is down, but waits longer on a slow or stalled network.
 std::string download_snapshot(Environment& environment, Cluster& cluster,
                               const DownloadReader& read) {
   const Instant begin = environment.now();
@@ -221,8 +224,8 @@ BackupSummary verify_arrival(storage::File& file, const std::string& name) {
   throw LinkLost("the snapshot arrived damaged or incomplete: " + summary.error().message);
 }
 
-// A download as a file that is read once from front to back. What its reader has left behind is
-// verified, and is passed on.
+// Presents a download as a file that is read once, sequentially. The reader has verified the bytes
+// before its current offset, so these are passed to `out` and dropped.
 class PassingFile final : public ReadOnlyFile {
  public:
   PassingFile(SnapshotDownload& download, const std::function<void(std::string_view)>& out)
@@ -259,7 +262,7 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
   std::optional<storage::SnapshotDraft> draft;
   BackupSummary summary;
   std::string source = download_snapshot(environment, cluster, [&](SnapshotDownload& download) {
-    draft.reset();  // the next one may have the same name
+    draft.reset();  // first, because the new draft may have the same name
     draft.emplace(make_draft());
     while (!download.is_done()) written(draft->append(download.next_part()));
     summary = verify_arrival(draft->file(), draft->path());
@@ -275,7 +278,7 @@ void read_newest_snapshot(Environment& environment, Cluster& cluster, Link& link
   read(file);
 }
 
-// A node of an earlier version answers with an error, which means nothing here.
+// The reply is ignored, because nodes of older versions answer with an error.
 void report_saved(Environment& environment, Cluster& cluster) {
   constexpr auto kReportTime = std::chrono::seconds(5);
   try {

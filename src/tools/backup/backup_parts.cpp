@@ -52,8 +52,8 @@ std::vector<ShardId> find_serving_shards(Environment& environment, Store& store)
   return serving;
 }
 
-// The home shard is the last one, so its catalog is the newest. Returns false unless all parts know
-// the same owners of the slots.
+// Fetches the home shard last, so that its catalog is the newest. Returns false unless all parts
+// agree on the owners of the slots.
 bool fetch_shards(Store& store, const std::vector<ShardId>& shards, StoreSink& sink) {
   sink.begin_parts(shards.size());
   std::optional<kv::SlotMap> owners;
@@ -77,7 +77,8 @@ bool fetch_shards(Store& store, const std::vector<ShardId>& shards, StoreSink& s
   return is_consistent;
 }
 
-// Two drafts may have the same name, so the last one is destroyed before the next one is made.
+// Stores the backup in a draft (a temporary file). Successive drafts may have the same name, so the
+// old one is destroyed before the next is created.
 class DraftSink final : public StoreSink {
  public:
   DraftSink(Environment& environment, const DraftMaker& make_draft, const std::string& spool_near)
@@ -110,7 +111,8 @@ class DraftSink final : public StoreSink {
   std::optional<PartsWriter> parts_;
 };
 
-// A user who may not do this gets a backup only between two steps of a move.
+// Pauses slot moves during the backup, if any are planned or `is_needed` is set. If the user lacks
+// the permission, the backup succeeds only if it falls between two steps of a move.
 SlotHold hold_moves(Environment& environment, Store& store, const std::vector<ShardId>& shards,
                     bool is_needed) {
   const auto is_planned = [](Fields row) {
@@ -225,7 +227,8 @@ std::string fetch_store(Environment& environment, Cluster& cluster, StoreSink& s
     std::vector<ShardId> shards(store.map().shards.size());
     std::ranges::transform(store.map().shards, shards.begin(), &client::ShardMap::Shard::id);
     if (is_partial) shards = find_serving_shards(environment, store);
-    // A step of a move to a shard that is down would never come to rest.
+    // With --partial, the first attempt does not pause slot moves: pausing waits for the current
+    // step, which never ends if its target shard is down.
     const auto holds = is_partial && attempt == 0
                            ? SlotHold()
                            : hold_moves(environment, store, shards, attempt > 0);

@@ -12,20 +12,20 @@
 namespace holdfast::tools {
 
 struct BackupPart {
-  ShardId shard;     // zero: it is the whole file
+  ShardId shard;     // zero if this part is the whole file
   std::string name;  // for messages
   std::unique_ptr<storage::File> file;
 };
-// Returns the parts by the numbers of their shards. An ordinary backup has one. REQUIRES: `file`
-// outlives them.
+// Returns the parts, sorted by shard. A backup without shards has one part. REQUIRES: `file`
+// outlives the parts.
 std::vector<BackupPart> parts_of(storage::File& file, const std::string& name);
-// Whether a file that begins with these bytes has parts.
+// Whether the file begins with the header of a part.
 bool has_parts(storage::File& file);
 
-// Returns the bytes before the backup of a shard, which has `bytes`.
+// Returns the header that precedes a shard's backup. `bytes` is the size of that backup.
 std::string part_head(ShardId shard, std::uint64_t parts, std::uint64_t bytes);
 
-// Writes such a file.
+// Writes a backup file with one part per shard.
 class PartsWriter {
  public:
   PartsWriter(storage::SnapshotDraft draft, std::size_t parts);
@@ -50,7 +50,7 @@ std::string name_of_shard(const BackupSummary& backup);
 DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const DraftMaker& make_draft,
                           const std::string& spool_near = {}, bool is_partial = false);
 
-// Fetches backups, and keeps their bytes. The first two functions drop all earlier bytes.
+// Fetches backups and stores them. fetch_whole() and begin_parts() discard anything stored before.
 class StoreSink {
  public:
   virtual ~StoreSink() = default;
@@ -58,7 +58,7 @@ class StoreSink {
   virtual void begin_parts(std::size_t count) = 0;
   virtual BackupSummary fetch_part(Cluster& cluster, ShardId shard) = 0;
 };
-// The same for any sink. Returns a text such as "3 shards", or an empty one if there are no parts.
+// Fetches a store into `sink`. Returns a text such as "3 shards", or "" if there are no parts.
 std::string fetch_store(Environment& environment, Cluster& cluster, StoreSink& sink,
                         bool is_partial);
 

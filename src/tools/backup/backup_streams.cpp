@@ -39,21 +39,22 @@ bool is_pipe_or_device(const std::string& path) {
   return type == fifo || type == character || type == socket;
 }
 
-// These are links, which must not be replaced even if they lead to an ordinary file.
+// These paths are symlinks to open descriptors. They must not be replaced, even if they point to a
+// regular file.
 bool names_a_descriptor(const std::string& path) {
   return path == "/dev/stderr" || path.starts_with("/dev/fd/") ||
          path.starts_with("/proc/self/fd/");
 }
 
-// Returns whether a failed read() or write() may be repeated. Waits if the stream does not block.
+// Returns whether a failed read() or write() may be retried. On EAGAIN, first waits for `event`.
 bool may_repeat(int stream, short event) {
   pollfd waited{.fd = stream, .events = event, .revents = 0};
   if (errno == EAGAIN && ::poll(&waited, 1, -1) >= 0) return true;
   return errno == EINTR;
 }
 
-// Gives away what root owns in and below `path`, whose name in the open folder `parent` is `name`.
-// Links are not followed, because the other user may have made them.
+// Recursively chowns root's files in `path` to `owner`. `name` is `path` relative to the open
+// directory `parent`. Links are not followed, because the other user may have created them.
 bool give_away(storage::Disk& disk, int parent, const std::string& name, const std::string& path,
                const struct stat& owner) {
   const int flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW;
@@ -70,7 +71,7 @@ bool give_away(storage::Disk& disk, int parent, const std::string& name, const s
   return ::fchown(file.get(), owner.st_uid, owner.st_gid) == 0 && ::fsync(file.get()) == 0;
 }
 
-// Only what Holdfast keeps in a data folder is given away: the path may be a wrong one.
+// Chowns only the files that Holdfast keeps in a data folder, in case the user gave a wrong path.
 bool give_folder_away(storage::Disk& disk, const std::string& dir, const struct stat& owner) {
   const storage::Descriptor folder(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!folder.ok() || ::faccessat(folder.get(), "lock", F_OK, 0) != 0) return true;
@@ -130,7 +131,7 @@ class StoredSource final : public importing::ByteSource {
   std::uint64_t offset_ = 0;
 };
 
-// A compressed backup that can't be unpacked is a damaged one.
+// Reports decompression errors as Damage.
 class UnpackedSource final : public importing::ByteSource {
  public:
   UnpackedSource(ByteSource& unpacker, const std::string& name)
@@ -159,7 +160,7 @@ std::unique_ptr<storage::File> open_backup_file(Environment& environment, const 
            disk.list(path);
   };
   if (!is_folder()) return or_throw(disk.open(path, storage::OpenMode::kRead));
-  const auto names = or_throw(disk.list(path));  // it may be an archive that this user can't read
+  const auto names = or_throw(disk.list(path));  // throws for an archive that we may not read
   const auto is_of_redis = [](const std::string& name) {
     return name.ends_with(".rdb") || name.ends_with(".aof") || name == "appendonlydir";
   };
@@ -181,7 +182,8 @@ BackupOutput::BackupOutput(Environment& environment, const std::string& path)
     upload_ = std::make_unique<bucket::Upload>(bucket::session_of(environment), object);
   } else if (path == "-" || path == "/dev/stdout") {
     name_ = "stdout";
-    // An inherited descriptor never has this flag. main() has put /dev/null in its place.
+    // An inherited descriptor never has FD_CLOEXEC. So the flag means that stdout was closed, and
+    // main() has opened /dev/null in its place.
     if ((::fcntl(STDOUT_FILENO, F_GETFD) & FD_CLOEXEC) != 0) throw Failure("stdout is closed");
     stream_.emplace(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
   } else if (is_pipe_or_device(path) || names_a_descriptor(path)) {
@@ -216,7 +218,8 @@ void BackupOutput::write(std::string_view bytes) const {
   }
 }
 
-// The stream may be a file, whose errors only a sync reveals. Other streams can't be synced.
+// The stream may be a file, whose write errors only fsync() reveals. Other streams don't support
+// fsync(), so only I/O and space errors are reported.
 void BackupOutput::finish() const {
   if (upload_) {
     if (!upload_->finish()) throw Failure("can't write " + name_);
@@ -253,7 +256,7 @@ void BackupInput::fill_spool(importing::Input& input) {
   bool has_header = false;
   for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
     or_throw(spool_.value().append(bytes));
-    // A stream that is no backup must not fill the disk.
+    // Check the header early, so that a stream that is not a backup can't fill the disk.
     if (has_header || spool_->size() < storage::kSnapshotHeaderBytesMax) continue;
     refuse_other_file(file(), name_);
     if (!has_parts(file())) or_throw(storage::read_snapshot_header(file(), name_));
@@ -279,7 +282,7 @@ void write_for_owner(Environment& environment, const std::string& dir,
   const std::string belongs = fmt::format("{} belongs to user {}", existing, owner.st_uid);
   if (::geteuid() != 0) {
     const std::string advice = advise_sudo(existing, owner);
-    // A folder that is open to all is meant for others than its owner.
+    // A world-writable directory is meant to be shared, so it only causes a notice.
     if (created.empty() && (owner.st_mode & S_IWOTH) == 0) throw Failure(advice);
     environment.notice(advice + " if that user is to run the node");
     return work();

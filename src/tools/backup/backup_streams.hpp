@@ -11,8 +11,8 @@
 #include "tools/common/files.hpp"
 #include "tools/import/input.hpp"
 
-// Backups and exports in files, pipes and the standard streams, and the owners of files. Errors are
-// thrown as Failure.
+// Reads and writes backups and exports in files, pipes and the standard streams, and handles file
+// ownership. Errors are thrown as Failure.
 namespace holdfast::tools {
 
 // The place to which a command writes: a file, or a stream such as "-", a pipe, a device or an
@@ -39,8 +39,9 @@ class BackupOutput {
   std::unique_ptr<bucket::Upload> upload_;
 };
 
-// A backup that can be read several times. A stream, such as "-" or a pipe, is copied to a spool,
-// and a compressed file is unpacked into one. Other kinds of files are refused.
+// A backup that can be read several times. A stream, such as "-" or a pipe, is copied to a
+// temporary file (the spool), and a compressed file is unpacked into one. Files that are not
+// backups are rejected.
 class BackupInput {
  public:
   // `spool_near` is passed to make_spool().
@@ -58,13 +59,13 @@ class BackupInput {
   std::optional<storage::SnapshotDraft> spool_;
 };
 
-// Runs `work`, which creates files in a data folder that may belong to another user, as it does
-// with sudo. That user gets the files afterwards. If this process can't give them away, it throws
-// Failure before the work begins. A folder that does not exist counts as its parent does.
+// Runs `work`, which creates files in `dir`, and then makes the owner of `dir` their owner, as is
+// needed under sudo. Throws Failure beforehand if this process can't change the ownership. If `dir`
+// does not exist, the owner of its parent is used.
 void write_for_owner(Environment& environment, const std::string& dir,
                      const std::function<void()>& work);
 
-// Throws Failure if the file belongs to a user who could not use it after this one has replaced it.
+// Throws Failure if the file belongs to another user, who would lose access if we replaced it.
 void expect_own_file(const std::string& path);
 
 }  // namespace holdfast::tools

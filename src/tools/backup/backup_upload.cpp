@@ -76,7 +76,7 @@ UploadedStore upload_store(Environment& environment, Cluster& cluster, const std
   return stored;
 }
 
-// The name of a base backup follows from its first block.
+// The upload starts when the first block arrives, because the object's name is derived from it.
 BackupSummary upload_base(Environment& environment, Cluster& cluster, const std::string& dir,
                           const std::function<void(const BackupSummary&)>& approve) {
   std::optional<bucket::Upload> upload;

@@ -6,21 +6,21 @@
 
 #include "tools/backup/backup_fetch.hpp"
 
-// Backups on their way into a bucket. They need no file, and get their name only when they are
-// verified and whole. Errors are thrown as Failure.
+// Uploads backups to a bucket without a local file. An object becomes visible only when the backup
+// is complete and verified. Errors are thrown as Failure.
 namespace holdfast::tools {
 
 struct UploadedStore {
-  std::string source;                // for people
-  std::vector<BackupSummary> parts;  // by the numbers of their shards
-  BackupSummary summary;             // that of the first part, with the sums of keys and bytes
+  std::string source;                // where the backup came from, for messages
+  std::vector<BackupSummary> parts;  // sorted by shard
+  BackupSummary summary;             // the first part's, but with total keys and bytes
 };
-// Like fetch_store(). Unless `replaces` is set, it fails if the object exists by then.
+// Like fetch_store(). Unless `replaces` is set, it fails if the object exists when the upload ends.
 UploadedStore upload_store(Environment& environment, Cluster& cluster, const std::string& url,
                            bool replaces, bool is_partial);
 
-// Like fetch_backup(), for a base backup of the archive `dir`. It calls `approve` before the object
-// gets its name, which may wait or throw.
+// Like fetch_backup(), for a base backup of the archive `dir`. `approve` is called before the
+// object becomes visible, and may block or throw.
 BackupSummary upload_base(Environment& environment, Cluster& cluster, const std::string& dir,
                           const std::function<void(const BackupSummary&)>& approve);
 

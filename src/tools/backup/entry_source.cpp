@@ -11,9 +11,10 @@ namespace holdfast::tools {
 
 namespace {
 
-// A node that is cut off from the others is left soon, before they drop entries.
+// The timeout of a linearizable read. It is short, so that the archiver leaves a partitioned node
+// before the other nodes compact their logs.
 constexpr auto kBarrierTime = std::chrono::seconds(3);
-// A node that is restarting may have entries that the others have dropped.
+// How long to wait before accepting a gap. A restarting node may still have the missing entries.
 constexpr auto kWaitBeforeGap = std::chrono::seconds(5);
 
 // The reply to RAFT ENTRIES; see replica::EntryReads.
@@ -23,10 +24,10 @@ struct NodeEntries {
   Index commit;
   std::uint64_t unix_ms = 0;
   std::string entries;
-  Index last;  // of these entries
+  Index last;  // the index of the last entry in `entries`
 };
 
-// The node will not continue the archive until somebody changes something.
+// An error that retries won't fix: the node can't supply entries until an operator intervenes.
 struct Refusal : LinkLost {
   using LinkLost::LinkLost;
 };
@@ -87,7 +88,8 @@ std::uint64_t ask_checksum(Link& link, Index index, const ArchiveHead& head) {
   return entry ? entry_checksum(*entry) : 0;
 }
 
-// Copies of a cluster's folders have its id, but may have gone another way since.
+// Throws if the node's log has diverged from the archive. A cluster that was started from copies of
+// its data folders has the same id, but may have a different history.
 void check_history(Link& link, const ArchiveHead& head) {
   if (head.last_checksum == 0) return;
   const std::uint64_t checksum = ask_checksum(link, head.last, head);
@@ -111,8 +113,9 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
           check_history(node.link, head);
         }
         Delivery delivery = read(node, head, confirms);
-        // A node that is cut off from the others answers, too, but has nothing new. It must fail in
-        // this round, or two such nodes could keep the archiver from ever noticing a gap.
+        // A partitioned node also answers, but has no new entries. A linearizable read makes it
+        // fail in this round. Otherwise two partitioned nodes could hide a gap from the archiver
+        // forever.
         if (is_new && delivery.entries.empty() && !delivery.skip_to)
           delivery = read(node, head, true);
         checked_ = node.link.address();
@@ -137,7 +140,8 @@ std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head)
   ask_node(node.link, {"DBSIZE"}, kBarrierTime);
   std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
   if (!tells_cluster_time(node)) {
-    // Wall clocks may be wrong. The cluster time is at most a tenth faster than real time.
+    // Wall clocks may be wrong, so cap the result. Cluster time runs at most 10% faster than real
+    // time.
     time_ms = std::min(time_ms, environment_.unix_ms());
     if (confirmed_) {
       const auto passed_ms =
@@ -162,7 +166,7 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& 
   NodeEntries answer = ask_entries(link, next, head);
   if (tells_cluster_time(node)) cluster_ms_ = answer.unix_ms;
   if (next < answer.first_in_log) {
-    ask_node(link, {"DBSIZE"}, kBarrierTime);  // only a working cluster may start the archive anew
+    ask_node(link, {"DBSIZE"}, kBarrierTime);  // skip entries only if the cluster has a quorum
     answer = ask_entries(link, next, head);
     const bool takes_all = !head.log && from_birth_ && answer.first_in_log == Index(1);
     const Index skipped = takes_all ? Index() : answer.commit;

@@ -15,10 +15,10 @@ namespace holdfast::tools {
 class EntrySource {
  public:
   struct Delivery {
-    std::string entries;            // those after ArchiveHead::last
+    std::string entries;            // the entries after ArchiveHead::last
     std::uint64_t complete_ms = 0;  // if not zero, no further entry is before this time
-    // If not zero, no node has the next entry any more, or the archive is new. It can continue
-    // with this entry of this cluster.
+    // Nonzero if the archive is new, or if no node has its next entry any more. The archive can
+    // then continue at index `skip_to` in the log of `cluster`.
     Index skip_to;
     std::uint64_t cluster = 0;
     std::uint64_t skipped_checksum = 0;  // of the entry before `skip_to`, if the node has it
@@ -31,18 +31,18 @@ class EntrySource {
   // Asks each node at most once, and returns nothing new if all fail. With `confirms`, it also
   // tries to find out `complete_ms`. Throws Failure if further calls can't help.
   Delivery poll(const ArchiveHead& head, bool confirms);
-  // A time that the cluster has reached; zero if no node has said one that can be trusted.
+  // A time that the cluster has reached; zero if no node has reported a reliable time.
   std::uint64_t cluster_ms() const { return cluster_ms_; }
 
  private:
   // The answers of the nodes in one call of poll().
   struct Round {
-    std::size_t refusals = 0;  // that last until somebody changes something
-    std::size_t gaps = 0;      // the node has dropped the next entry
+    std::size_t refusals = 0;  // nodes with an error that needs an operator
+    std::size_t gaps = 0;      // nodes that have dropped the next entry
     Delivery after_gap = {};
   };
 
-  // Returns a time before which no entry was committed that the node does not know afterwards.
+  // Returns a cluster time such that the node now knows all entries committed before it.
   std::uint64_t confirm(Cluster::Node& node, const ArchiveHead& head);
   Delivery read(Cluster::Node& node, const ArchiveHead& head, bool confirms);
   void note_success(const Link& link, const ArchiveHead& head);
@@ -53,12 +53,13 @@ class EntrySource {
   bool from_birth_;
   Round round_;
   std::optional<Address> checked_;  // the node in use, whose log continues the archive
-  bool is_caught_up_ = false;       // with that node
+  bool is_caught_up_ = false;       // we have read up to the commit index of `checked_`
   bool has_worked_ = false;
   std::string reported_;  // the last notice
   std::optional<Instant> gap_since_;
   std::uint64_t cluster_ms_ = 0;
-  std::optional<std::pair<Instant, std::uint64_t>> confirmed_;  // when, and which time
+  // When confirm() last ran, and the cluster time that it found.
+  std::optional<std::pair<Instant, std::uint64_t>> confirmed_;
 };
 
 }  // namespace holdfast::tools

@@ -19,7 +19,7 @@ bool is_plain_text(std::string_view head) {
   return head.contains('\n') && std::ranges::all_of(head, is_printed);
 }
 
-// Returns the rest of a sentence that begins with the name of the file and "is", or nothing.
+// Returns the rest of the message "FILE is ...", or an empty string if the file may be a backup.
 std::string describe_other_file(std::string_view head) {
   if (importing::begins_like_backup(head)) return {};
   if (head.starts_with("REDIS0") || head.starts_with("VALKEY0"))

@@ -4,11 +4,11 @@
 
 #include "tools/common/environment.hpp"
 
-// Tells a user who has named the wrong thing what it is, and what to do with it.
+// Errors for a user who has passed the wrong kind of file. They say what it is and how to use it.
 namespace holdfast::tools {
 
-// Throws Failure if the file begins like something else than a backup. It returns for a file that
-// may be a damaged backup.
+// Throws Failure if the file starts like another known format. Does not throw for a file that may
+// be a damaged backup.
 void refuse_other_file(storage::File& file, const std::string& name);
 
 // For commands that need an archive or a data folder. Throws Failure if the path is a file, or

@@ -25,7 +25,8 @@ namespace {
 using namespace std::chrono_literals;
 
 struct Pace {
-  // Unless the entries come faster than this, they are collected for a pause, to save writes.
+  // After a poll that returns fewer bytes than this, the archiver sleeps for `poll_pause`, so that
+  // it writes larger batches.
   std::size_t busy_bytes;
   Duration poll_pause;
   Duration prune_interval;
@@ -38,11 +39,12 @@ constexpr auto kConfirmInterval = 500ms;
 constexpr auto kFullDiskPause = 1s;
 constexpr auto kWarningInterval = 1h;
 constexpr std::uint64_t kClockDifferenceMaxMs = 60'000;
-constexpr auto kStopTime = 5s;  // for the last entries
+constexpr auto kStopTime = 5s;  // how long a shutdown waits for the last entries
 constexpr Duration kBaseRetryMin = 1s;
 constexpr Duration kBaseRetryMax = 5min;
 
-// This task waits for a bucket as it does for the cluster, while the nodes keep their logs.
+// Makes the calling task retry through an outage of the bucket, as it does for the cluster. The
+// entries wait in the nodes' logs meanwhile.
 void wait_through_outages(Environment& environment, const ArchiveOptions& options,
                           const std::function<bool()>& is_stopping) {
   if (!bucket::is_url(options.dir)) return;
@@ -94,7 +96,7 @@ class BaseFetcher {
     retry_pause_ = std::min(2 * retry_pause_, kBaseRetryMax);
   }
 
-  // Runs in the task. An upload must wait there until the archive's log has reached it.
+  // Runs in `task_`. An upload is completed only once the archived log has reached its last entry.
   void fetch(Environment& own, Cluster& cluster, std::uint64_t cluster_id) {
     const auto check = [&](const BackupSummary& backup) {
       if (backup.file.meta.membership.cluster != cluster_id)
@@ -144,7 +146,7 @@ class BaseFetcher {
     return true;
   }
 
-  // A base backup waits until the archive's log has reached it.
+  // Adds the fetched base backup, unless the archived log has not reached its last entry yet.
   bool try_add() {
     const BackupSummary& backup = *fetched_;
     const Index last = backup.file.meta.last.index;
@@ -167,7 +169,8 @@ class BaseFetcher {
   Environment& environment_;
   Cluster& cluster_;
   ArchiveWriter& archive_;
-  // These two belong to the task while there is one. A backup without a draft is in the bucket.
+  // While `task_` exists, only it may access `fetched_` and `draft_`. A fetched backup without a
+  // draft has already been uploaded to the bucket.
   std::optional<BackupSummary> fetched_;
   std::optional<storage::SnapshotDraft> draft_;
   std::atomic<std::uint64_t> archived_ = 0;  // the last entry of the archive
@@ -176,7 +179,7 @@ class BaseFetcher {
   Duration retry_pause_ = kBaseRetryMin;
 };
 
-// Keeps the log of one cluster.
+// Archives the log of one cluster.
 class Archiver {
  public:
   // `duty` is null unless the cluster is known to be a shard.
@@ -192,8 +195,8 @@ class Archiver {
         stall_max_(options.stall_max),
         when_working_(options.when_working) {}
 
-  // Returns the exit code after an interruption. Without a duty, it throws HasShards as soon as the
-  // cluster is a shard.
+  // Runs until it is interrupted, and returns the exit code. If `duty_` is null, throws HasShards
+  // as soon as the cluster turns out to be a shard.
   int run() {
     try {
       follow();
@@ -235,7 +238,8 @@ class Archiver {
       const Copied copied = copy_entries(true);
       is_confirmed = is_confirmed || copied.is_confirmed;
       if (!archive_.has_base()) {
-        // It takes seconds to be sure of a gap, so the base backup after it gets its own time.
+        // Confirming a gap takes seconds, so restart the deadline for the base backup after the
+        // gap.
         if (std::exchange(had_base, false)) end = environment_.now() + stretched(kStopTime);
         bases_.step();
       }
@@ -250,7 +254,7 @@ class Archiver {
 
   struct Copied {
     bool is_much = false;
-    bool is_confirmed = false;  // the archive has all that was acknowledged before the call
+    bool is_confirmed = false;  // all writes acknowledged before the call are archived
   };
 
   enum class Warning : std::uint8_t {
@@ -289,7 +293,7 @@ class Archiver {
     }
   }
 
-  // Files that --keep promises are not removed to make room.
+  // Waits for free disk space. Files within --keep are never removed to gain space.
   void await_room(const DiskFull& full) {
     is_disk_full_ = true;
     bases_.abandon();

@@ -5,7 +5,7 @@
 namespace holdfast::tools {
 
 Moment IndexDrops::add(const kv::Call& call, Moment entry) {
-  // After this time, a drop counts as given up.
+  // A drop counts as abandoned if its next batch does not follow within this time.
   constexpr std::uint64_t kStepsApartMaxMs = 600'000;
   if (!call.is_valid()) return entry;
   const bool is_last = call.row->name == kv::kDropIndexRight.name;

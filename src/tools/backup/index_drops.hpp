@@ -14,8 +14,8 @@ namespace holdfast::tools {
 // class finds the first of these steps, because only the state before that has all documents.
 class IndexDrops {
  public:
-  // Takes the requests of one log in their order. Returns the entry with the first step of the
-  // request, which is `entry` for all other commands.
+  // Call this for each request of one log, in order. If the request is part of an FT.DROPINDEX,
+  // returns the entry where that drop began. Otherwise returns `entry`.
   Moment add(const kv::Call& call, Moment entry);
 
  private:

@@ -85,9 +85,10 @@ std::uint64_t search_data_folder(Environment& environment, const TextSink& out,
   refuse_other_than_folder(environment, given.dir,
                            "It has no log; `holdfast verify` and `holdfast export` read it");
   if (given.shard) throw BadValue("--shard needs an archive; a data folder has only one log");
-  // The last entry is not known yet, so all numbers are indexes.
+  // The last entry is not known yet, so a plain number is always an index, never a Unix time.
   const LogRange range = read_range(environment, given, Index(UINT64_MAX));
-  // A folder without a log is damaged for a server, but here it is probably a wrong path.
+  // Fail early if there is no log directory. A server would report damage, but here the path is
+  // probably wrong.
   or_throw(disk.list(storage::log_dir(given.dir)));
   LogPrintOptions options{.json = given.json, .from = range.from.index, .limit = given.limit};
   if (options.json) options.cluster = find_cluster_id(disk, given.dir);

@@ -12,7 +12,7 @@ namespace holdfast::tools {
 namespace {
 
 constexpr kv::Categories kScriptingCategory = kv::categories({"scripting"});
-// Commands that have both and no keys change whole databases, as FLUSHALL does.
+// A command that is in both categories and has no keys changes whole databases, as FLUSHALL does.
 constexpr kv::Categories kDangerousForKeys = kv::categories({"keyspace", "dangerous"});
 
 bool has_word(std::string_view text, std::string_view word) {
@@ -26,7 +26,7 @@ bool has_word(std::string_view text, std::string_view word) {
   return false;
 }
 
-// A name also stands for its subcommands.
+// Whether `row` is the command `name` or one of its subcommands.
 bool is_called(const kv::Command* row, std::string_view name) {
   return row != nullptr && row->name.starts_with(name) &&
          (row->name.size() == name.size() || row->name[name.size()] == '|');

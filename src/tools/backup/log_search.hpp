@@ -19,7 +19,7 @@ struct LoggedRequest {
   NodeId source;
   std::uint64_t seq = 0;
   kv::Call call;
-  std::vector<kv::Call> commands;  // those of a transaction; otherwise only `call`
+  std::vector<kv::Call> commands;  // the commands of a transaction, or just `call`
 
   bool is_transaction() const { return call.has(kv::flag::kTransaction); }
 };
@@ -28,11 +28,11 @@ struct LoggedRequest {
 bool visit_requests(const replica::EntryView& entry,
                     const std::function<void(const LoggedRequest&)>& visit);
 
-// Finds the requests that have one of some commands, for one of some keys. An empty list stands for
-// all of them.
+// Finds the requests that apply any of the given commands to any of the given keys. An empty list
+// matches everything.
 //
-// The log does not say what a script has called. So a script is found if its source or an argument
-// has the command's name as a word.
+// The log does not record which commands a script called. So a script matches if its source or an
+// argument contains the command's name as a word.
 class LogSearch {
  public:
   // A key may be a pattern as for KEYS.
@@ -56,7 +56,7 @@ class LogSearch {
 
   std::vector<std::string> commands_;  // as in the command table
   std::vector<Key> keys_;
-  // Those scripts and libraries that name a command.
+  // The scripts and libraries whose source mentions one of `commands_`.
   std::set<std::string, std::less<>> script_hashes_;
   std::set<std::string, std::less<>> libraries_;
 };

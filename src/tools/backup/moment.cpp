@@ -16,7 +16,7 @@ namespace holdfast::tools {
 
 namespace {
 
-// Both are in September 2001.
+// The smallest numbers that are taken for Unix times. Both fall in September 2001.
 constexpr std::uint64_t kUnixSecondsMin = 1'000'000'000;
 constexpr std::uint64_t kUnixMillisecondsMin = 1000 * kUnixSecondsMin;
 
@@ -151,7 +151,7 @@ Moment read_moment_option(Environment& environment, std::string_view option,
                           const std::string& text, Index last_entry) {
   try {
     const Moment moment = read_moment(text, environment.unix_ms(), last_entry);
-    // A large index may have been meant as Unix time.
+    // Show how the value was interpreted, also for an index so large that it may be a Unix time.
     if (moment.index ? moment.index.value() >= kUnixSecondsMin : text != moment.to_string()) {
       environment.notice(fmt::format("{} '{}' is read as {}", option, text, moment.to_string()));
     }

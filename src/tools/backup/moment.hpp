@@ -9,8 +9,8 @@
 
 namespace holdfast::tools {
 
-// A point in the log: just before an entry, or just before the first entry that has a time or a
-// later one.
+// A point in the log: just before entry `index`, or just before the first entry whose time is at
+// least `unix_ms`.
 struct Moment {
   Index index;                // zero: the moment is a time
   std::uint64_t unix_ms = 0;  // compared with the cluster time
@@ -29,7 +29,7 @@ struct Moment {
 //   10m ago, now
 //   @1772373909               Unix time; the @ is optional if the number is far beyond `last_entry`
 Moment read_moment(std::string_view text, std::uint64_t now_ms, Index last_entry);
-// The same for the value of an option. Tells the user how a time was read.
+// Like read_moment(), for the value of an option. Tells the user how a time was interpreted.
 Moment read_moment_option(Environment& environment, std::string_view option,
                           const std::string& text, Index last_entry);
 

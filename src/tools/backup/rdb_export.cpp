@@ -32,7 +32,8 @@ RdbExport::RdbExport(const ExportOptions& options, std::uint64_t now_ms)
       now_ms_(now_ms) {}
 
 kv::RdbHead RdbExport::load(const kv::Pair& pair) {
-  // A piece of a stream needs the names of fields from the first one, and adds to its groups.
+  // Between the pieces of a stream, drop only the entries: a later piece needs the field names from
+  // the first piece, and adds to the consumer groups.
   if (auto* stream = pair.piece == 0 ? nullptr : kv::find_in<collection::Stream>(part_)) {
     collection::Garbage garbage;
     if (stream->count() > 0) stream->trim(0, stream->count(), garbage);
@@ -142,7 +143,7 @@ void RdbExport::put(std::uint32_t database, const kv::Pair& pair, std::string& o
   if (pair.is_complete) kv::put_stream_rest(*stream, entries_, first_id_, out);
 }
 
-// Since Redis 7, only `holdfast import` loads the scripts.
+// Redis 7 and later ignore EVAL scripts in an RDB file, but `holdfast import` loads them.
 void RdbExport::put(const kv::ScriptSource& script, std::string& out) {
   out += static_cast<char>(script.is_library ? kv::rdb::kFunction : kv::rdb::kAuxiliary);
   if (!script.is_library) kv::put_rdb_string("lua", out);

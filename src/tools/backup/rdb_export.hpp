@@ -21,7 +21,7 @@ class RdbExport {
   RdbExport(const ExportOptions& options, std::uint64_t now_ms);
 
   void survey(std::uint32_t database, const kv::Pair& pair);
-  // Throws Failure if the survey has found a value that the server for the file could not load.
+  // Throws Failure if survey() has found a value that the target server could not load.
   void put_header(std::string& out) const;
   void put(std::uint32_t database, const kv::Pair& pair, std::string& out);
   static void put(const kv::ScriptSource& script, std::string& out);
@@ -38,16 +38,16 @@ class RdbExport {
   bool drops_field_expiries_;
   std::uint64_t now_ms_;
 
-  // The results of the survey. A collection's head precedes its elements, so it must be known
-  // beforehand if they are in several pairs.
+  // The results of survey(). RDB puts a collection's header before its elements, so the header must
+  // be computed in advance if the collection is split over several pairs.
   std::map<std::pair<std::uint32_t, std::string>, kv::RdbHead> heads_;
   std::optional<std::string> hash_with_expiries_;
   std::optional<std::string> disputed_stream_;
   std::uint32_t highest_database_ = 0;
 
-  std::optional<std::uint32_t> database_;  // that the file has selected
+  std::optional<std::uint32_t> database_;  // the database last selected in the output
   kv::Content part_;
-  std::uint64_t entries_ = 0;  // of the present stream so far
+  std::uint64_t entries_ = 0;  // entries of the current stream written so far
   collection::StreamId first_id_;
 };
 

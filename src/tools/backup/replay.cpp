@@ -34,7 +34,8 @@ void apply_log(raft::Restored restored, Index until, Replay& replay,
                std::atomic<std::uint64_t>* executing) {
   const raft::Position snapshot = replay.end().last;
   const raft::Log log(restored.base, std::move(restored.entries));
-  // The node crashed after it had received the snapshot, and before it had dropped its old log.
+  // Ignore a log that conflicts with the snapshot. The node crashed after receiving the snapshot
+  // and before dropping its old log.
   if (log.term_at(snapshot.index) != snapshot.term) return;
   for (const raft::Entry& entry : log.from(snapshot.index.next())) {
     if (replay.end().last.index.next() == until) break;
@@ -49,8 +50,8 @@ Failure log_is_too_short(const std::string& folder, Index last, Index until) {
                   folder, last.value(), until.value()));
 }
 
-// Loads the newest base backup that is sound and leads to the moment. Returns the last entry that
-// follows it without a gap, too.
+// Loads the newest undamaged base backup from which `moment` can be reached. Also returns the last
+// entry that follows the backup without a gap.
 std::pair<Replay, Index> load_best_base(Environment& environment, const Archive& archive,
                                         const Moment& moment) {
   bool has_damage = false;
@@ -78,7 +79,7 @@ std::pair<Replay, Index> load_best_base(Environment& environment, const Archive&
 
 Replay::Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin)
     : state_(std::move(state)), end_(std::move(end)), origin_(std::move(origin)) {
-  end_.terms.clear();  // a backup needs none, so apply() does not keep them up to date
+  end_.terms.clear();  // backups don't need the terms, so apply() does not update them
 }
 
 void Replay::apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* executing) {
@@ -128,7 +129,7 @@ Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until
                      std::atomic<std::uint64_t>* executing) {
   const auto identity = or_throw(storage::read_identity(disk, folder));
   if (!identity) throw Failure(folder + " is not a node's data folder");
-  // A backup must not make the folder useless for the version that runs on it.
+  // Opening an old folder would convert it, and the old version could then no longer use it.
   if (identity->version == storage::legacy::kOldFolderVersion) {
     throw Failure(folder +
                   " was written by the first release of Holdfast. Start `holdfast server` once on "

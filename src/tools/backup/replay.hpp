@@ -48,8 +48,8 @@ Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until
 Replay replay_archive(Environment& environment, const Archive& archive, const Moment& moment,
                       const ReplayOptions& options = {});
 
-// Writes a backup of that state to an empty draft. All backups of the same entry have the same
-// number, so nodes that were restored from them form one cluster.
+// Writes the result of replay_archive() as a backup to an empty draft. Backups that end at the same
+// entry get the same snapshot number, so nodes that are restored from them form one cluster.
 void save_moment(Environment& environment, const Archive& archive, const Moment& moment,
                  const ReplayOptions& options, storage::SnapshotDraft& draft);
 

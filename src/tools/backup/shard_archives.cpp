@@ -15,9 +15,11 @@ namespace holdfast::tools {
 namespace {
 
 constexpr auto kStoreLookInterval = std::chrono::milliseconds(250);
-// A task may notice that its shard has another log before the store says so.
+// A task's failure is rethrown only after this delay, because the task may notice that its shard
+// was replaced before the shard map shows it.
 constexpr auto kFailedTaskGrace = std::chrono::seconds(2);
-// While one shard awaits its replacement, the others may restart or elect a leader.
+// The store counts as down after this long without an answer. While one shard awaits its
+// replacement, the other shards may restart or elect a leader.
 constexpr auto kStoreSilenceMax = std::chrono::minutes(1);
 
 std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
@@ -26,7 +28,7 @@ std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
 
 }  // namespace
 
-// A new log gets the settings that the archive remembers.
+// Omitted settings are taken from shard 1's archive, so that the logs of new shards inherit them.
 ShardArchivers::ShardArchivers(Environment& environment, const Endpoints& endpoints,
                                client::Group known, ArchiveOptions options, Keep keep)
     : environment_(environment),
@@ -58,7 +60,7 @@ int ShardArchivers::run() {
   } catch (const Interrupted&) {
     environment_.forget_interruption();
   }
-  // A shard may have got slots since the last look.
+  // Check the shard map once more, because a new shard may have received slots meanwhile.
   if (!running_.empty()) look_at_store();
   int exit_code = running_.empty() ? 1 : 0;
   for (Running& running : running_ | std::views::values) running.duty.is_stopping = true;
@@ -115,8 +117,8 @@ void ShardArchivers::look_at_endpoints() {
   if (trouble_ != reported) environment_.notice("waiting for the store: " + trouble_);
 }
 
-// Returns the cluster that may get the password at this address, or zero for any. Beside the first
-// one that was met, only a shard can belong to the store.
+// Returns the id of the cluster that may be sent the password at this address, or zero for any. A
+// cluster other than `first_met_` is accepted only if it is a shard.
 std::uint64_t ShardArchivers::expected_at(const Address& address) {
   constexpr auto kProbeTime = std::chrono::seconds(3);
   if (known_.cluster() != 0 || first_met_ == 0) return known_.cluster();
@@ -147,7 +149,8 @@ std::optional<client::ShardMap> ShardArchivers::ask(Cluster& contact) {
   return std::nullopt;
 }
 
-// A restored store has forgotten the ids of all its former clusters.
+// Whether the archive is empty or has a log of one of this store's clusters. A restored store does
+// not match, because all its clusters have new ids.
 bool ShardArchivers::is_of_archive(const client::ShardMap& map) const {
   const std::vector<ShardFolder> folders = folders_of_archive(disk_, options_.dir);
   bool is_empty = true;
@@ -166,8 +169,9 @@ bool ShardArchivers::is_followed(const client::ShardMap::Shard& shard) const {
          found->second.duty.generation >= generation_in(shard);
 }
 
-// Another shard may have an old copy of the catalog, so it can't replace any cluster but that of
-// shard 1. A higher generation is never old news, because each cluster reports its own.
+// Starts and stops tasks to match `map`. A map from a shard other than shard 1 may be stale, so the
+// only replaced cluster that it is trusted about is shard 1. A higher generation is always trusted,
+// because each cluster reports its own.
 void ShardArchivers::follow(Cluster& contact, const client::ShardMap& map) {
   const bool is_from_home = contact.shard() <= kHomeShard;
   const bool is_new_archive =
@@ -206,7 +210,8 @@ void ShardArchivers::start(const client::ShardMap::Shard& shard, client::Group g
   });
 }
 
-// A shard may be added again after its removal, or replaced. Its log then begins anew.
+// Returns the folder for the shard's log. A shard that was replaced, or removed and added again,
+// starts a new log.
 std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty) {
   std::optional<std::string> chosen;
   for (const ShardFolder& folder : folders_of_archive(disk_, options_.dir)) {
@@ -222,7 +227,7 @@ std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, 
   if (chosen) return *chosen;
   std::string dir = fmt::format("{}/shard-{}", options_.dir, shard.id.value());
   if (!is_archive(disk_, dir)) return dir;
-  // A bucket can't rename, so the new log gets its tag at once.
+  // A bucket can't rename the old log's folder, so the new log gets the tagged name instead.
   if (bucket::is_url(dir))
     return dir + "-" + tag_of_log({.cluster = shard.cluster, .generation = duty.generation});
   const std::string aside = dir + "-" + tag_of_log(read_archive_head(disk_, dir));

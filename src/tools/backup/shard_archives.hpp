@@ -9,20 +9,21 @@
 
 namespace holdfast::tools {
 
-// The task that keeps the log of one shard shares this with ShardArchivers.
+// State shared between ShardArchivers and the task that archives one shard's log.
 struct ShardDuty {
   std::uint64_t generation = 0;  // see ArchiveHead
   bool from_birth = false;       // see EntrySource
-  // While the store answers, another cluster at the shard's addresses is its coming replacement.
+  // While this is true, a different cluster at the shard's addresses is assumed to be the shard's
+  // upcoming replacement.
   std::atomic<bool> store_answers = true;
-  std::atomic<bool> is_replaced = false;  // it has no last entries to wait for
+  std::atomic<bool> is_replaced = false;  // if set, the task stops without fetching final entries
   std::atomic<bool> is_stopping = false;
 };
 
-// Keeps a log of each shard of a store, each in a task, while shards come, go and are replaced.
+// Archives each shard's log in its own task, as shards are added, removed and replaced.
 class ShardArchivers {
  public:
-  // Keeps one log until it is stopped, and returns its exit code.
+  // Archives one log until it is stopped, and returns an exit code.
   using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&, const ShardDuty&)>;
 
   // `known` may have further addresses than the user has named. REQUIRES: the archive exists.
@@ -36,7 +37,7 @@ class ShardArchivers {
   struct Running {
     std::uint64_t cluster = 0;
     ShardDuty duty;
-    std::optional<Cluster> contact;  // for questions about the store
+    std::optional<Cluster> contact;  // used to query the shard map
     std::optional<Instant> failed_at;
     int exit_code = 1;
     std::unique_ptr<Task> task;
@@ -56,14 +57,15 @@ class ShardArchivers {
   Environment& environment_;
   const Endpoints& endpoints_;
   client::Group known_;
-  std::uint64_t first_met_ = 0;  // a cluster at the endpoints that could not describe its store
+  // The id of the first cluster at the endpoints that failed to return a shard map.
+  std::uint64_t first_met_ = 0;
   ArchiveOptions options_;
   Keep keep_;
   storage::Disk& disk_;
   std::unique_ptr<storage::Lock> lock_;  // a bucket has none
   Instant begun_at_;
   Instant answered_at_;
-  std::string trouble_;  // why the last question has failed
+  std::string trouble_;  // why the last ask() failed
   std::map<ShardId, Running> running_;
 };
 

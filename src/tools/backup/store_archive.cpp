@@ -62,7 +62,8 @@ StoreArchive::StoreArchive(Environment& environment, std::string dir)
   }
 }
 
-// The oldest log wins, so the name of an entry keeps its meaning when the shard is replaced.
+// If several logs of the shard have the index, the oldest is used, so that SHARD/INDEX keeps its
+// meaning when the shard is replaced.
 std::optional<Cut> StoreArchive::find_entry(const std::string& text) const {
   const std::size_t slash = text.find('/');
   const std::string name = text.substr(0, slash);
@@ -99,7 +100,8 @@ void StoreArchive::await(std::uint64_t unix_ms) {
       environment_.pause(std::chrono::milliseconds(100));
       Archive later(bucket::disk_for(environment_, dir_), log.archive.dir(), environment_.unix_ms(),
                     logs_.size());
-      if (tag_of_log(later.head()) != tag_of_log(log.archive.head())) break;  // it was set aside
+      // Stop if the archiver has renamed this log's folder and started a new log in its place.
+      if (tag_of_log(later.head()) != tag_of_log(log.archive.head())) break;
       log.archive = std::move(later);
     }
   }

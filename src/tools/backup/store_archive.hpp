@@ -16,13 +16,13 @@ struct ShardFolder {
 };
 // The first result is `dir` itself, which has the first log of shard 1.
 std::vector<ShardFolder> folders_of_archive(storage::Disk& disk, const std::string& dir);
-// Tells the logs of one shard apart, in names of folders and entries.
+// Returns the suffix that distinguishes successive logs of one shard in folder and entry names.
 std::string tag_of_log(const ArchiveHead& head);
 
 struct ShardLog {
   ShardId shard;
   Archive archive;
-  std::string name = {};  // such as "2"; the later logs of a shard also have their tag
+  std::string name = {};  // such as "2", or "2-TAG" for a later log of shard 2
 
   std::string name_of(Index entry) const { return name + "/" + std::to_string(entry.value()); }
 };
@@ -54,7 +54,8 @@ class StoreArchive {
   std::vector<ShardLog> logs_;
 };
 
-// Returns the cluster time of an entry. That of the entry after a span is the end of the span.
+// Returns the cluster time of an entry. For the index just after a span, returns the span's end
+// time.
 std::optional<std::uint64_t> time_of_entry(const Archive& archive, Index index);
 
 }  // namespace holdfast::tools

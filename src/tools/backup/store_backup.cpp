@@ -11,7 +11,7 @@
 namespace holdfast::tools {
 namespace {
 
-// Decides as kv::learn_slots() would if the shard heard of the newest map.
+// Sets `part.slots` to the slots that the shard would have after kv::learn_slots() with `newest`.
 void choose_slots_of(StoreBackup::Part& part, const kv::SlotMap& newest) {
   const kv::ShardState& shards = part.shards;
   const ShardId own = std::max(shards.own, kHomeShard);

@@ -17,19 +17,21 @@ class StoreBackup {
     BackupPart stored;
     BackupSummary head;
     kv::ShardState shards;
-    SlotSet slots = {};        // that are taken from this part; the home shard also has kHomeSlot
-    bool has_arrival = false;  // they include those of its sealed step
+    // The slots that are taken from this part. For the home shard they include kHomeSlot.
+    SlotSet slots = {};
+    // Whether `slots` includes those of an incoming move step that is sealed (fully received).
+    bool has_arrival = false;
   };
 
   // Reads only the beginning of each part. REQUIRES: `file` outlives this object.
   StoreBackup(storage::File& file, std::string name);
-  // Describes a backup whose parts can't be read. They come by the numbers of their shards.
+  // Describes a backup from its summaries, sorted by shard. The parts can't be read.
   StoreBackup(const std::vector<BackupSummary>& heads, std::string name);
 
   const std::string& name() const { return name_; }
-  const std::vector<Part>& parts() const { return parts_; }  // by the numbers of their shards
-  const Part& with_catalog() const;                          // the newest one
-  // It is the same for all backups of the same entries, and fits into 63 bits.
+  const std::vector<Part>& parts() const { return parts_; }  // sorted by shard
+  const Part& with_catalog() const;                          // the part with the newest catalog
+  // Returns a 63-bit id that is equal for all backups that end at the same entries.
   std::uint64_t id() const;
   kv::Feeds feeds() const;
   kv::IndexDefinitions indexes() const;
@@ -38,10 +40,11 @@ class StoreBackup {
   const std::map<ShardId, SlotSet>& missing() const { return missing_; }
   // Returns a phrase such as "shard 2 (slots 0-99)", or nothing if the backup is whole.
   std::string describe_missing() const;
-  // If something is missing, this throws, or only says so if the user has given --partial.
+  // Throws if slots are missing. With --partial, only prints a notice.
   void expect_whole(Environment& environment, bool is_partial) const;
 
-  // Reads and verifies a part. Its sessions are valid only for the part's slots, and may repeat.
+  // Reads and verifies a part. The client sessions in it are valid only for the part's slots, and
+  // the same session may be visited more than once.
   static BackupSummary read(const Part& part, BackupVisitor visitor);
 
  private:

@@ -1,6 +1,6 @@
-// The shards order the entries of a move by their cluster times, so the logs of all shards may end
-// at any one time. A log may also go on beyond that time, up to its next change of owners. A flush
-// needs that, because each shard executes it at another time.
+// The entries of a slot move have increasing cluster times across shards, so cutting all logs at
+// the same time gives a consistent state. A log may also be cut later, up to its next change of
+// slot ownership. Flushes need this, because each shard executes its part at a different time.
 
 #include "tools/backup/store_cut.hpp"
 
@@ -19,8 +19,8 @@
 namespace holdfast::tools {
 namespace {
 
-// The parts of a flush are searched within the first time. Flushes without an id count as parts of
-// the same one within the second.
+// The other shards' parts of a flush are searched within kFlushSearchMs of the requested moment.
+// Flushes without an id count as parts of one flush if they are within kFlushSpreadMs.
 constexpr std::uint64_t kFlushSearchMs = 600'000;
 constexpr std::uint64_t kFlushSpreadMs = 60'000;
 
@@ -34,7 +34,7 @@ struct EntryMark {
   }
 };
 
-// A log with its flushes of database 0, and its changes of owners, around the moment.
+// A log's flushes of database 0 and its changes of slot ownership near the requested moment.
 struct MarkedLog {
   Cut cut;
   std::vector<EntryMark> flushes = {};
@@ -81,10 +81,10 @@ void find_marks(MarkedLog& log, std::uint64_t time_ms) {
     });
     return entry.time_ms <= time_ms + kFlushSearchMs;
   };
-  archive.read(first, visit, [](const Damage&) {});  // the replay reports it, if it matters
+  archive.read(first, visit, [](const Damage&) {});  // the replay reports damage that matters
 }
 
-// If two clusters of a shard have the moment, the later one has replaced the other.
+// If two logs of one shard cover the moment, the later log is used: its cluster replaced the other.
 MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
                      const std::optional<Cut>& entry) {
   const Moment time{.index = {}, .unix_ms = time_ms};
@@ -97,8 +97,8 @@ MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
   return logs;
 }
 
-// A cluster client flushes each master equally often, so flushes without an id match by their
-// order.
+// Finds the part of `flush` in the log `other`. Flushes without an id are matched by their order,
+// because a cluster client flushes each master equally often.
 std::optional<EntryMark> part_of_flush(const EntryMark& flush, const MarkedLog& own,
                                        const MarkedLog& other) {
   const std::vector<EntryMark> here = own.flushes_like(flush), there = other.flushes_like(flush);
@@ -129,8 +129,8 @@ std::optional<std::pair<ShardId, EntryMark>> find_named_flush(const MarkedLogs& 
   return std::nullopt;
 }
 
-// Returns the time before which the other logs must be complete if this one ends before `end`. The
-// seal that a change of owners needs may have the same millisecond.
+// Returns the time that the other logs must reach if `log` is cut before `end`. If slots changed
+// owner in the same millisecond, it is included, because it may also have the move's `seal` entry.
 std::uint64_t time_for_others(const MarkedLog& log, const EntryMark& end) {
   const auto is_tied = [&](const EntryMark& mark) {
     return mark.index < end.index && mark.time_ms == end.time_ms;
@@ -173,7 +173,7 @@ void cut_before_flush(Environment& environment, MarkedLogs& logs, ShardId named,
   }
 }
 
-// Names the last flush in a shard's state if another shard's state ends before a part of it.
+// Warns if one shard is cut after a flush, and another shard before its part of the same flush.
 void warn_of_half_flushes(Environment& environment, const MarkedLogs& logs) {
   for (const MarkedLog& log : logs | std::views::values) {
     const auto after = std::ranges::find_if_not(

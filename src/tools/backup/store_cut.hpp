@@ -7,9 +7,9 @@
 
 namespace holdfast::tools {
 
-// Decides where each log ends in the state before a time, or before `entry`, which has that time.
-// Shards whose logs lack the moment are left out. If the entry has a flush, each shard ends before
-// its own part of that flush. The user is told of all that can't be known exactly.
+// Decides where to cut each shard's log to get the state before `time_ms`, or before `entry`, which
+// has that time. Shards whose logs don't cover the moment are left out. If the entry has a flush,
+// each shard is cut before its own part of that flush. Any uncertainty is reported to the user.
 std::vector<Cut> cut_store(Environment& environment, StoreArchive& archive, std::uint64_t time_ms,
                            std::optional<Cut> entry);
 

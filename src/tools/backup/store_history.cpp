@@ -16,7 +16,7 @@
 namespace holdfast::tools {
 namespace {
 
-// The changes of the slots' owners, by the first moment that has them.
+// Changes of slot ownership, keyed by the time (ms) from which each applies.
 using OwnerChanges = std::multimap<std::uint64_t, std::function<void(kv::SlotMap&)>>;
 
 void add_known_map(kv::SlotMap map, std::uint64_t time_ms, OwnerChanges& changes) {
@@ -26,7 +26,7 @@ void add_known_map(kv::SlotMap map, std::uint64_t time_ms, OwnerChanges& changes
   });
 }
 
-// Returns false if the folder has the log of another shard than its place in the archive says.
+// Adds the slot map of each base backup. Returns false if a backup is not of `log.shard`.
 bool add_maps_of_bases(const ShardLog& log, OwnerChanges& changes) {
   for (const BaseFile& base : log.archive.bases()) {
     try {
@@ -40,7 +40,8 @@ bool add_maps_of_bases(const ShardLog& log, OwnerChanges& changes) {
   return true;
 }
 
-// The log has no replies. So the last release of a step counts, unless the step was aborted.
+// The log does not record whether a command succeeded. So the last `release` entry of each move
+// step is assumed to have taken effect, unless an `abort` follows.
 void add_moves_of_log(const ShardLog& log, OwnerChanges& changes) {
   std::map<Index, std::pair<std::uint64_t, kv::ReleaseMove>> releases;  // by step
   const auto note = [&](kv::Args args, std::uint64_t time_ms) {

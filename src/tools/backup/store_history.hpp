@@ -8,8 +8,8 @@
 
 namespace holdfast::tools {
 
-// Tells which moments of a store an archive has, without executing its entries. A moment needs the
-// log of shard 1, and that of each shard which had slots then.
+// Determines which moments of a store an archive can restore, without executing its entries. A
+// moment needs the logs of shard 1 and of every shard that owned slots at that time.
 class StoreHistory {
  public:
   struct Period {
@@ -23,19 +23,19 @@ class StoreHistory {
 
   // False for the archive of a single cluster, and for the subfolder of one shard.
   bool has_shards() const { return has_shards_; }
-  // The shards that are needed at the end.
+  // The shards whose logs are needed to restore the archive's last moment.
   const std::set<ShardId>& last_owners() const { return last_owners_; }
-  // Leaves out the times before the first whole moment, and the archiver's usual lag at the end.
+  // Omits the time before the first restorable moment, and the archiver's usual lag at the end.
   std::vector<Period> periods() const;
   std::set<ShardId> missing_at(std::uint64_t unix_ms) const;
-  // Says in a line for each period what can be restored.
+  // Describes what can be restored, with one line per period.
   std::string describe() const;
 
  private:
   std::vector<Period> periods_;
   std::set<ShardId> last_owners_;
   bool has_shards_;
-  std::uint64_t usual_lag_ms_;  // between the ends of the shards' logs
+  std::uint64_t usual_lag_ms_;  // the normal spread of the end times of the shards' logs
 };
 
 // Returns for example "shard 2", or "shards 2, 3".

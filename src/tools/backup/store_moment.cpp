@@ -17,7 +17,7 @@
 namespace holdfast::tools {
 namespace {
 
-// The logs of a store that works end closer together than this.
+// In a healthy store, the archived logs of all shards end within this time of each other.
 constexpr std::uint64_t kEndsApartMaxMs = 5'000;
 
 std::uint64_t end_of_cut_log(const Cut& cut) {
@@ -40,7 +40,7 @@ std::vector<Cut> ends_of_logs(const StoreArchive& archive) {
   return cuts_in(ends);
 }
 
-// Gives each shard that lacks the time its last state before it.
+// For each shard whose log does not cover `time_ms`, adds a cut at its last earlier state.
 std::vector<Cut> fill_gaps(Environment& environment, const StoreArchive& archive,
                            const std::vector<Cut>& cuts, std::uint64_t time_ms) {
   std::map<ShardId, Cut> all;
@@ -57,7 +57,8 @@ std::vector<Cut> fill_gaps(Environment& environment, const StoreArchive& archive
   return cuts_in(all);
 }
 
-// `holdfast log` has printed plain indexes until the store got its second shard.
+// Accepts an index without a shard if the entry predates the store's second shard, because
+// `holdfast log` printed plain indexes until then.
 Cut entry_before_shards(const StoreArchive& archive, Index index) {
   const ShardLog& home = archive.logs().front();
   const auto time_ms = time_of_entry(home.archive, index);
@@ -84,7 +85,7 @@ DraftedBackup save_cuts(Environment& environment, const std::vector<Cut>& cuts,
   const std::uint64_t last_ms = end_of_cut_log(std::ranges::max(cuts, {}, end_of_cut_log));
   std::vector<DraftedBackup> parts;
   for (const Cut& cut : cuts) {
-    // The archive may also have shards that came later, or had left.
+    // Skip shards that the catalog does not list at this moment: they were added later or removed.
     const kv::ShardState first =
         parts.empty() ? kv::ShardState() : shards_in(parts.front().summary);
     if (first.own == kHomeShard && !first.groups.contains(cut.log->shard)) continue;
@@ -151,7 +152,8 @@ DraftedBackup save_store_moment(Environment& environment, const MomentOptions& o
         !archive.has_shards() && shards_in(backup.summary).has_copy_of_catalog();
     const std::string missing = StoreBackup(backup.draft.file(), options.dir).describe_missing();
     if (missing.empty() || options.is_partial || is_subfolder) return backup;
-    // The log of a move's source may have come further than that of its target.
+    // Slots may be missing because a move's source was archived further than its target. If so,
+    // retry with the last moment that all logs cover.
     auto periods = StoreHistory(archive).periods();
     if (!replay.until.empty() || periods.empty() || !periods.back().missing.empty())
       throw lacks_moment(archive, missing);

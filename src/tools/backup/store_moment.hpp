@@ -22,9 +22,9 @@ struct MomentOptions {
   std::string spool_near = {};  // see make_spool()
   bool is_partial = false;      // shards may be missing
 };
-// An archive in a bucket must be usable on a machine without room on a disk.
+// Like make_spool(), but for an archive in a bucket it also works without local disk space.
 storage::SnapshotDraft make_spool_for(Environment& environment, const MomentOptions& options);
-// Makes a backup of that moment, with one shard in memory at a time.
+// Makes a backup of the moment in `options`, with one shard in memory at a time.
 DraftedBackup save_store_moment(Environment& environment, const MomentOptions& options,
                                 const DraftMaker& make_draft);
 

@@ -16,8 +16,8 @@ namespace holdfast::tools {
 
 namespace {
 
-// The upper half of the number of a backup that was made without a quorum. Earlier versions take it
-// for random, so they can read such a backup.
+// Marks a backup that was made without a quorum, in the upper 32 bits of its snapshot number. Older
+// versions treat the number as random, so they can still read the backup.
 constexpr std::uint64_t kSurvivorTag = 0x4E4F5154;
 
 struct Survivor {
@@ -26,14 +26,14 @@ struct Survivor {
   std::pair<std::uint64_t, std::uint64_t> log_end;  // the term and the index of the last entry
 };
 
-// A cluster, and its nodes that answer, with the newest log first. They are listed only if the
-// cluster has no quorum.
+// If the cluster has no quorum, `survivors` lists its reachable nodes, newest log first. Otherwise
+// the list is empty.
 struct ShardToSave {
   Cluster* cluster = nullptr;
   std::vector<Survivor> survivors;
 };
 
-// Returns nothing if the work has succeeded, and otherwise its failure.
+// Runs `work`, and returns its error message if it fails.
 template <class Work>
 std::optional<std::string> failure_of(const Work& work) {
   try {
@@ -58,7 +58,8 @@ Survivor examine_survivor(Cluster& cluster, const Address& address) {
   return {address, status.number("id"), {*last_term, status.number("last_index")}};
 }
 
-// The search for a quorum has tried all nodes, so the group knows the members of each one.
+// Checks for a quorum, and lists the survivors if there is none. The failed DBSIZE has tried every
+// node, so the group has by then learned the members that each node knows.
 ShardToSave examine_shard(Cluster& cluster) {
   const Attempts through_election{Choice::kAny, stretched(std::chrono::seconds(5))};
   ShardToSave shard{&cluster, {}};
@@ -83,8 +84,8 @@ Replay load_newest_snapshot(Environment& environment, Cluster& cluster, Cluster:
   return std::move(replay).value();
 }
 
-// Each request names the entry before the wanted ones. So if a leader returns and overwrites the
-// node's log, the entries of two histories are not mixed.
+// Each request includes the term of the preceding entry, as AppendEntries does. So if a leader
+// returns and overwrites the node's log, entries of two histories are not mixed.
 void apply_stored_entries(Environment& environment, Link& link, Index last, Replay& replay,
                           std::atomic<std::uint64_t>* executing) {
   constexpr std::size_t kEntriesAt = 4;  // see replica::EntryReads
@@ -107,8 +108,8 @@ void apply_stored_entries(Environment& environment, Link& link, Index last, Repl
   }
 }
 
-// A node applies only the entries that it knows to be committed, and after a restart it knows of
-// none. So its own state may lack acknowledged writes that its log has.
+// Rebuilds the state from the node's snapshot and whole log. The node's own state may lack
+// acknowledged writes, because after a restart it does not know which entries are committed.
 Replay replay_survivor(Environment& environment, Cluster& cluster, const Survivor& survivor,
                        std::atomic<std::uint64_t>* executing) {
   environment.notice(label_of(cluster) +
@@ -187,7 +188,8 @@ DraftedBackup add_other_shards(Environment& environment, Cluster& entry, Drafted
     writer.add(save_shard(environment, shard, options, make_part));
   DraftedBackup backup = std::move(writer).finish(
       fmt::format("{} of {} shards", others.size() + 1, store.groups.size()));
-  // If slots were moving, one part may be from after their move and the other one from before.
+  // If slots were moving, they may be in neither part, because the shards are saved at different
+  // times.
   if (!options.is_partial)
     StoreBackup(backup.draft.file(), "the backup").expect_whole(environment, false);
   return backup;

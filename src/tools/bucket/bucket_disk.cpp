@@ -15,7 +15,7 @@ std::unexpected<IoError> is_absent(const std::string& operation, const std::stri
       IoError{IoError::Kind::kNotFound, path, operation, "the bucket has no such object"});
 }
 
-// It reads ahead, and the more the longer the reads follow each other.
+// An object as a file. Its read-ahead grows as long as the reads are sequential.
 class ObjectFile final : public ReadOnlyFile {
  public:
   ObjectFile(Session& session, Path path) : session_(session), path_(std::move(path)) {}
@@ -46,7 +46,7 @@ class ObjectFile final : public ReadOnlyFile {
 
   std::uint64_t held_end() const { return held_from_ + held_.size(); }
 
-  // Replaces the held bytes with at least `bytes` that follow them.
+  // Replaces the buffer `held_` with the next `bytes` of the object, or more.
   bool fetch(std::uint64_t bytes) {
     if (path_.key.empty()) return false;
     held_from_ = held_end();
@@ -95,7 +95,7 @@ Session& session_of(Environment& environment) {
 
 storage::Disk& disk_for(Environment& environment, const std::string& path) {
   if (!is_url(path)) return environment.disk();
-  Path::of(path);  // a malformed URL must not get into any message
+  Path::of(path);  // rejects a malformed URL, which may contain keys, before a message quotes it
   return buckets_of(environment);
 }
 

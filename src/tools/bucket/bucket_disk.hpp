@@ -9,11 +9,11 @@
 
 namespace holdfast::tools::bucket {
 
-// Shows the objects of buckets as files that can only be read, with s3:// URLs as their paths. It
-// and its files belong to one task.
+// Presents objects in buckets as read-only files, whose paths are s3:// URLs. The disk and its
+// files may be used by only one task.
 //
-// open() sends no request, so only a file's first read() or size() reports that it is missing. All
-// later ones get the same version, or throw Removed. Other errors of the bucket are thrown, too.
+// open() sends no request, so a missing object is reported by the first read() or size(). Later
+// calls see the same version of the object, or throw Removed. Other bucket errors are thrown too.
 class BucketDisk final : public ReadOnlyDisk {
  public:
   explicit BucketDisk(Environment& environment) : session_(environment) {}

@@ -14,7 +14,7 @@
 namespace holdfast::tools::bucket {
 namespace {
 
-// The parser alone compiles much faster than the trees that Boost builds with it.
+// RapidXML is used directly, because that compiles much faster than Boost's property trees.
 namespace rapidxml = boost::property_tree::detail::rapidxml;
 
 Xml element_of(const rapidxml::xml_node<char>& node) {
@@ -62,7 +62,7 @@ std::string md5_in_base64(std::string_view bytes) {
   return absl::Base64Escape({digest.data(), digest.size()});
 }
 
-// S3 sends blanks before the document while it works.
+// The document may have leading whitespace, which S3 sends during a long operation.
 Xml Xml::parse(std::string_view document) {
   std::string changed(document);  // the parser works in place
   rapidxml::xml_document<char> parsed;

@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-// The forms in which S3 wants and gives its texts.
+// The text encodings of S3's requests and responses.
 namespace holdfast::tools::bucket {
 
-// Writes all bytes but letters, digits, -._~ and those in `kept` as %XX.
+// Percent-encodes all bytes except letters, digits, -._~ and the characters in `kept`.
 std::string uri_encoded(std::string_view bytes, std::string_view kept = {});
-// Reads %XX, and + as a blank.
+// Decodes %XX, and + as a space.
 std::string uri_decoded(std::string_view text);
 std::string md5_in_base64(std::string_view bytes);
 

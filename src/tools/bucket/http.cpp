@@ -43,7 +43,7 @@ class ResponseReader {
     parser_.eager(true);
   }
 
-  // Removes from `bytes` what it has used.
+  // Parses `bytes`, and removes the consumed prefix.
   void take(std::string& bytes) {
     boost::beast::error_code error;
     while (!bytes.empty() && !error && !is_done())
@@ -51,7 +51,8 @@ class ResponseReader {
     if (error && error != http::error::need_more)
       throw Unanswered("the answer is not HTTP (" + error.message() + ")");
   }
-  // The end of the connection is also that of a response without a length.
+  // Call this when the connection closes. That completes a response without a length; for any other
+  // response, this throws Unanswered.
   void take_end(const std::string& cause) {
     if (!parser_.is_header_done() || !parser_.need_eof()) throw Unanswered(cause);
     boost::beast::error_code error;
@@ -76,7 +77,7 @@ class ResponseReader {
 
 }  // namespace
 
-// No message quotes the text, which may contain a password.
+// Error messages don't quote the URL, because it may contain a password.
 Endpoint Endpoint::of(std::string_view url) {
   Endpoint endpoint;
   const std::size_t scheme_end = url.find("://");
@@ -117,7 +118,7 @@ std::string Response::header(const std::string& name) const {
   return found == headers.end() ? "" : found->second;
 }
 
-// A server may refuse a request before it has all of it, so this reads while it sends.
+// Reads while it sends, because a server may reject a request before receiving all of it.
 Response HttpClient::exchange(const Endpoint& endpoint, const tls::Context* tls,
                               const Request& request, Duration silence_max) {
   std::unique_ptr<client::Stream> stream = std::move(idle_);

@@ -16,7 +16,7 @@ using Headers = std::map<std::string, std::string>;  // the names are in lower c
 struct Endpoint {
   Address address;
   bool has_tls = true;
-  std::string path = {};  // it comes before the path of each request
+  std::string path = {};  // the prefix of each request's path
 
   bool operator==(const Endpoint&) const = default;
   // Takes https://HOST:PORT/PATH, of which only the host is needed. Throws BadValue.
@@ -27,8 +27,8 @@ struct Endpoint {
 
 struct Request {
   std::string method;
-  std::string path = "/";                         // encoded
-  std::map<std::string, std::string> query = {};  // not encoded
+  std::string path = "/";                         // percent-encoded
+  std::map<std::string, std::string> query = {};  // not percent-encoded
   Headers headers = {};
   std::string_view body = {};
 

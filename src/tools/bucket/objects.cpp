@@ -25,7 +25,7 @@ Call call_to_read(Session& session, const Path& path, std::uint64_t offset, std:
             .request = {.method = "GET", .headers = session.settings().customer_key},
             .expected = {"NoSuchKey", "PreconditionFailed", "InvalidRange"}};
   call.request.headers["range"] = fmt::format("bytes={}-{}", offset, offset + size - 1);
-  // A response without a length ends with its connection, also if that breaks.
+  // Check for truncation: a response without a length looks complete even if its connection broke.
   call.is_whole = [offset, size](const Answer& answer) {
     if (answer.status != status::kPartial)
       return answer.headers.contains("content-length") ||
@@ -81,14 +81,15 @@ Headers Write::object_headers() const {
   return headers;
 }
 
-// If the answer to a successful attempt is lost, the next one fails its condition, or finds the
-// upload gone. The object has this write's id then.
+// If the response to a successful attempt is lost, the retry fails its condition or finds the
+// upload gone. This case is recognized by the write's id in the object's metadata.
 std::optional<std::string> Write::commit(Call call) {
   call.expected = {"PreconditionFailed", "NoSuchKey", "NoSuchUpload"};
   call.is_whole = [](const Answer& answer) { return !etag_in(answer).empty(); };
   Call conditional = call;
   conditional.request.headers.merge(Headers(condition_));
-  // A server that knows no conditions must still take backups. Archives need if-match.
+  // If the server does not support if-none-match, retry without it, so that backups still work.
+  // There is no such fallback for if-match, on which archives depend.
   if (condition_ == if_absent()) conditional.expected.emplace_back("NotImplemented");
   Answer answer = session_.call(conditional);
   if (answer.error == "NotImplemented") answer = session_.call(call);
@@ -106,7 +107,7 @@ std::optional<std::string> Write::put(std::string_view bytes) {
                  .request = {.method = "PUT", .headers = object_headers(), .body = bytes}});
 }
 
-// A page may have fewer names than a thousand, or none, and still not be the last one.
+// Only IsTruncated tells whether more pages follow; a short or empty page need not be the last.
 std::map<std::string, std::uint64_t> list(Session& session, const Path& folder) {
   const std::string prefix = folder.key.empty() ? "" : folder.key + "/";
   Call call{.action = "list",
@@ -130,7 +131,7 @@ std::map<std::string, std::uint64_t> list(Session& session, const Path& folder) 
       std::string key = item.text_of(item.name == "Contents" ? "Key" : "Prefix");
       if (is_encoded) key = uri_decoded(key);
       if (key.ends_with('/')) key.pop_back();
-      if (key.size() <= prefix.size()) continue;  // consoles make such an object for a folder
+      if (key.size() <= prefix.size()) continue;  // a folder marker, as web consoles create
       sizes[key.substr(prefix.size())] +=
           parse_unsigned<std::uint64_t>(item.text_of("Size")).value_or(0);
     }

@@ -17,14 +17,15 @@ struct Piece {
   std::string etag = {};    // identifies the version of the object
   std::string writer = {};  // the id of the Write that has made this version
 };
-// Returns `size` bytes, or fewer at the end, or nothing if the object does not exist. With an
-// `etag`, another version counts as none. REQUIRES: size > 0.
+// Returns `size` bytes, or fewer at the end of the object. Returns nothing if the object does not
+// exist, or does not match a non-empty `etag`. REQUIRES: size > 0.
 std::optional<Piece> get(Session& session, const Path& path, std::uint64_t offset,
                          std::uint64_t size, const std::string& etag = {});
-// False also if the user may not read the object.
+// Also returns false if the user may not read the object.
 bool is_known_to_exist(Session& session, const Path& path);
 
-// One change of an object. If its answer is lost, its id tells whether it has happened.
+// One write of an object. It stores a random id in the object's metadata, which shows whether the
+// write succeeded if the response is lost.
 class Write {
  public:
   // `condition` has the header if-match or if-none-match, or nothing.
@@ -52,7 +53,7 @@ inline Headers if_version(const std::string& etag) {
   return {{"if-match", etag}};
 }
 
-// Returns the names directly below a path, with their sizes. That of a folder is zero.
+// Returns the names directly below a path, with their sizes. Folders have size zero.
 std::map<std::string, std::uint64_t> list(Session& session, const Path& folder);
 // Returns false if the user may not remove the object. It need not exist.
 bool remove(Session& session, const Path& path);

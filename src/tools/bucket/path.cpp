@@ -13,7 +13,7 @@ bool is_url(std::string_view path) {
   return path.starts_with("s3://") || path.starts_with("S3://");
 }
 
-// No message quotes the name of the bucket, because somebody may have put keys before it.
+// Error messages don't quote the bucket name, in case the user wrote s3://KEY:SECRET@BUCKET.
 Path Path::of(std::string_view url) {
   url.remove_prefix(std::string_view("s3://").size());
   Path path{std::string(url.substr(0, url.find('/'))), {}};

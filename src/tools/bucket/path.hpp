@@ -23,7 +23,7 @@ bool is_url(std::string_view path);
 // s3://BUCKET/KEY
 struct Path {
   std::string bucket;
-  std::string key;  // it has no slash at either end, and may be empty
+  std::string key;  // without leading or trailing slash; may be empty
 
   // Repeated slashes count as one. Throws BadValue. REQUIRES: is_url(url).
   static Path of(std::string_view url);

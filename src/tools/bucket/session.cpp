@@ -20,11 +20,12 @@ using namespace std::chrono_literals;
 
 constexpr Duration kBackoffMin = 25ms;
 constexpr Duration kBackoffMax = 4s;
-constexpr Duration kFirstAnswerTime = 10s;  // the endpoint is probably wrong after that
+// An endpoint that has never answered is retried only this long, because it is probably wrong.
+constexpr Duration kFirstAnswerTime = 10s;
 constexpr Duration kFinishTime = 5s;
-// A server that is starting may not know its users and buckets yet.
+// How long refusals may be retried. A starting server may not know its users and buckets yet.
 constexpr Duration kRefusalTime = 30s;
-constexpr Duration kQuietTime = 2s;  // shorter troubles are not mentioned
+constexpr Duration kQuietTime = 2s;  // shorter outages are not reported
 constexpr Duration kRemindInterval = 1min;
 constexpr Duration kRenewalInterval = 5min;
 constexpr Duration kStsSilenceMax = 20s;
@@ -43,7 +44,8 @@ bool is_passing(const Answer& answer) {
          0;
 }
 
-// Proxies and some servers give only a status.
+// Returns S3's error code, or derives one from the HTTP status, which is all that some servers
+// send.
 std::string error_code_of(const Answer& answer) {
   if (std::string code = answer.xml.text_of("Code"); !code.empty()) return code;
   if (answer.status == status::kNotFound) return "NoSuchKey";
@@ -129,7 +131,7 @@ void Session::check_patience() {
   if (patience.is_stopping && waited > patience.limit) give_up();
 }
 
-// The last seconds of a tool are better spent on a new attempt than on one that is long overdue.
+// While the tool is exiting, an overdue attempt is abandoned, to leave time for a retry.
 void Session::while_waiting() {
   check_patience();
   if (effort_.ending_since && environment_.now() - effort_.attempted_at > stretched(kFinishTime))
@@ -150,7 +152,7 @@ Session::Verdict Session::attempt(const Call& call, Answer& answer) {
     if (!request.query.contains("list-type")) request.path += "/" + uri_encoded(call.path.key, "/");
     if (request.path.empty()) request.path = "/";
     request.headers["host"] = endpoint.host_header();
-    // A bucket with Object Lock demands this.
+    // Buckets with Object Lock require Content-MD5.
     if (request.method == "PUT") request.headers["content-md5"] = md5_in_base64(request.body);
     sign(request, credentials_, settings_.region, environment_.unix_ms());
     request.headers["user-agent"] = "holdfast/" + version_number();
@@ -183,7 +185,8 @@ Answer Session::exchange(const Endpoint& endpoint, const Request& request, Durat
   } catch (const Unanswered& lost) {
     throw Unanswered(fmt::format("{}: {}", endpoint.url(), lost.what()));
   }
-  // An object may itself be an XML document. Any other success may have an error in its body.
+  // Even a 2xx response may have an XML error in its body. An object's contents are not parsed,
+  // because they may happen to be XML.
   const bool is_object = is_success(answer) && request.method == "GET" && request.query.empty();
   if (!is_object) answer.xml = Xml::parse(answer.body);
   if (!is_success(answer) || answer.xml.name == "Error") answer.error = error_code_of(answer);
@@ -203,7 +206,8 @@ Session::Verdict Session::judge(const Endpoint& endpoint, const Answer& answer) 
   return is_passing(answer) ? Verdict::kPassing : Verdict::kRefused;
 }
 
-// Credentials that are still valid outlast an outage of STS, and a file that is being rewritten.
+// A failed renewal is tolerated while the old credentials are valid, because STS may be down
+// briefly or a file may be half written.
 Session::Verdict Session::keep_credentials_fresh() {
   if (environment_.now() < renewal_due_) return Verdict::kDone;
   if (environment_.now() >= valid_until_) return renew_credentials();
@@ -266,7 +270,7 @@ Session::Verdict Session::renew_credentials() {
   return Verdict::kDone;
 }
 
-// A server may quote the request.
+// Redacts the secrets in `text`. A server's error message may quote the request.
 std::string Session::without_secrets(std::string text) const {
   const auto key = settings_.customer_key.find("x-amz-server-side-encryption-customer-key");
   for (const std::string& secret : {credentials_.secret, credentials_.token, web_token_,

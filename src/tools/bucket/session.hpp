@@ -21,32 +21,33 @@ inline constexpr unsigned kNotImplemented = 501;
 struct Answer : Response {
   Xml xml = {};
   std::string error = {};     // S3's code, such as NoSuchKey; empty after a success
-  bool was_repeated = false;  // so an earlier attempt may have had an effect
+  bool was_repeated = false;  // if true, an earlier attempt may have had an effect
 };
 
 struct Call {
   std::string action;  // for messages, such as "write"
   Path path;
-  Request request;  // without its path
-  // The caller handles these errors. The others are repeated or thrown.
+  Request request;  // Session fills in request.path
+  // Error codes that are returned to the caller. Other errors are retried or thrown.
   std::vector<std::string_view> expected = {};
-  // An answer with the status of a success is repeated unless this returns true.
+  // Checks that a successful response is complete. If it returns false, the request is retried.
   std::function<bool(const Answer&)> is_whole = {};
   Duration silence_max = std::chrono::seconds(20);
-  // It gets one attempt, also after an interruption.
+  // A cleanup call is attempted exactly once, even after an interruption.
   bool is_cleanup = false;
 };
 
-// How long a request is repeated.
+// How long a request is retried.
 struct Patience {
   Duration limit = std::chrono::minutes(2);
-  // If this is set, an interruption leaves a request a few seconds to finish, and so does a result
-  // of true. Also an endpoint that has never answered gets the whole limit then.
+  // Optional. If set, a request gets a few more seconds to finish after an interruption or once
+  // this returns true, and even an endpoint that has never answered is retried for the full
+  // `limit`.
   std::function<bool()> is_stopping = {};
 };
 
-// Signs requests, renews the credentials, and repeats what has failed for a passing reason. It
-// belongs to one task. Errors are thrown as Trouble, and contain no secret.
+// Signs requests, renews the credentials, and retries after transient failures. It may be used by
+// only one task. Errors are thrown as Trouble, and contain no secrets.
 class Session {
  public:
   // Throws Failure if a setting is wrong or missing.
@@ -61,14 +62,14 @@ class Session {
   Patience patience;
 
  private:
-  // The call that is under way.
+  // The state of the current call, across its retries.
   struct Effort {
     std::string what;  // "can't write s3://…"
     Instant begun_at;
-    std::string trouble = "no answer";  // of the last attempt
+    std::string trouble = "no answer";  // why the last attempt failed
     bool is_cleanup = false;
     Instant attempted_at = {};
-    std::optional<Instant> ending_since = {};  // the tool is about to exit
+    std::optional<Instant> ending_since = {};  // set once the tool is about to exit
   };
   enum class Verdict : std::uint8_t { kDone, kPassing, kRefused };
 

@@ -23,7 +23,7 @@ std::string value_in(const Section& section, const std::string& name) {
   return found == section.end() ? "" : std::string(without_edge_blanks(found->second));
 }
 
-// The indented lines below "s3 =" get names such as "s3.endpoint_url".
+// Parses an AWS INI file. The indented lines below "s3 =" get names such as "s3.endpoint_url".
 Sections sections_in(const std::string& text) {
   Sections sections;
   std::string section, parent;
@@ -51,7 +51,7 @@ Sections sections_in(const std::string& text) {
   return sections;
 }
 
-// The variables, and the chosen profile of the two files.
+// The environment variables, and the chosen profile in AWS's `config` and `credentials` files.
 class Sources {
  public:
   explicit Sources(const Variables& variables) : variables_(variables) {
@@ -68,7 +68,8 @@ class Sources {
       profile_["services." + key] = value;
   }
 
-  // Names in capitals are variables, and the others are settings of the profile.
+  // Returns the first non-empty value. Upper-case names are environment variables, and the other
+  // names are settings of the profile.
   std::string first_of(std::initializer_list<std::string> names) const {
     for (const std::string& name : names) {
       std::string value = value_in(absl::ascii_isupper(name[0]) ? variables_ : profile_, name);
@@ -129,7 +130,7 @@ Endpoint endpoint_for(const Sources& sources, const std::string& service) {
   const bool is_fips = sources.is_on({"AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint"});
   const bool has_ipv6 =
       service == "s3" && sources.is_on({"AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint"});
-  // The usual endpoints of STS in GovCloud are those for FIPS.
+  // In GovCloud, the regular STS endpoints already comply with FIPS, and have no "-fips" suffix.
   const bool names_fips = is_fips && (service == "s3" || !region.starts_with("us-gov-"));
   std::string domain = "amazonaws.com";
   if (region.starts_with("cn-")) domain = "amazonaws.com.cn";
@@ -138,7 +139,7 @@ Endpoint endpoint_for(const Sources& sources, const std::string& service) {
                                   has_ipv6 ? ".dualstack" : "", region, domain));
 }
 
-// The names are those of the key's id, its secret and its token.
+// Each field of `names` holds the name of the variable or setting from which that field is read.
 std::optional<Credentials> keys_in(const Sources& sources, const Credentials& names) {
   Credentials keys{sources.first_of({names.key_id}), sources.first_of({names.secret}),
                    sources.first_of({names.token})};
@@ -158,7 +159,7 @@ void choose_credentials(const Sources& sources, Settings& settings) {
                              session.empty() ? "holdfast" : session, endpoint_for(sources, "sts")};
     return;
   }
-  // The keys of a profile with a role are not meant for the bucket.
+  // If the profile has a role, its keys are ignored, because they are not meant for the bucket.
   if (!keys && sources.first_of({"role_arn"}).empty())
     keys = keys_in(sources, {"aws_access_key_id", "aws_secret_access_key", "aws_session_token"});
   if (!keys) {
@@ -189,7 +190,7 @@ Headers customer_key_headers(const Sources& sources) {
   constexpr std::size_t kKeyBytes = 32;
   const std::string path = sources.first_of({"HOLDFAST_S3_SSE_C_KEY_FILE"});
   if (path.empty()) return {};
-  // Somebody may have given the key in place of its file.
+  // The errors don't quote `path`, in case the user gave the key itself instead of a file name.
   const auto bytes = read_small_file(path);
   if (!bytes) throw BadValue("--s3-sse-c-key-file: " + bytes.error());
   std::string key = *bytes;
@@ -228,7 +229,8 @@ Settings::Settings(const Variables& variables) {
   }
 }
 
-// A certificate for *.s3.REGION.amazonaws.com does not cover a bucket with a dot in its name.
+// A bucket with a dot in its name is addressed by path by default, because the certificate for
+// *.s3.REGION.amazonaws.com would not cover its host name.
 Endpoint Settings::endpoint_of(const std::string& bucket) const {
   Endpoint endpoint = s3_;
   if (addressing_ == Addressing::kVirtual ||

@@ -23,15 +23,15 @@ class Settings {
   // Reads the files, but connects to nothing. Throws Failure if a setting is wrong or missing.
   explicit Settings(const Variables& variables);
 
-  // Returns the endpoint for this bucket. Its path ends with the bucket, unless its host has that.
+  // Returns the endpoint for this bucket, with the bucket's name in either the host or the path.
   Endpoint endpoint_of(const std::string& bucket) const;
 
   std::string region;
-  std::string authorities_file;  // empty: those that the system trusts
+  std::string authorities_file;  // CA certificates; empty: use the system's
   Credentials keys;              // empty if there is a web identity
   std::optional<WebIdentity> web_identity;
   Headers encryption;    // for the requests that create an object
-  Headers customer_key;  // for all requests about the bytes of an object
+  Headers customer_key;  // SSE-C, for all requests that read or write an object's data
 
  private:
   enum class Addressing : std::uint8_t { kPath, kVirtual, kVirtualIfPossible };

@@ -11,12 +11,12 @@
 namespace holdfast::tools::bucket {
 namespace {
 
-// The server may copy all parts before it answers.
+// The timeout for completing an upload grows per part, because the server may copy all parts first.
 constexpr auto kCompletionTimePerPart = std::chrono::milliseconds(250);
 
 }  // namespace
 
-// The first 4,000 parts take 31 GiB, and all of them about a terabyte.
+// The first 4,000 parts hold 31 GiB. Later parts are larger, so that 10,000 hold about a terabyte.
 std::size_t part_bytes(const Variables& variables, std::size_t index) {
   constexpr std::size_t kFirstBytes = 8 << 20;
   constexpr std::size_t kSmallParts = 4000;
@@ -42,7 +42,7 @@ Upload::~Upload() {
   }
 }
 
-// A full part waits for the next byte, so the last part is never empty.
+// A full part is sent only when another byte arrives, so the last part is never empty.
 void Upload::append(std::string_view bytes) {
   while (!bytes.empty()) {
     const std::size_t full = part_bytes(session_.environment().variables, end_.parts);
@@ -56,7 +56,8 @@ void Upload::append(std::string_view bytes) {
   }
 }
 
-// A part replaces the earlier one with its number. The bucket drops those that finish() leaves out.
+// No request is needed: a new part overwrites the old one with the same number, and the bucket
+// drops the parts that finish() does not list.
 void Upload::go_back(const Mark& mark) {
   end_ = mark;
   etags_.resize(mark.parts);

@@ -12,7 +12,8 @@ namespace holdfast::tools::bucket {
 // succeeds. Errors are thrown as Trouble.
 class Upload {
  public:
-  // A position to which the upload can go back. It has the bytes of the part that is not sent yet.
+  // A position to which go_back() can rewind. It has a copy of the bytes not yet sent at that
+  // point.
   struct Mark {
     std::size_t parts = 0;
     std::uint64_t sent_bytes = 0;
@@ -29,7 +30,7 @@ class Upload {
   std::uint64_t size() const { return end_.sent_bytes + end_.unsent.size(); }
   Mark mark() const { return end_; }
   void go_back(const Mark& mark);
-  // Returns false if the condition does not hold.
+  // Completes the upload. Returns false if the constructor's `condition` does not hold.
   [[nodiscard]] bool finish();
 
  private:
@@ -37,12 +38,12 @@ class Upload {
 
   Session& session_;
   Write write_;
-  std::string id_;  // empty until the first part is sent, and after the end
+  std::string id_;  // S3's UploadId; empty unless a multipart upload is open
   std::vector<std::string> etags_;
   Mark end_;
 };
 
-// The size of the part with this index, from zero. S3 takes 10,000 parts.
+// Returns the size of the part with this zero-based index. S3 allows at most 10,000 parts.
 std::size_t part_bytes(const Variables& variables, std::size_t index);
 
 }  // namespace holdfast::tools::bucket
