@@ -58,7 +58,7 @@ void add_shards_tool(CLI::App& command, int& exit_code, const TimeoutOption& tim
       });
 }
 
-// The same for a tool that acts on one shard.
+// Like add_shards_tool(), for a tool that acts on one shard.
 void add_members_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout_option,
                       OfSeveral of_several, ClusterTool tool) {
   add_shards_tool(
@@ -100,7 +100,7 @@ void add_watch_command(CLI::App& app, int& exit_code) {
       tools::Signals::kInterrupt);
 }
 
-// Drift quotes the values of settings, among which are the prefixes of caches.
+// Redacts the key prefixes of caches, which findings about differing settings may quote.
 void hide_cache_prefixes(std::string& text) {
   constexpr std::string_view kBefore = "prefix=";
   for (auto at = text.find(kBefore); at != std::string::npos; at = text.find(kBefore, at)) {
@@ -257,7 +257,7 @@ void add_address(CLI::App& command, std::string& address) {
       ->type_name("");
 }
 
-// Adds a command with the arguments that `add_arguments` adds, which fill in its Change.
+// Adds a subcommand of `holdfast member`. `add_arguments` binds its arguments to a Change.
 void add_change(CLI::App& parent, int& exit_code, const std::string& name, Change::Kind kind,
                 const std::string& help, void (*add_arguments)(CLI::App&, Change&)) {
   CLI::App* command = parent.add_subcommand(name, help);

@@ -28,7 +28,7 @@ namespace holdfast::cli {
 
 namespace {
 
-// Runs a tool that may apply log entries. An entry that ends the process is named.
+// Runs a tool that may apply log entries. If an entry crashes the process, its index is printed.
 int run_replaying(tools::ReplayOptions& replay, const Tool& tool,
                   tools::Signals signals = tools::Signals::kEndProcess) {
   const server::EntryMonitor watch([](const std::string& line) { std::cerr << line + "\n"; });
@@ -96,7 +96,8 @@ void add_archive_options(CLI::App& command, tools::ArchiveOptions& archive) {
 
 void add_target_options(CLI::App& command, tools::ReplayOptions& target,
                         const std::string& until_help) {
-  // An empty variable in a script must not restore the mistake, too.
+  // An empty value, as from an unset shell variable, is rejected. It would restore the whole log,
+  // including the mistake that the user wants to undo.
   add_value(command, "--until", until_help, [&target](const std::string& text, Remarks&) {
     if (text.empty()) throw BadValue("the value is empty");
     target.until = text;
@@ -106,8 +107,8 @@ void add_target_options(CLI::App& command, tools::ReplayOptions& target,
                    "sound entry before that");
 }
 
-// Flags take precedence over the file of --config. Another shard than the file's has the folder
-// that `holdfast server --instance` uses.
+// Fills in the data folder, id and shard from the --config file, unless flags give them. A shard
+// other than the file's gets the folder that `holdfast server --instance` would use.
 void complete_node(const CLI::App& command, node::Options& options) {
   std::optional<NodeFile> file;
   if (command.count("--config") > 0)
@@ -132,7 +133,8 @@ void complete_node(const CLI::App& command, node::Options& options) {
 
 constexpr std::array kFolderFlags{"--data", "--id", "--shard", "--cluster", "--cluster-name"};
 
-// A store that nobody has named is never filled.
+// Whether the target is a running store rather than a folder. The user must ask for a store
+// explicitly, so that a restore never goes to the default endpoints by accident.
 bool restores_into_store(const CLI::App& command) {
   const auto is_given = [&](const char* flag) { return command.count(flag) > 0; };
   if (is_given("--endpoints") || is_given("--abort")) return true;
@@ -296,7 +298,7 @@ void add_backup_command(CLI::App& app, int& exit_code) {
       return tools::follow_cluster(environment, *endpoints, *archive);
     };
     archive->dir = settings->file;
-    // An upload that is interrupted drops its parts.
+    // Catch signals during an upload, so that an interrupted upload can delete its parts.
     const auto signals = tools::bucket::is_url(settings->file) && settings->data.empty()
                              ? tools::Signals::kInterrupt
                              : tools::Signals::kEndProcess;

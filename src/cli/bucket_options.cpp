@@ -11,7 +11,7 @@
 namespace holdfast::cli {
 namespace {
 
-// Each flag replaces a variable, which tools::bucket::Settings reads.
+// Each flag overrides an environment variable that tools::bucket::Settings reads.
 struct BucketFlag {
   const char* name;
   const char* variable;
@@ -55,7 +55,7 @@ tools::Variables bucket_variables(const CLI::App& command) {
 
 }  // namespace
 
-// An empty variable in a script must not send the data to another server.
+// Empty values are rejected, so that an unset shell variable can't send data to the wrong server.
 void add_bucket_options(CLI::App& command) {
   const auto refuse_empty = [](const std::string& text) {
     return std::string(text.empty() ? "the value is empty" : "");

@@ -14,7 +14,7 @@ using Tool = std::function<int(tools::Environment&)>;
 
 // Adds the options for s3:// to a command.
 void add_bucket_options(CLI::App& command);
-// Returns the tool with these options, and with the process's variables for buckets.
+// Wraps `tool` so that it sees the command's --s3-* options and the bucket environment variables.
 Tool with_buckets(const CLI::App& command, Tool tool);
 
 }  // namespace holdfast::cli

@@ -14,8 +14,8 @@ namespace holdfast::cli {
 
 namespace {
 
-// An operator checks with sudo, but the service runs as the owner of the data folder, who may be
-// unable to read a secret or a key. Returns whether this process has become that user.
+// If run as root, switches to the owner of the data folder, and returns whether it did. The service
+// runs as that user, who may be unable to read a secret or key that root can read.
 bool become_owner_of(const std::string& folder) {
   struct stat status {};
   if (::geteuid() != 0 || ::stat(folder.c_str(), &status) != 0 || status.st_uid == 0) return false;

@@ -53,12 +53,12 @@ std::string roff_escaped(std::string_view text) {
   return escaped;
 }
 
-// The help has line breaks for a narrow column. Most of them mean nothing in the man page.
+// The help text is wrapped for a narrow column. The man page ignores most of these line breaks.
 void write_roff_text(const std::string& help, std::ostream& out) {
   std::istringstream lines(help);
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with("Exit code")) out << ".br\n";
-    // The prefix keeps a line that begins with a dot from being a request.
+    // The prefix \& keeps roff from reading a line that begins with a dot as a command.
     out << (line.empty() ? ".sp" : "\\&" + roff_escaped(line)) << "\n";
   }
 }
@@ -141,7 +141,7 @@ constexpr std::string_view kCompletionEnd = R"sh(  esac
 complete -o default -F _holdfast holdfast
 )sh";
 
-// The command that completes the value of an option. CLI11 shows a choice as TEXT:{one,other}.
+// Returns the bash code that completes an option's value. CLI11 writes choices as TEXT:{one,other}.
 std::string complete_value(const std::string& type) {
   if (type.starts_with("FILE") || type.starts_with("DIR")) return "";
   const std::size_t brace = type.find('{');
@@ -153,7 +153,8 @@ std::string complete_value(const std::string& type) {
   return "words='" + choices + "'; compopt +o default 2>/dev/null";
 }
 
-// Writes the cases of a command and of those below it, and adds the latter to `paths`.
+// Writes the `case` branches for a command and its subcommands, and adds the subcommands to
+// `paths`.
 void write_completion_cases(const CLI::App& command, const std::string& path, std::string& paths,
                             std::ostream& out) {
   std::string options, subcommands;

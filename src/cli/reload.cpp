@@ -13,7 +13,7 @@ namespace holdfast::cli {
 
 namespace {
 
-// The operator gets an answer at any log level.
+// Logs the outcome of a SIGHUP, regardless of the configured log level.
 void answer(spdlog::level::level_enum level, const std::string& text) {
   const auto logger = spdlog::default_logger()->clone("reload");
   logger->set_level(spdlog::level::info);
@@ -70,7 +70,7 @@ void Reload::reload(const server::ChangeOptions& change) {
     }
   }
   if (const auto error = node::check(next)) settings_.sources().refuse(*error);
-  // The node may be busy with reading its data, but the log changes at once.
+  // The logging settings are applied directly, because the node may still be loading its data.
   server::follow_log_settings(next, options_);
   change([changed, next](node::Options& to) {
     for (const config::Setting* row : changed) row->copy(next, to);

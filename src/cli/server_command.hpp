@@ -15,15 +15,15 @@ namespace holdfast::cli {
 // The settings of `holdfast server`. Errors are thrown as CLI::ValidationError.
 class ServerSettings {
  public:
-  // Adds them to `command` as its options.
+  // Adds the settings to `command` as options.
   explicit ServerSettings(CLI::App& command);
   ServerSettings(const ServerSettings&) = delete;
   ServerSettings& operator=(const ServerSettings&) = delete;
 
-  // Reads them from all sources, and checks that they fit together and with the data folder.
+  // Reads the settings from all sources, and checks them against each other and the data folder.
   // REQUIRES: the command line is parsed.
   node::Options read();
-  // Reads the file and the files of secrets again, and checks each value by itself.
+  // Rereads the configuration file and the secret files. Values are only checked individually.
   node::Options read_again();
   const Settings& sources() const { return settings_; }
   const std::vector<Settings::Note>& notes() const { return settings_.notes(); }
@@ -32,8 +32,8 @@ class ServerSettings {
   void read_values();
 
   node::Options options_;
-  ServerList members_;
-  std::uint64_t instance_ = 0;  // of --join
+  ServerList members_;          // the value of --join
+  std::uint64_t instance_ = 0;  // the value of --instance, or zero
   Settings settings_;
 };
 
@@ -52,9 +52,9 @@ class Reload {
   void report_new_warnings();
 
   ServerSettings& settings_;
-  node::Options options_;                     // as they were last applied
-  std::map<std::string, std::string> texts_;  // from which they were read
-  std::set<std::string> warnings_;            // that are in the log already
+  node::Options options_;                     // the options last applied
+  std::map<std::string, std::string> texts_;  // the raw values behind `options_`, by name
+  std::set<std::string> warnings_;            // the warnings already logged
 };
 
 // Examines the settings and the machine for `holdfast server --check`. Returns the exit code.

@@ -41,9 +41,9 @@ std::optional<std::string> own_cgroup(const Controller& controller, const std::s
   return std::nullopt;
 }
 
-// Version 2 has a limit in each folder, or the word "max". Version 1 reports the lowest limit of
-// the group and its parents, even of those that a container can't see. Above memory.high the
-// kernel stalls a process, which is no better for a node than its end.
+// cgroup v2 has a limit, or "max", in each folder. v1 also reports the lowest limit of the group
+// and its parents, even those that a container can't see. memory.high counts as a limit, because
+// above it the kernel stalls the process, which is as bad for a node as being killed.
 std::uint64_t memory_limit_in(const std::string& folder) {
   std::uint64_t lowest = kNoLimit;
   std::uint64_t bytes = 0;
@@ -69,7 +69,8 @@ std::uint64_t processor_limit_in(const std::string& folder) {
   return static_cast<std::uint64_t>((quota + period - 1) / period);
 }
 
-// The group `mounted` is visible in `folder`. In a container, that is often the process's own.
+// Returns the lowest limit of `group` and its visible parents. The cgroup `mounted` is mounted at
+// `folder`; in a container, it is often the process's own group.
 std::uint64_t limit_in_mount(const Controller& controller, const std::string& folder,
                              const std::string& mounted, std::string group) {
   if (mounted != "/") {

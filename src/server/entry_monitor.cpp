@@ -16,7 +16,7 @@ namespace holdfast::server {
 
 namespace {
 
-// A process takes about 20 MB of new memory in this time.
+// The monitor's polling interval. A process can grow by about 20 MB in this time.
 constexpr Duration kEntryLookInterval = std::chrono::milliseconds(20);
 constexpr Duration kCostlyTime = std::chrono::seconds(1);
 constexpr std::uint64_t kCostlyBytes = 32 << 20;
@@ -36,7 +36,7 @@ std::atomic<std::uint64_t> entry_in_execution = 0;
 std::array<struct sigaction, NSIG> earlier_actions;
 std::array<char, 64 << 10> handler_stack;  // the usual stack may have overflowed
 
-// Safe in a signal handler, and without free memory.
+// Safe to call in a signal handler, and allocates no memory.
 void name_fatal_entry(std::uint64_t entry, std::string_view cause) {
   std::array<char, 512> line;
   const auto written = fmt::format_to_n(
@@ -53,11 +53,12 @@ void on_fatal_signal(int number, siginfo_t* signal, void*) {
     name_fatal_entry(entry, std::ranges::find(kFatalSignals, number, &FatalSignal::number)->name);
   }
   ::sigaction(number, &earlier_actions[static_cast<std::size_t>(number)], nullptr);
-  // A fault happens again when this function returns. A signal that was sent must be sent again.
+  // Trigger the previous handler. A hardware fault recurs by itself on return, but a signal from
+  // kill() or abort() must be raised again.
   if (signal->si_code <= 0) static_cast<void>(::raise(number));
 }
 
-// Zero if it is not known. The file has the size of the address space, and then the resident size.
+// Reads the resident size, the second field of /proc/self/statm. Returns zero on failure.
 std::uint64_t read_resident_bytes(int statm) {
   std::array<char, 128> buffer;
   const ssize_t size = ::pread(statm, buffer.data(), buffer.size(), 0);
@@ -79,7 +80,7 @@ std::optional<std::string> CostlyEntries::look(Instant now, std::uint64_t entry,
     const std::uint64_t ended = std::exchange(entry_, entry);
     first_seen_ = now;
     bytes_before_ = last_bytes;
-    // Otherwise the last line could blame this entry for a later end of the process.
+    // Log that a reported entry has finished, so that it is not blamed for a later crash.
     if (std::exchange(reports_, 0) > 0) return fmt::format("log entry {} was executed", ended);
   }
   const Duration time = now - first_seen_;

@@ -16,8 +16,8 @@
 
 namespace holdfast::server {
 
-// Decides which log entries are reported while they are executed: those that take a second or
-// 32 MiB, and again whenever they have taken twice as much.
+// Decides when to report a log entry that is still executing: once it has taken a second or 32 MiB,
+// and again each time that amount doubles.
 class CostlyEntries {
  public:
   // To be called at short intervals. `entry` is being executed, or is zero. `resident_bytes` is the
@@ -25,26 +25,26 @@ class CostlyEntries {
   std::optional<std::string> look(Instant now, std::uint64_t entry, std::uint64_t resident_bytes);
 
  private:
-  std::uint64_t entry_ = 0;  // at the last look
+  std::uint64_t entry_ = 0;  // the entry at the previous look()
   Instant first_seen_;
-  std::uint64_t bytes_before_ = 0;  // at the last look before `entry_` was seen
+  std::uint64_t bytes_before_ = 0;  // the resident bytes just before `entry_` was first seen
   std::optional<std::uint64_t> last_bytes_;
-  int reports_ = 0;  // about `entry_`
+  int reports_ = 0;  // how often `entry_` has been reported
 };
 
-// Decides whether a node is busy: for a second, long requests have followed each other with hardly
-// a pause. A request is long if two looks see it.
+// Decides whether a node is busy, which means that it has executed long requests almost without a
+// pause for a second. A request is long if two consecutive calls of look() see it.
 class BusyMeter {
  public:
   // To be called at short intervals. Returns a line for the log when the node becomes busy, and
-  // whenever it has been so for twice as long.
+  // each time the busy period doubles.
   std::optional<std::string> look(Instant now, std::uint64_t entry, const kv::Activity::Seen& seen);
   const std::optional<health::Busy>& busy() const { return busy_; }
 
  private:
-  std::uint64_t request_ = 0;  // at the last look
+  std::uint64_t request_ = 0;  // the request at the previous look()
   std::optional<Instant> since_;
-  int short_looks_ = 0;  // since the last one that saw a long request
+  int short_looks_ = 0;  // calls of look() since one last saw a long request
   Duration reported_{};
   std::optional<health::Busy> busy_;
 };
@@ -75,7 +75,7 @@ class EntryMonitor {
   // memory.
   static void exit_if_executing(const std::exception& error);
 
-  kv::Activity& activity() { return activity_; }  // for the state machine
+  kv::Activity& activity() { return activity_; }  // the state machine records its work here
   std::optional<health::Busy> busy() const;       // may be called on any thread
 
  private:
@@ -83,7 +83,7 @@ class EntryMonitor {
 
   const std::function<void(const std::string&)> report_;
   kv::Activity activity_;
-  mutable std::mutex busy_mutex_;  // is never held during a report, which may block
+  mutable std::mutex busy_mutex_;  // never held while calling `report_`, which may block
   std::optional<health::Busy> busy_;
   std::mutex mutex_;
   std::condition_variable_any stopped_;

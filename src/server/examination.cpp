@@ -40,7 +40,7 @@ bool overlap(const tcp::endpoint& one, const tcp::endpoint& other) {
   return one == other || (one.port() == other.port() && (covers(one, other) || covers(other, one)));
 }
 
-// The addresses of a node that is running are in use by itself.
+// Tries to bind each address. If the node is running, addresses in use are assumed to be its own.
 void examine_addresses(const node::Options& options, bool is_running, Remarks& remarks) {
   asio::io_context io;
   std::vector<std::pair<std::string, tcp::endpoint>> bound;
@@ -68,8 +68,8 @@ void examine_addresses(const node::Options& options, bool is_running, Remarks& r
   }
 }
 
-// A node starts with a certificate that has expired, because a renewal mends that while it runs.
-// But nobody could connect, so `is_strict` counts that as a fault.
+// A node may start with an expired certificate, because it can be renewed at run time. But nobody
+// could connect until then, so with `is_strict` this is an error.
 void examine_certificates(const node::Options& options, bool is_strict, Remarks& remarks) {
   std::set<std::string> said;
   const auto say = [&](const std::string& text, bool is_fault) {
@@ -102,7 +102,8 @@ std::optional<std::string> fault_of_access(const fs::path& path) {
          ", which belongs to " + user_named(status.st_uid) + "; see chown and chmod";
 }
 
-// A start by root leaves files that the user of the service can't open.
+// Checks access to the data files. An earlier start as root may have left files that the service's
+// user can't open.
 std::optional<std::string> fault_of_files(const fs::path& folder) {
   std::error_code error;
   fs::path existing = fs::absolute(folder, error);

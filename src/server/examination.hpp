@@ -13,15 +13,15 @@ namespace holdfast::server {
 
 struct Remark {
   std::string text;                     // one line for the operator
-  std::optional<node::Exit> exit = {};  // with which a start would end; nullopt: only a warning
+  std::optional<node::Exit> exit = {};  // the exit code of a start; nullopt for a mere warning
 };
 
 // Examines the addresses, the certificates, the data folder and the memory. The node may be
 // running.
 std::vector<Remark> examine(const node::Options& options);
 
-// Returns why the first start of a node would fail, so that it leaves no data folder behind.
-// Returns nullopt if the folder was used before.
+// Returns why a node's first start would fail, so that the caller can exit before creating a data
+// folder. Returns nullopt if the folder was used before.
 std::optional<Remark> obstacle_to_first_start(const node::Options& options);
 
 // Whether a program listens at this address of this machine.

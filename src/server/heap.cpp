@@ -84,12 +84,12 @@ void return_free_memory() {
   mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096 is MALLCTL_ARENAS_ALL
 }
 
-// jemalloc fills one slab of each size at a time, the oldest that has room. So if all blocks of the
-// other sparse slabs are moved, these become free.
+// For each size class, jemalloc allocates from one slab at a time: the oldest with free space. So
+// reallocating the blocks of the other sparse slabs empties those slabs.
 void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move) {
   // The answer to experimental.utilization.query.
   struct Slab {
-    std::uintptr_t being_filled;  // the address of that slab
+    std::uintptr_t being_filled;  // the address of the slab that new allocations go to
     std::size_t free_blocks, blocks, bytes;
     std::size_t all_free_blocks, all_blocks;  // in all slabs for this size
   };
@@ -127,9 +127,9 @@ std::size_t MemoryMeter::used_bytes(Instant now) {
   return anonymous_resident_bytes();
 }
 
-// A sum over all threads takes tens of microseconds. So the last sum is corrected by what this
-// thread has allocated and freed since. Other threads free some of what this one allocates, which
-// is why a large correction needs a new sum, too.
+// Summing over all threads takes tens of microseconds, so the sum is cached and adjusted by this
+// thread's net allocations since. A large adjustment forces a new sum, because other threads may
+// have freed some of that memory.
 std::size_t MemoryMeter::jemalloc_bytes(Instant now) {
   constexpr Duration kSumAgeMax = std::chrono::milliseconds(20);
   constexpr std::int64_t kCorrectionMax = 1 << 20;

@@ -23,12 +23,12 @@ void return_free_memory_in_background();
 // Gives all free pages back to the system now.
 void return_free_memory();
 
-// Calls `move` while the thread allocates without its cache, which would hand out the blocks that
-// were just freed. The argument of `move` tells whether a block lies in a sparsely used slab.
+// For defragmentation: calls `move` with jemalloc's thread cache disabled, since the cache would
+// hand back the blocks just freed. `move` gets a predicate for blocks in sparsely used slabs.
 void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move);
 
-// The bytes that jemalloc has given out, those of the pages that contain them, and those of all its
-// resident pages. They are as old as the last sum of a MemoryMeter.
+// jemalloc's stats.allocated, stats.active (pages with allocations) and stats.resident, in bytes.
+// The values date from the last time that a MemoryMeter refreshed jemalloc's statistics.
 struct JemallocBytes {
   std::size_t allocated;
   std::size_t active;
@@ -36,15 +36,15 @@ struct JemallocBytes {
 };
 JemallocBytes jemalloc_totals();
 
-// Tells how much memory the process uses. The time for that does not depend on the size or the
-// shape of the heap. Only one thread at a time may call an object.
+// Measures the process's memory use, in a time that does not depend on the heap's size or
+// fragmentation. Not thread-safe.
 class MemoryMeter {
  public:
   // Returns the bytes that are allocated and not freed. With Allocator::kOther, which can't be
   // asked, returns the resident memory instead.
   //
-  // With jemalloc, the result includes all that the calling thread has done. The work of other
-  // threads may be missing for 20 ms. Most calls take only nanoseconds.
+  // With jemalloc, the calling thread's allocations are always included, while those of other
+  // threads may show up 20 ms late. Most calls take only nanoseconds.
   std::size_t used_bytes(Instant now);
   Allocator allocator() const { return allocator_; }
 
@@ -56,8 +56,8 @@ class MemoryMeter {
   std::int64_t sum_bytes_ = 0;
   Instant summed_at_;
   std::thread::id thread_;
-  // These point to jemalloc's counters of that thread. The balance is their difference at the time
-  // of the sum.
+  // These point to jemalloc's counters for `thread_`. `thread_balance_` is allocated minus freed at
+  // `summed_at_`.
   const std::uint64_t* thread_allocated_ = nullptr;
   const std::uint64_t* thread_freed_ = nullptr;
   std::uint64_t thread_balance_ = 0;

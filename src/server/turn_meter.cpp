@@ -12,7 +12,7 @@ void TurnMeter::read_clock(Instant now) {
   ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
   const Duration used = std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec / 1000);
   const auto thread = std::this_thread::get_id();
-  // The clocks of two threads can't be compared.
+  // Count no time if the thread has changed, because each thread has its own CPU clock.
   const Duration taken = thread == thread_ ? used - used_ : Duration();
   thread_ = thread;
   used_ = used;

@@ -11,9 +11,9 @@
 
 namespace holdfast::server {
 
-// Counts the turns and measures them in CPU time, which leaves out the waits for a core on a busy
-// machine. To read that time takes a system call, so it is read at most once a millisecond. The
-// longest turn may be too high by that much.
+// Counts event-loop turns and measures them in CPU time, which excludes waiting for a core. Reading
+// that clock takes a system call, so it is read at most once a millisecond. The longest turn may
+// therefore be overstated by a millisecond.
 class TurnMeter {
  public:
   // To be called after each turn, on the thread that ran it.
@@ -29,8 +29,8 @@ class TurnMeter {
   void read_clock(Instant now);
 
   Instant next_reading_;
-  std::thread::id thread_;  // of the last reading
-  Duration used_{};         // by that thread until then
+  std::thread::id thread_;  // the thread that last read its CPU clock
+  Duration used_{};         // the CPU time of `thread_` at that reading
   std::uint64_t turns_since_reading_ = 0;
   std::uint64_t turns_ = 0;
   Duration total_{};

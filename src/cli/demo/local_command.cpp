@@ -46,7 +46,7 @@ class Supervisor {
     ::sigemptyset(&stop_signals_);
     ::sigaddset(&stop_signals_, SIGINT);
     ::sigaddset(&stop_signals_, SIGTERM);
-    // Under nohup, the cluster outlives its terminal.
+    // SIGHUP stops the cluster unless it is ignored, as under nohup.
     struct sigaction hangup {};
     ::sigaction(SIGHUP, nullptr, &hangup);
     if (hangup.sa_handler != SIG_IGN) ::sigaddset(&stop_signals_, SIGHUP);
@@ -62,7 +62,8 @@ class Supervisor {
     auto report_at = Clock::now() + kSlowStart;
     while (!is_interrupted()) {
       notice_ends();
-      // A majority can serve, and it may be needed to repair the node that has failed.
+      // Give up only if no majority runs. A majority can serve, and may be needed to repair the
+      // failed node.
       if (2 * std::ssize(running_) <= servers_.count()) {
         std::cerr << "holdfast: the cluster could not start\n";
         has_failed_ = true;
@@ -95,13 +96,14 @@ class Supervisor {
   bool serves(int id) const {
     const auto status = client::ask_status(servers_.client_address(id), access_);
     if (status) return status->number("leader") != 0;
-    // With other users or with TLS, this process may not ask. It is enough that the node answers.
+    // ACL users or TLS may keep us from reading the status. A refusal still shows that the node is
+    // up.
     const resp::ErrorRow& error = resp::classify_error(status.error());
     return error.refuses_login() || error.code == resp::ErrorCode::kNoPermission ||
            status.error().contains("TLS");
   }
 
-  // At a later start, this only tells the shards each other's ports, which may have changed.
+  // Joins the shards into one store. On a restart, this only tells them each other's current ports.
   bool join_shards() const {
     if (servers_.shards() == 1) return true;
     const auto addresses_of = [this](int shard) {
@@ -229,7 +231,7 @@ class Supervisor {
     for (const int id : running_) {
       servers_.kill9(id);
       const int status = servers_.end_status(id);
-      // A server that has only just started does not catch SIGTERM yet.
+      // Death by SIGTERM is no failure: a server that has just started has no handler for it yet.
       const bool was_ended =
           WIFSIGNALED(status) && (WTERMSIG(status) == SIGTERM || WTERMSIG(status) == SIGKILL);
       if (status != 0 && !was_ended && !has_failed_) report_failure(id);
@@ -295,8 +297,8 @@ int run_local(LocalSettings& local) {
     throw CLI::ValidationError("--password-file", "a password can't have a zero byte here");
   }
   const auto folder = std::filesystem::absolute(local.folder).lexically_normal();
-  // A second instance also finds its ports in use, but the folder is the better explanation. A new
-  // folder is only made when the ports are free.
+  // An existing folder is locked before the ports are reserved, because a second instance then gets
+  // the clearer error. A new folder is created only after the ports turn out to be free.
   std::error_code unknown;
   auto lock = std::filesystem::exists(folder, unknown) ? lock_local_folder(folder) : nullptr;
   int stored = 0;

@@ -13,7 +13,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr int kDemoCounters = 64;
-constexpr int kDemoValues = 3000;  // so many that the slots need several steps
+constexpr int kDemoValues = 3000;  // enough for the slot move to take several steps
 constexpr std::size_t kDemoValueBytes = 100;
 
 std::vector<Address> shard_endpoints(const ChildServers& servers, int shard) {
@@ -24,7 +24,7 @@ std::vector<Address> shard_endpoints(const ChildServers& servers, int shard) {
   return addresses;
 }
 
-// Returns zero unless a node of the second shard leads, and some slots have arrived there.
+// Returns the id of shard 2's leader once it has received some keys, and zero until then.
 int receiving_leader(const ChildServers& servers) {
   for (int id = 1; id <= servers.count(); ++id) {
     if (servers.shard_of(id) != 2) continue;

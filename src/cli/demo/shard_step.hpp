@@ -7,8 +7,8 @@
 
 namespace holdfast::cli {
 
-// The demo's step with shards. `servers` are two clusters of three nodes that have not started. It
-// throws NotAsExpected if the store behaves differently than it says.
+// The demo step that adds a shard. `servers` are two clusters of three nodes, not yet started.
+// Throws NotAsExpected if the store does not behave as the demo describes.
 void add_shard_under_load(ChildServers& servers,
                           const std::function<void(const std::string&)>& say);
 

@@ -18,7 +18,7 @@ Address read_address(std::string_view text);
 // "1=HOST:PORT,2=HOST:PORT,…"
 std::map<NodeId, Address> read_cluster(std::string_view text);
 
-// The addresses at which nodes serve clients, and what URLs among them say about logging in.
+// The client addresses of nodes, with the login and TLS setting from any that were given as URLs.
 struct ServerList {
   std::vector<Address> addresses;
   std::string user;
@@ -31,14 +31,14 @@ struct ServerList {
 // redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/0].
 ServerList read_servers(std::string_view text);
 
-// A user or a password that a setting of its own has given.
+// A user name or password that comes from its own setting rather than from a URL.
 struct LoginPart {
   std::string& text;
   Source source;
 };
 
-// Replaces the user and the password by those of the URLs in `servers`, if `source`, from which the
-// URLs come, takes precedence.
+// Overwrites `user` and `password` with the login in the URLs of `servers`, if the URLs' `source`
+// takes precedence over theirs.
 void take_login(const ServerList& servers, Source source, LoginPart user, LoginPart password);
 
 }  // namespace holdfast::cli

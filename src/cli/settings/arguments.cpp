@@ -14,7 +14,7 @@ namespace holdfast::cli {
 
 namespace {
 
-// `read` returns the value as a text that CLI11 can't misread.
+// Makes `read` parse the option's value, and passes its result on to CLI11 in a canonical form.
 CLI::Option* read_with(CLI::Option* option,
                        std::function<std::string(const std::string&, Remarks&)> read) {
   const auto transform = [name = option->get_name(), read = std::move(read)](std::string& text) {
@@ -36,8 +36,8 @@ std::string suggest(const std::string& typed, const std::vector<std::string>& na
   return meant ? "; did you mean " + prefix + *meant + "?" : "";
 }
 
-// The word after a misspelled option, and the second word of a value without quotes, may belong to
-// a password. So only the names of options and commands are quoted.
+// Explains unexpected arguments without leaking a password, which could be the word after a
+// misspelled option, or the second word of an unquoted value.
 std::string explain_extras(const CLI::App& app) {
   const CLI::App* command = &app;
   while (command->remaining().empty() && !command->get_subcommands().empty()) {
@@ -68,7 +68,8 @@ std::string explain_extras(const CLI::App& app) {
          "blanks";
 }
 
-// CLI11 quotes a value that it can't convert. That may be a URL, if the value before it is missing.
+// Removes the login from a URL in an error message. CLI11 quotes values that it can't convert, and
+// an option whose value was forgotten may have consumed a URL.
 std::string without_login(std::string text) {
   const std::size_t scheme = text.find("://");
   const std::size_t at = text.rfind('@');

@@ -16,7 +16,7 @@ class Option;
 // Arguments that only the command line can give. They are read like the values of settings.
 namespace holdfast::cli {
 
-// These make the option read a whole number from `min` to `max`, or a path, and return it.
+// These make `option` parse a whole number from `min` to `max`, or a path. They return `option`.
 CLI::Option* as_number(CLI::Option* option, std::uint64_t min, std::uint64_t max);
 CLI::Option* as_path(CLI::Option* option);
 

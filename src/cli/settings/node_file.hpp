@@ -10,8 +10,9 @@
 
 namespace holdfast::cli {
 
-// The configuration file of a server, as a tool reads it: without variables, and only the settings
-// that the tool needs, because its user may be unable to read the files that the others name.
+// Reads a server's configuration file for a tool, ignoring environment variables. Only the
+// requested settings are read, because other settings may name files that the tool's user can't
+// open.
 // Errors are thrown as CLI::ValidationError.
 class NodeFile {
  public:
@@ -19,7 +20,7 @@ class NodeFile {
   NodeFile(const NodeFile&) = delete;
   NodeFile& operator=(const NodeFile&) = delete;
 
-  // The result has these settings and those of earlier calls, and the defaults of all others.
+  // Reads the named settings. The result also has those from earlier calls, and otherwise defaults.
   const config::Options& read(std::initializer_list<const char*> names);
 
  private:

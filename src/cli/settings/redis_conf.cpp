@@ -29,13 +29,13 @@ struct Directive {
   std::vector<std::string> words;
   bool is_taken = false;
   std::string note = {};
-  bool is_harmless = false;  // the note asks for nothing, and clients will see no difference
+  bool is_harmless = false;  // the note needs no action, and clients will see no difference
 
   std::string value() const { return fmt::to_string(fmt::join(words, " ")); }
 };
 
-// Redis counts a relative path from its working folder, which is not known here. As in Redis, a
-// pattern may match nothing.
+// Redis resolves a relative path against its working directory, which is unknown here. So this
+// tries the including file's directory, and then ours. As in Redis, a pattern may match nothing.
 std::vector<std::string> included_files(const std::string& pattern, const std::string& includer) {
   const std::string beside = std::filesystem::path(includer).parent_path() / pattern;
   for (const std::string& tried : {beside, pattern}) {
@@ -83,7 +83,7 @@ std::string as_toml_string(std::string_view text) {
   return quoted + '"';
 }
 
-// The values of Redis that have another word here, or only a near one.
+// Values of Redis settings that Holdfast spells differently or only approximates.
 struct OtherValue {
   std::string_view name;
   std::string_view theirs;
@@ -97,14 +97,15 @@ constexpr OtherValue kOtherValues[] = {
     {"enable-debug-command", "local", "no"},
 };
 
-// These have advice, but it only says why a node needs none of them.
+// Redis settings that Holdfast does not need. Their notes count as harmless, because their
+// advice_for_redis_setting() only explains why.
 constexpr std::string_view kNeedless[] = {
     "save",    "appendonly", "appendfsync",           "daemonize",
     "pidfile", "supervised", "min-replicas-to-write", "min-replicas-max-lag",
 };
 
-// Values pass through the rows of the settings, which read them as Redis does. A file of Holdfast
-// would read some of them differently, such as "1g".
+// Values are parsed by config::Setting, which follows Redis's syntax, and are then formatted anew.
+// If copied verbatim, values such as "1g" would mean something else in Holdfast's file.
 class RedisConf {
  public:
   explicit RedisConf(const std::string& path) {
@@ -143,7 +144,8 @@ class RedisConf {
     result_.mistakes.push_back(about(directive, "the value is left out: " + reason));
   }
 
-  // Returns the last line with this name, which is the one that counts, or null.
+  // Marks all lines with this name as handled. Returns the last one, which Redis would use, or
+  // null.
   Directive* take(std::string_view name) {
     Directive* last = nullptr;
     for (Directive& directive : directives_) {
@@ -160,7 +162,7 @@ class RedisConf {
     if (!port) refuse(*directive, "it is no port");
     return port.value_or(usual);
   }
-  // Takes the lines that have no effect in this Redis.
+  // Drops the lines that begin with `prefix`, which have no effect without the setting `missing`.
   void skip(std::string_view prefix, std::string_view missing) {
     for (Directive& directive : directives_) {
       if (!directive.name.starts_with(prefix) || std::exchange(directive.is_taken, true)) continue;
@@ -244,7 +246,8 @@ class RedisConf {
     if (announced != listen) set("advertise", announced.to_string(), host);
   }
 
-  // The node does not start without that file, so it is never open by mistake.
+  // Replaces `requirepass` with a password file that the user must create. The node does not start
+  // without that file, so it can't run unprotected by mistake.
   void translate_password() {
     constexpr std::string_view kFile = "/etc/holdfast/password";
     Directive* password = take("requirepass");
@@ -284,7 +287,7 @@ class RedisConf {
 
   std::vector<Directive> directives_;
   config::Options options_;
-  std::map<const config::Setting*, std::string> lines_;  // in the order of the table
+  std::map<const config::Setting*, std::string> lines_;  // in the order of config::settings()
   RedisTranslation result_;
 };
 

@@ -5,10 +5,10 @@
 
 namespace holdfast::cli {
 
-// None of these texts has a password.
+// The result of translate_redis_conf(). It never contains a password.
 struct RedisTranslation {
-  std::string toml;                // the configuration file of one node
-  std::vector<std::string> notes;  // on the lines without an exact counterpart; harmless ones last
+  std::string toml;                   // the configuration file of one node
+  std::vector<std::string> notes;     // about lines with no exact equivalent; harmless ones last
   std::vector<std::string> mistakes;  // values that Holdfast refuses
 };
 

@@ -39,7 +39,7 @@ std::string amount_as_text(const config::Setting& row, std::uint64_t amount) {
   return row.type == Type::kNumber ? std::to_string(amount) : size_as_text(amount);
 }
 
-// Returns a number, bytes or microseconds.
+// Returns a plain number, a size in bytes or a time in microseconds, depending on `row.type`.
 std::uint64_t read_amount(const config::Setting& row, std::string_view text, Remarks& remarks) {
   const auto min = static_cast<std::uint64_t>(std::max<std::int64_t>(row.min, 0));
   if (row.type == Type::kNumber) {
@@ -64,7 +64,7 @@ std::uint64_t read_mode(std::string_view text, std::uint64_t max) {
   throw BadValue(shown(text) + " is not a set of permissions in octal, such as 700 or 770");
 }
 
-// People write values more freely than CONFIG SET takes them.
+// Parses a value from a flag, variable or file, which allow a more lenient syntax than CONFIG SET.
 void read_row(const config::Setting& row, const Given& given, Remarks& remarks,
               config::Options& options, ServerList& members) {
   std::string text = given.text;
@@ -102,7 +102,7 @@ void read_row(const config::Setting& row, const Given& given, Remarks& remarks,
       *std::get<std::vector<Address>*>(row.in(options)) = members.addresses;
       return;
     case Type::kList:
-      // CONFIG SET takes these limits without commas between the classes of clients.
+      // row.parse() expects CONFIG SET's syntax, with spaces between the client classes.
       if (std::holds_alternative<config::OutputLimits*>(row.in(options))) {
         std::ranges::replace(text, ',', ' ');
       }

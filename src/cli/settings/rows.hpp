@@ -13,7 +13,7 @@ namespace holdfast::cli {
 // to `members`. REQUIRES: both outlive `settings`.
 void add_rows(Settings& settings, config::Options& options, ServerList& members);
 
-// These describe a row as people write its values. Each is empty if there is nothing to say.
+// These describe a setting's values for the help and the docs. They return "" if not applicable.
 std::string form_of(const config::Setting& row);  // "SIZE" or "voter|learner"
 std::string default_of(const config::Setting& row, const config::Options& defaults);
 std::string range_of(const config::Setting& row);  // "from 1mb to 1gb"

@@ -24,7 +24,7 @@ bool is_utf8(std::string_view text) {
   return following == 0;
 }
 
-// Returns an empty text if nothing is odd.
+// Describes a likely mistake in the secret, such as an invisible character. Empty if there is none.
 std::string_view oddity_of(std::string_view secret, SecretKind kind) {
   if (secret.starts_with(kByteOrderMark)) return "begins with an invisible byte order mark (BOM)";
   if (is_utf16(secret)) return "is saved as UTF-16, with invisible bytes, and not as UTF-8";
@@ -48,7 +48,8 @@ std::string_view oddity_of(std::string_view secret, SecretKind kind) {
 std::string read_secret_file(const std::string& path) {
   auto secret = read_small_file(path);
   if (!secret) {
-    // Somebody may have given the secret itself instead of a path.
+    // Quote the value only if it looks like a path, because the user may have given the secret
+    // itself.
     const bool is_path = path.starts_with('/') || path.starts_with('.');
     throw BadValue("can't read " + (is_path ? path : "the file that it names") + ": " +
                    secret.error());

@@ -14,9 +14,9 @@ enum class SecretKind : std::uint8_t { kPassword, kKey };
 // A file with a secret, which each reload reads again.
 class SecretFile {
  public:
-  // Returns the bytes of the file without the line breaks at its end. Throws BadValue if it can't
-  // be read or is empty. If the last call has read the same path, that secret stays instead: it may
-  // have come from a pipe, or from a file that was removed after the start.
+  // Returns the file's contents without trailing line breaks. Throws BadValue if the file is
+  // unreadable or empty, unless the last call read the same path. In that case the old secret is
+  // kept, because it may have come from a pipe or from a file that was removed after startup.
   const std::string& read(const std::string& path, Remarks& remarks);
 
  private:

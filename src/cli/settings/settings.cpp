@@ -12,8 +12,8 @@ namespace holdfast::cli {
 
 namespace {
 
-// A file of variables that was saved on Windows or given to `docker --env-file` leaves line ends
-// and quotes in their values.
+// Strips surrounding whitespace and quotes. They remain in a variable's value if its env file was
+// saved on Windows or passed to `docker --env-file`.
 std::string_view without_wrapping(std::string_view value) {
   value = without_edge_blanks(value);
   const bool is_quoted = value.size() >= 2 && value.front() == value.back() &&
@@ -120,7 +120,7 @@ void Settings::add_other_name(const std::string& name, const std::string& other)
   if (setting.option == nullptr) return;
   setting.other_option = command_.add_option("--" + other, CLI::callback_t(), "")->group("");
   setting.other_option->excludes(setting.option);
-  // CLI11 would name the hidden flag in the help of the other one.
+  // Make the exclusion one-way, or CLI11 would mention the hidden alias in the main flag's help.
   setting.option->remove_excludes(setting.other_option);
 }
 
@@ -150,7 +150,7 @@ void Settings::collect() {
   const Given* config = winner("config").second;
   if (config == nullptr) return;
   read("config");  // throws if the path is not valid
-  notes_.clear();  // read() repeats the remarks
+  notes_.clear();  // the later read() of all settings adds these notes again
   Remarks unused;
   collect_file(read_path(config->text, {}, unused));
 }
@@ -160,7 +160,8 @@ void Settings::collect_file(const std::string& path) {
     const std::filesystem::path folder = std::filesystem::path(path).parent_path();
     for (const FileEntry& entry : read_config_file(path, file_names())) {
       if (!entry.mistake.empty()) {
-        // Releases started with any table if the flag took its place.
+        // Only warn if a flag overrides the malformed table, because earlier releases accepted
+        // that.
         if (!is_given(entry.name, Source::kFlag)) throw BadValue(entry.mistake);
         warn(entry.mistake + ". Until then, all lines below [cluster] are ignored");
         continue;
@@ -265,7 +266,8 @@ std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::st
   for (const Setting& setting : settings_) {
     if (setting.stands_for != name || setting.given.empty()) continue;
     const Given& given = setting.given.rbegin()->second;
-    // HOLDFAST_PASSWORD may be set for clients, so a secret's file wins against it, as released.
+    // NAME-file from any source beats a secret in a variable, as in earlier releases, because
+    // HOLDFAST_PASSWORD may have been set for clients.
     const bool is_free = best.second == nullptr ||
                          (best.first->is_secret && best.second->source == Source::kVariable);
     if (is_free || given.source >= best.second->source) best = {&setting, &given};

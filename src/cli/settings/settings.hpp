@@ -17,12 +17,12 @@ class Option;
 
 namespace holdfast::cli {
 
-// The settings of one command. Each is an option of the command, has a HOLDFAST_… variable, and may
-// stand in a configuration file. The flag takes precedence over the variable, and that over the
-// file. CLI11 only collects the flags' texts; this class reads the values of all sources alike.
+// The settings of one command. Each can be given as a flag, as a HOLDFAST_… variable or in a
+// configuration file, in that order of precedence. CLI11 only collects the flags' raw text; this
+// class parses the values of all sources in the same way.
 //
-// Names have no dashes in front. What a function takes by reference must outlive the call of
-// read(). Errors are thrown as CLI::ValidationError, and name the flag, the variable or the line.
+// Names have no leading dashes. Output variables passed by reference must outlive read(). Errors
+// are thrown as CLI::ValidationError, and name the flag, the variable or the line.
 class Settings {
  public:
   // Stores a value, or throws BadValue.
@@ -46,32 +46,32 @@ class Settings {
   CLI::Option* add_text(const std::string& name, const std::string& help, std::string& text);
   void add_path(const std::string& name, const std::string& type, const std::string& help,
                 std::string& path);
-  // Adds two ways to give one secret: NAME and NAME-file. If one source has both, the file counts.
-  // If `help` is empty, NAME is only a variable.
+  // Adds two ways to give one secret: NAME and NAME-file. If one source has both, NAME-file wins.
+  // If `help` is empty, NAME exists only as an environment variable.
   void add_secret(const std::string& name, SecretKind kind, const std::string& help,
                   const std::string& file_help, std::string& secret);
   // Adds a setting that only the file can have.
   void add_key(const std::string& name, Reader reader);
-  // Gives a setting a second flag and key, which --help does not show, but no second variable.
+  // Adds an alias that works as a flag and in the file, but not as a variable. --help hides it.
   void add_other_name(const std::string& name, const std::string& other);
-  // The settings that are added next stand below this heading in --help.
+  // Settings that are added after this call appear under `heading` in --help.
   void begin_group(const std::string& heading);
 
-  // Finds the text of each setting, also in the file that the setting `config` names, if there is
-  // one. Each call begins afresh. REQUIRES: the command line is parsed.
+  // Gathers each setting's raw text from the flags, the variables and the --config file, discarding
+  // earlier results. REQUIRES: the command line is parsed.
   void collect();
-  // Finds the texts in this file alone.
+  // Like collect(), but only from this configuration file.
   void collect_file(const std::string& path);
   // Lets a setting come from the file or its default instead of its variable, and notes the reason.
   void ignore_variable(const std::string& name, const std::string& reason);
   // Passes each text to its reader. REQUIRES: collect() was called.
   void read();
-  // Passes the text that counts for one setting to its reader, if there is one.
+  // Like read(), for one setting. Does nothing if the setting is not given.
   void read(const std::string& name);
 
-  // The text that counts for each setting that is given.
+  // Returns the effective raw text of each setting that is given, by name.
   std::map<std::string, std::string> texts() const;
-  // The texts of all sources that have a setting. The one that counts comes last.
+  // Returns a setting's text from each source that has it, highest precedence last.
   std::vector<Given> all_given(const std::string& name) const;
   // The keys of the file over which a flag or a variable takes precedence.
   std::vector<std::string> ignored_in_file() const;
@@ -79,15 +79,15 @@ class Settings {
   const std::vector<std::string>& files() const { return files_; }
   // Whether this source has the setting, even if another one takes precedence.
   bool is_given(const std::string& name, Source source) const;
-  // The source that counts. For a secret, `name` stands for both of its forms.
+  // Returns the source of the effective value. For a secret, `name` also covers NAME-file.
   Source source_of(const std::string& name) const;
   // Notes each variable whose name is almost that of a setting.
   void note_misspelled_variables();
   void warn(std::string text) { notes_.push_back({true, std::move(text)}); }
   // These notes tell the user how the settings were read.
   const std::vector<Note>& notes() const { return notes_; }
-  // Throws an error about settings that don't fit together. `text` names them as flags, so the
-  // message adds where those come from that were no flags.
+  // Throws an error about conflicting settings. `text` refers to them as flags, so the message adds
+  // the real origin of any that came from a variable or the file.
   [[noreturn]] void refuse(const std::string& text) const;
 
  private:
@@ -100,13 +100,13 @@ class Settings {
     bool is_only_in_file = false;
     std::string other_name = {};
     CLI::Option* other_option = nullptr;
-    std::string stands_for;              // the name of the setting whose value it gives
-    std::map<Source, Given> given = {};  // by each source that has it
+    std::string stands_for;              // `name`, or NAME for a secret's NAME-file
+    std::map<Source, Given> given = {};  // the text from each source that has one
   };
 
   Setting& add_setting(const std::string& name, CLI::Option* option, Reader reader);
   Setting* find(const std::string& name);
-  // The setting and the text that count for `name`. Both are null if nothing is given.
+  // Returns the setting and the text with the highest precedence for `name`, or nulls if not given.
   std::pair<const Setting*, const Given*> winner(const std::string& name) const;
   std::vector<std::string> file_names() const;
   void read_one(const Setting& setting, const Given& given);

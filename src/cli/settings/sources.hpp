@@ -10,7 +10,7 @@
 
 namespace holdfast::cli {
 
-// A later one takes precedence over an earlier one.
+// The sources of a setting's value, from lowest to highest precedence.
 enum class Source : std::uint8_t { kDefault, kFile, kVariable, kFlag };
 
 // The text that somebody has given for a setting.
@@ -19,7 +19,7 @@ struct Given {
   Source source = Source::kDefault;
   std::string place = {};  // "--maxmemory", "HOLDFAST_MAXMEMORY" or "node.toml:3: maxmemory"
   FileEntry::Form form = FileEntry::Form::kText;
-  std::filesystem::path file_folder = {};  // of the configuration file, if it is the source
+  std::filesystem::path file_folder = {};  // the configuration file's folder, for kFile
 };
 
 // "max-clients" has the variable HOLDFAST_MAX_CLIENTS.

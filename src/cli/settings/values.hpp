@@ -24,15 +24,14 @@ using tools::time_as_text;
 
 // Returns the path that the text names, or throws BadValue.
 //
-// A leading ~, ~USER or $VARIABLE is expanded, unless the path as it is written holds data:
-// released versions took it literally. A relative path counts from the current folder. If nothing
-// is there, but in `file_folder`, the folder of the configuration file that has this text, that one
-// is used.
+// A leading ~, ~USER or $VARIABLE is expanded, unless the literal path holds data, because earlier
+// releases did not expand it. A relative path is resolved against the current directory, unless it
+// exists only in `file_folder`, the directory of the configuration file.
 std::string read_path(const std::string& text, const std::filesystem::path& file_folder,
                       Remarks& remarks);
 
-// Returns the one of `names` that somebody probably meant who typed `name`: one that is spelled
-// almost alike, or one that has this name in Redis.
+// Suggests an entry of `names` for the unknown `name`: one with a similar spelling, or the setting
+// that Redis calls `name`.
 std::optional<std::string> probably_meant(std::string_view name,
                                           const std::vector<std::string>& names);
 

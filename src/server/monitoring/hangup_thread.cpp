@@ -24,7 +24,7 @@ void HangupThread::block_signal() {
 }
 
 HangupThread::HangupThread(std::function<void()> hung_up) {
-  block_signal();  // the new thread inherits this
+  block_signal();  // the new thread inherits the signal mask
   thread_ = std::jthread([hung_up = std::move(hung_up)](const std::stop_token& stop) {
     const sigset_t signals = only_hangup();
     for (int number = 0; ::sigwait(&signals, &number) == 0 && !stop.stop_requested();) hung_up();

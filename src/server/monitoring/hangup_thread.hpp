@@ -9,7 +9,8 @@ namespace holdfast::server {
 // interrupts no system call of another thread.
 class HangupThread {
  public:
-  // Keeps the signal pending until an object waits for it. To be called before any thread starts.
+  // Blocks SIGHUP, so that it stays pending until a HangupThread exists. Call this before any
+  // thread starts.
   static void block_signal();
 
   explicit HangupThread(std::function<void()> hung_up);

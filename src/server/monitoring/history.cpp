@@ -16,7 +16,8 @@ namespace holdfast::server {
 namespace {
 
 constexpr Duration kHistorySpan = std::chrono::hours(1);
-// This is less than a second, so that samples which are about a second apart all count.
+// The minimum time between points. It is under a second, so that one sample a second is always
+// kept.
 constexpr Duration kPointPauseMin = std::chrono::milliseconds(900);
 constexpr Duration kStallMin = std::chrono::seconds(5);
 // The limit is for each kind, so that frequent snapshots do not push out an election.
@@ -31,7 +32,8 @@ const health::ShardFacts* row_of_shard(const health::Facts& facts, std::uint64_t
   return row == facts.shards.end() ? nullptr : &*row;
 }
 
-// A shard that is added learns of the older ones at the same time, which are not new.
+// Whether `shard` has just joined. When this node's own shard joins, the older shards also appear
+// for the first time, but don't count as new.
 bool is_new_shard(const health::Facts& before, const health::Facts& after, std::uint64_t shard) {
   if (before.shards.empty()) return shard > 1 && shard >= after.shard;
   return row_of_shard(before, shard) == nullptr;
@@ -51,7 +53,7 @@ void History::add(Instant at, std::uint64_t unix_ms, const health::Sample& sampl
            true);
     }
     compare_restore(*view_, sample);
-    // A node that catches up with the log for the first time sees changes that are long past.
+    // Skip these events during the initial catch-up, which replays changes that are long past.
     if (has_caught_up_) {
       compare_membership(*view_, sample.view);
       compare_shards(view_->own(), sample.view.own());
@@ -184,7 +186,8 @@ void History::compare_shard(const health::ShardFacts& before, const health::Shar
   }
 }
 
-// A move of a few slots may begin and end between two samples.
+// Also compares the shards' slot counts, because a small move may begin and end between two
+// samples.
 void History::compare_moves(const health::Facts& before, const health::Facts& after) {
   if (after.moves.slots != 0) {
     if (before.moves.slots == 0)

@@ -10,8 +10,9 @@
 
 namespace holdfast::server {
 
-// Keeps an hour of the page's charts and the last events, in memory. It finds the events by
-// comparing samples, so it may miss a state that is shorter than the pause between two of them.
+// Keeps an hour of chart data and the recent events for the status page, in memory. Events are
+// found by comparing consecutive samples, so a state that lasts less than their interval may be
+// missed.
 class History {
  public:
   // The rates are sums over the members, and the times are those of the slowest member.
@@ -31,9 +32,9 @@ class History {
     std::string text;
   };
 
-  // REQUIRES: `at` does not go back.
+  // REQUIRES: `at` never decreases.
   void add(Instant at, std::uint64_t unix_ms, const health::Sample& sample);
-  // Both begin with the oldest.
+  // Both lists are ordered oldest first.
   const std::deque<Point>& points() const { return points_; }
   const std::deque<Event>& events() const { return events_; }
 
@@ -51,9 +52,9 @@ class History {
 
   std::deque<Point> points_;
   std::deque<Event> events_;
-  Instant at_;  // of the newest sample
+  Instant at_;  // the time of the newest sample
   std::uint64_t unix_ms_ = 0;
-  std::optional<health::View> view_;  // of the sample before the one that is being added
+  std::optional<health::View> view_;  // during add(), the view of the previous sample
   std::uint64_t snapshots_ = 0;
   std::uint64_t led_term_ = 0;  // the last term whose leader was noted
   std::optional<Instant> majority_lost_at_;

@@ -23,13 +23,14 @@ constexpr std::string_view kPagePolicy =
     "'unsafe-inline'; connect-src 'self'; img-src data:; form-action 'none'; base-uri 'none'\r\n";
 constexpr int kGuardedRequestsMax = 16;
 constexpr std::ptrdiff_t kSlowCommandsMax = 32;
-// All nodes execute a long command at the same time, so a shorter one must not make them unready.
+// A busy node stays ready for this long. All nodes execute a long command at the same time, so they
+// would all become unready together.
 constexpr Duration kReadyBusyMax = std::chrono::seconds(10);
 
 constexpr const char* kStarting = "this node is reading its data, or joining its cluster";
 
-// A foreign web page can point its own host name at 127.0.0.1, and would then be a local client. So
-// only a request for an IP address or for localhost may do without a password.
+// Guards against DNS rebinding, where a web page points its own host name at 127.0.0.1 to pass as a
+// local client. Only requests for an IP address or localhost may omit the password.
 bool is_direct(const std::string& host_header) {
   const auto address = Address::parse(host_header);
   const std::string host = address ? address->host : host_header;
@@ -70,9 +71,10 @@ std::expected<std::string, std::string> HttpPort::open(const Address& address,
       fmt::format("{}://{}/", security ? "https" : "http",
                   Address{address.host, acceptor->local_endpoint().port()}.to_string());
   if (security) {
-    // A client without TLS is told in HTTP what is wrong.
+    // Accept plaintext connections, so that route() can answer with an HTTP error that asks for
+    // TLS.
     needs_tls_ = !std::exchange(security->allows_plaintext, true);
-    // Probes can't show a certificate, so the handshake demands none.
+    // Health probes can't present a client certificate, so the handshake does not require one.
     if (security->demand == tls::Demand::kRequired) {
       needs_certificate_ = needs_tls_;
       security->demand = tls::Demand::kOptional;
@@ -121,8 +123,9 @@ std::string HttpPort::silence_text() const {
                      sampler_.busy_for() / std::chrono::seconds(1));
 }
 
-// A restart helps only a node that hangs. One that reads its data, applies its log or has no
-// majority is alive. So is one that executes a request, which a restart would only repeat.
+// Fails only if the node hangs, because only then does a restart help. A node is alive while it
+// loads its data, applies its log, lacks a majority, or executes a long request, which a restart
+// would repeat.
 HttpResponse HttpPort::livez() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();

@@ -27,14 +27,15 @@ class HttpPort {
         surveyor_(io_, mailbox) {}
   ~HttpPort();
 
-  // Begins to serve, and returns the URL of the page. `security` is that of the port for clients.
+  // Starts serving, and returns the status page's URL. `security` is the client port's TLS setup.
   // The error is one line for the operator.
   [[nodiscard]] std::expected<std::string, std::string> open(const Address& address,
                                                              std::optional<Security> security);
 
  private:
-  // A route that needs a login. It runs on the node's thread, and only copies what it shows. Its
-  // result makes the JSON on the port's thread, and is null if the user lacks the rights.
+  // A GuardedRoute needs a login. It runs on the node's thread, and only copies the data to show.
+  // It returns a Document, which builds the JSON on the HTTP thread, or null if the user lacks
+  // permission.
   using Document = std::function<std::string()>;
   using GuardedRoute = Document (HttpPort::*)(const node::Node&, const kv::User&);
 
@@ -51,7 +52,7 @@ class HttpPort {
   HttpResponse events() const;
   Document slowlog(const node::Node& node, const kv::User& user);
   Document keys(const node::Node& node, const kv::User& user);
-  // `commands` names the rights in a refusal.
+  // `commands` names the commands that the user must be allowed to run, for the error message.
   void after_login(const HttpRequest& request, HttpServer::Respond respond, GuardedRoute show,
                    const char* commands);
 
@@ -61,8 +62,8 @@ class HttpPort {
   Sampler sampler_;
   Surveyor surveyor_;
   bool needs_tls_ = false;
-  bool needs_certificate_ = false;  // to see keys and clients
-  int guarded_requests_ = 0;        // that have no response yet
+  bool needs_certificate_ = false;  // routes that show keys or clients need a client certificate
+  int guarded_requests_ = 0;        // pending requests for a GuardedRoute
   std::optional<HttpServer> server_;
   std::thread thread_;
 };

@@ -15,7 +15,7 @@ struct HttpRequest {
   std::string path;           // without the query
   std::string host;           // the header Host
   std::string authorization;  // the header Authorization
-  std::string address;        // of the client, HOST:PORT
+  std::string address;        // the client's HOST:PORT
   bool is_encrypted = false;
   std::optional<std::string> certificate_name = {};  // if the client has shown a certificate
 };

@@ -21,7 +21,7 @@ constexpr std::size_t kRowsMax = 10;
 constexpr std::size_t kSubrowsMax = 5;
 constexpr std::size_t kShownNameBytesMax = 200;
 
-// Returns the key up to its first colon from `from` on, or an empty text if there is none.
+// Returns the key up to and including the first colon at or after `from`, or "" if there is none.
 std::string_view prefix_of(std::string_view key, std::size_t from) {
   const std::size_t colon = key.substr(0, kPrefixBytesMax).find(':', from);
   return key.substr(0, colon == std::string_view::npos ? 0 : colon + 1);
@@ -128,8 +128,8 @@ void KeySurvey::visit(Database& database, const kv::Entry& entry) {
   }
 }
 
-// A prefix gets a tally with its first key or never, so each tally is exact. A frequent prefix
-// comes early in a random order, and so finds room.
+// A prefix is tracked from its first key or not at all, so each tally is exact. Keys come in random
+// order, so a frequent prefix usually appears before kTalliesMax is reached.
 void KeySurvey::count_prefix(Database& database, std::string_view key, const Amount& amount) {
   const std::string_view prefix = prefix_of(key, 0);
   auto found = database.prefixes.find(prefix);
@@ -150,7 +150,7 @@ void KeySurvey::count_prefix(Database& database, std::string_view key, const Amo
 }
 
 KeyReport KeySurvey::report(const kv::StateMachine& machine, Instant now) const {
-  // Keys may have been added since the beginning, but only a finished visit has the share 1.
+  // Keep the share below 1 until the survey is done, even if keys were added since it began.
   const double share = static_cast<double>(keys_visited_) /
                        static_cast<double>(std::max(keys_expected_, keys_visited_) + 1);
   KeyReport report{.share = is_done() ? 1 : share,
@@ -184,7 +184,7 @@ void KeySurvey::report_prefixes(KeyReport& report) const {
     }
     KeyReport::Prefix prefix{database, std::string(text), tally->amount};
     for (const auto& [longer, amount] : tally->parts) {
-      // A part below a twentieth is most likely one of many, such as "user:17:".
+      // Skip sub-prefixes below 5% of their parent, which are probably ids such as "user:17:".
       if (amount.bytes * 20 < tally->amount.bytes || amount.keys == 1) continue;
       prefix.parts.push_back({database, longer, amount});
     }
@@ -194,7 +194,7 @@ void KeySurvey::report_prefixes(KeyReport& report) const {
   }
 }
 
-// `type` is that of a ranking by length, and empty for the ranking by bytes.
+// `type` is the keys' type (list or stream) for a ranking by length, and empty for one by bytes.
 std::vector<KeyReport::Key> KeySurvey::look_up(const kv::StateMachine& machine,
                                                const Ranking& ranking,
                                                std::string_view type) const {

@@ -32,26 +32,26 @@ struct KeyReport {
     std::uint32_t database = 0;
     std::string text;  // ends with a colon; empty for the keys that have no prefix
     Amount amount;
-    std::vector<Prefix> parts = {};  // the largest prefixes that end with the second colon
+    std::vector<Prefix> parts = {};  // the largest two-level prefixes, such as "a:b:"
   };
   struct Group {
     std::string name;
-    std::uint64_t lag = 0;  // entries not delivered yet; exact also where XINFO GROUPS has none
+    std::uint64_t lag = 0;  // undelivered entries; exact even if XINFO GROUPS reports nil
     std::uint64_t pending = 0;
     std::uint64_t consumers = 0;
   };
   struct Key {
     std::uint32_t database = 0;
-    std::string name;  // a long one is cut, and ends with an ellipsis
+    std::string name;  // a long name is truncated with an ellipsis
     std::string_view type;
     std::uint64_t bytes = 0;
-    std::optional<std::uint64_t> length = {};       // only among the longest lists and streams
+    std::optional<std::uint64_t> length = {};       // set only in `lists` and `streams`
     std::optional<std::uint64_t> group_count = {};  // only for a user who may see the groups
-    std::vector<Group> groups = {};                 // those that lag most
+    std::vector<Group> groups = {};                 // the consumer groups that lag most
   };
 
-  double share = 0;            // of the keys that were visited; the amounts count only these
-  Duration age = {};           // since the visit began
+  double share = 0;            // the fraction of keys visited; amounts count only these keys
+  Duration age = {};           // the time since the survey began
   bool is_restricted = false;  // the user's rights have hidden a key or a database
   std::vector<Prefix> prefixes = {};
   Amount others = {};  // the keys of all prefixes that are not listed
@@ -60,12 +60,12 @@ struct KeyReport {
   std::vector<Key> streams = {};
 };
 
-// One visit of all keys, in small steps between which the keys may change. It goes slot by slot, so
-// the keys that it has seen so far are a random sample, except for those with a hash tag.
+// One incremental scan of all keys, which may change between its steps. It goes slot by slot, so
+// the keys seen so far are a random sample, except for keys with a hash tag.
 //
-// It learns only what its user could learn by commands: SELECT decides on a database, MEMORY USAGE
-// on a key, LLEN and XLEN on a length, and XINFO GROUPS on the groups. Its memory is limited, and
-// a visit does not count as a use of a key in a cache.
+// It respects the user's ACL: a database needs permission for SELECT, a key for MEMORY USAGE, a
+// length for LLEN or XLEN, and consumer groups for XINFO GROUPS. Its memory is bounded, and
+// visiting a key does not count as an access for eviction.
 class KeySurvey {
  public:
   // REQUIRES: the user may run SCAN, which lists all names whatever the user's key patterns are.
@@ -75,7 +75,8 @@ class KeySurvey {
   Instant began() const { return began_; }
   // Visits up to about a hundred keys. REQUIRES: !is_done().
   void advance(const kv::StateMachine& machine);
-  // The sizes, lengths and groups of the listed keys are the present ones.
+  // The sizes, lengths and consumer groups of the listed keys are looked up again, so they are
+  // current.
   KeyReport report(const kv::StateMachine& machine, Instant now) const;
 
  private:
@@ -88,7 +89,7 @@ class KeySurvey {
     std::uint32_t number = 0;
     std::map<std::string, Tally, std::less<>> prefixes = {};
   };
-  // The keys with the highest measures so far, the highest first.
+  // The top keys so far by some measure (bytes or length), highest first.
   struct Ranking {
     struct Place {
       std::uint64_t measure;
@@ -119,13 +120,13 @@ class KeySurvey {
   std::uint64_t keys_visited_ = 0;
   bool is_restricted_ = false;
   std::size_t prefix_count_ = 0;  // in all databases
-  Amount untallied_;              // the keys whose prefixes found no room
+  Amount untallied_;              // keys whose prefix came after kTalliesMax was reached
   Ranking largest_;
   Ranking lists_;
   Ranking streams_;
 };
 
-// Whether the user may run the command, whose arguments may be missing.
+// Whether the user may run the command. `words` need not include all its arguments.
 // REQUIRES: the words begin with the name of a command.
 bool may_run(const kv::User& user, std::initializer_list<std::string_view> words);
 

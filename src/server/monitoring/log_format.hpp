@@ -7,7 +7,7 @@ namespace holdfast::server {
 // Makes spdlog's default logger follow --log-level and --log-format, and name the node in each
 // line.
 void apply_log_settings(const node::Options& options);
-// The same for those of the two that have changed. May be called while other threads log.
+// Like apply_log_settings(), for changed settings only. May be called while other threads log.
 void follow_log_settings(const node::Options& options, const node::Options& before);
 
 }  // namespace holdfast::server

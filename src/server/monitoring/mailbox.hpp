@@ -12,14 +12,14 @@ class Node;
 
 namespace holdfast::server {
 
-// Lets other threads run tasks on the node's thread. There is no node while the server reads its
-// data or joins its cluster again; tasks then wait for the next one.
+// Lets other threads run tasks on the node's thread. No Node exists while the server loads its data
+// or rejoins its cluster, so tasks are queued until one does.
 class Mailbox {
  public:
   using Task = std::function<void(node::Node&)>;
 
-  // The tasks go to this node, in its event loop, for as long as the object lives.
-  // REQUIRES: the loop does not run after that.
+  // While an Opening exists, the mailbox's tasks run on `node` in `loop`. REQUIRES: the loop does
+  // not run after the Opening is destroyed.
   class Opening {
    public:
     Opening(Mailbox& mailbox, asio::any_io_executor loop, node::Node& node);
@@ -32,7 +32,7 @@ class Mailbox {
   };
 
   void post(Task task);
-  // Since when there is a node; Instant::max() if there is none.
+  // Returns when the current Opening was created, or Instant::max() if there is none.
   Instant open_since() const;
 
  private:

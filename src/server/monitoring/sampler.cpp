@@ -14,7 +14,7 @@ constexpr Duration kSamplePause = std::chrono::milliseconds(25);
 // Without requests, a sample is still taken this often, for the history and so that a node that
 // hangs is noticed.
 constexpr Duration kIdleSamplePause = std::chrono::seconds(1);
-// Kubernetes gives a probe one second by default.
+// The maximum wait for a sample. It is below the default timeout of a Kubernetes probe, one second.
 constexpr Duration kSampleWaitMax = std::chrono::milliseconds(500);
 
 }  // namespace

@@ -19,12 +19,13 @@ class Sampler {
   // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.
   Sampler(asio::io_context& io, Mailbox& mailbox);
 
-  // Calls `then` when newest() was taken after this call. If the node starts or is busy, calls it
-  // without that, after half a second at most.
+  // Calls `then` once newest() is a sample taken after this call. If the node is starting or busy,
+  // `then` is called without a new sample, within half a second.
   void refresh(std::function<void()> then);
   // Null while the node starts.
   const health::Sample* newest() const;
-  // How long the node's thread has not answered. Zero while the node starts, however long that is.
+  // How long the node's thread has left a request unanswered. Always zero while the node is
+  // starting.
   Duration busy_for() const;
   const History& history() const { return history_; }
 

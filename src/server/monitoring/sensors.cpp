@@ -29,8 +29,9 @@ std::uint64_t bytes_of_pages(long pages) {
   return static_cast<std::uint64_t>(std::max(pages, 0L) * ::sysconf(_SC_PAGESIZE));
 }
 
-// Processes under a limit share it only within one control group. All containers call their group
-// "/", but they have different host names. The result is exact as a number in JavaScript.
+// Returns an id shared by processes that compete for the same memory: those of a machine, or with
+// `has_limit` those of a cgroup. The host name is included because every container sees its cgroup
+// as "/". The id has 32 bits, so that JavaScript can represent it exactly.
 std::uint64_t machine_id(bool has_limit) {
   const auto text_of = [](const char* path) {
     std::string text;
@@ -44,10 +45,10 @@ std::uint64_t machine_id(bool has_limit) {
 
 struct FolderSpace {
   std::uint64_t lasting = 0;
-  std::uint64_t temporary = 0;  // of the log's spare files, and of an unfinished snapshot
+  std::uint64_t temporary = 0;  // bytes in spare log files and an unfinished snapshot
 };
 
-// Files may be deleted meanwhile.
+// Errors are ignored, because files may be deleted during the scan.
 void add_files_in(const std::string& folder, FolderSpace& space) {
   std::error_code error;
   for (std::filesystem::directory_iterator file(folder, error);
@@ -130,7 +131,8 @@ void Sensors::measure() {
   const std::lock_guard lock(mutex_);
   host_.disk.lost_writes = std::move(lost_writes);
   host_.disk.size_bytes = is_known ? space.size : 0;
-  // The free space must hold the next snapshot, so it does not fall while that is written.
+  // Temporary files count as free, because the free space is what must hold the next snapshot. The
+  // value thus does not drop while a snapshot is being written.
   host_.disk.free_bytes = is_known ? std::min(space.size, space.free + files.temporary) : 0;
   host_.folder_bytes = files.lasting;
   host_.resident_bytes = bytes_of_pages(resident_pages);

@@ -17,9 +17,8 @@ class SyncTimes {
  public:
   void begin(Instant now) { running_since_ = now; }
   void end(Instant now);
-  // Sets the fields that are about syncs. The median is that of the last 63 syncs, but only of
-  // those in the last minute, and of at least three. So a single long sync does not make a disk
-  // slow.
+  // Fills in the sync fields of `host`. The median covers up to 63 syncs from the last minute. It
+  // needs at least three, so that one long sync does not mark the disk as slow.
   void describe(Instant now, health::Host& host) const;
 
  private:
@@ -38,7 +37,7 @@ class SyncTimes {
 // once a second, because a file system may take long to answer. All functions are thread-safe.
 class Sensors {
  public:
-  // `memory_limit` is that of the control group.
+  // `memory_limit` is the cgroup's limit in bytes.
   Sensors(std::string data_folder, std::optional<std::uint64_t> memory_limit);
 
   health::Host read() const;
@@ -46,7 +45,7 @@ class Sensors {
   void measure();
   void sync_begins();
   void sync_ends();
-  // New connections use the certificate of this context.
+  // Records the certificate that new connections use.
   void set_certificate(const tls::Context& context);
   // See node::Environment. The record is in the file `backups` of the data folder.
   void keep_backup_record(const std::string& line);

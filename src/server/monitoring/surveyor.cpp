@@ -12,7 +12,8 @@ namespace {
 
 constexpr Duration kSurveyStep = std::chrono::microseconds(250);
 constexpr int kPausePerStep = 9;
-// The time of a step includes that in which the thread did not run, so the pause needs a limit.
+// The pause is a multiple of the step's wall time. It is capped, because the thread may have been
+// descheduled during the step.
 constexpr Duration kSurveyPauseMax = std::chrono::milliseconds(100);
 constexpr Duration kSurveyRestMin = std::chrono::seconds(2);
 constexpr int kRestPerSurvey = 4;

@@ -18,13 +18,14 @@ class Surveyor {
   // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.
   Surveyor(asio::io_context& io, Mailbox& mailbox) : io_(io), mailbox_(mailbox) {}
 
-  // Reports the last whole survey for this user's rights, or else the first one so far.
+  // Reports the last finished survey for this user's permissions, or the running one if none has
+  // finished.
   // REQUIRES: this is called in a task of the mailbox, and the user may run SCAN.
   KeyReport report(const kv::StateMachine& machine, const kv::User& user);
 
  private:
   struct Viewer {
-    std::vector<std::string> rules;  // of the user
+    std::vector<std::string> rules;  // the user's ACL rules
     Instant asked_at = {};
     Instant rests_until = {};
     std::optional<KeySurvey> running = {};

@@ -11,8 +11,9 @@ Arrivals::Watch::Watch(Arrivals& arrivals, int socket, Of kind, std::function<vo
                                                             : Poller::Interest::kHangUp));
 }
 
-// The portions are small, so that the time limit of a turn covers the node's work on them. But a
-// waiting handler may bring a connection that another thread has accepted, and must run first.
+// Delivers in small batches, so that the node's work counts against the time limit of the
+// event-loop turn. Pending handlers must run first, because one may bring a connection that another
+// thread accepted.
 void Arrivals::add(Receiver& receiver, std::string_view bytes) {
   constexpr std::size_t kPortionInputs = 32, kPortionBytes = 16 << 10;
   inputs_.push_back({&receiver, bytes_.size(), bytes.size()});

@@ -9,12 +9,12 @@
 
 namespace holdfast::server {
 
-// Makes sure that the node learns of a client's close before any request that has arrived after it.
-// The order of epoll's events does not show that: a close may lie behind unread input, or happen
-// between epoll_wait() and a read. So input is first read, then the kernel is asked for closes, and
-// only then the node gets the input. Several reads share that system call.
+// Ensures that the node learns of a closed connection before any request that arrived after the
+// close. epoll's event order is not enough: a close may be queued behind unread input, or happen
+// between epoll_wait() and a read. So input is buffered, then the kernel is polled for closes, and
+// only then is the input delivered. Several reads share one such poll.
 //
-// REQUIRES: all calls come from the node's turns.
+// REQUIRES: all calls come from the node's event loop.
 class Arrivals {
  public:
   // Calls a function when the other side has closed a socket, or when a listening one has a new
@@ -41,16 +41,16 @@ class Arrivals {
 
   // Calls the functions of all watches whose events have happened by now.
   void report_closes() { closes_.report_new(); }
-  // Keeps bytes that were just read. REQUIRES: the receiver lives until the next deliver().
+  // Buffers bytes that were just read. REQUIRES: the receiver lives until the next deliver().
   void add(Receiver& receiver, std::string_view bytes);
-  // Reports the closes, and then hands over all bytes.
+  // Reports the closed connections, and then delivers all buffered input.
   void deliver();
-  // Hands over the bytes of this receiver at once.
+  // Delivers this receiver's buffered input immediately.
   void deliver_to(Receiver& receiver);
 
  private:
   struct Input {
-    Receiver* receiver = nullptr;  // null after it has got the bytes
+    Receiver* receiver = nullptr;  // null once the bytes are delivered
     std::size_t offset = 0;
     std::size_t size = 0;
   };

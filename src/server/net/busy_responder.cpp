@@ -29,7 +29,8 @@ bool read_beginning(Channel& channel) {
   return true;
 }
 
-// Only the node's thread can check a password, so a stranger does not learn the name of the user.
+// The user's name is shown only to local clients and those with a certificate, because this thread
+// can't check passwords.
 void tell_busy(Channel& channel, health::Busy busy) {
   const bool is_certified = channel.session && channel.session->has_peer_certificate();
   if (!is_certified && !frontend::is_of_this_machine(remote_address(channel.socket)))

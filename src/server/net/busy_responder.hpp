@@ -11,19 +11,19 @@
 
 namespace holdfast::server {
 
-// A thread that answers health::kBusyQuestion at a port for clients while the node's own thread
-// can't. During that time it reads the first bytes of each new connection. All that don't ask this
-// question go on to the node with their bytes, and wait there.
+// A thread that answers health::kBusyQuestion on a client port while the node's thread is busy.
+// During that time it reads the first bytes of each new connection. Connections that send anything
+// else are queued for the node, along with those bytes.
 class BusyResponder {
  public:
-  // `plain` is the port if it has no TLS, and otherwise null. `accepted` is called in the event
-  // loop of `loop`. REQUIRES: that loop outlives this object.
+  // `plain` is the port's acceptor, or null if the port uses TLS. `accepted` is called in `loop`.
+  // REQUIRES: the loop outlives this object.
   BusyResponder(asio::any_io_executor loop, tcp::acceptor* plain, health::AskBusy busy,
                 Transport::Accepted accepted);
 
   // Takes a connection after its TLS handshake, if the node is busy. May be called on any thread.
   bool try_take(Channel& channel);
-  // The process has files for this many further connections.
+  // Sets how many more connections the process has file descriptors for.
   void set_room(std::size_t connections) { room_.store(connections, std::memory_order_relaxed); }
   void stop_accepting();
 
@@ -34,11 +34,11 @@ class BusyResponder {
 
   const asio::any_io_executor loop_;
   const health::AskBusy busy_;
-  const std::shared_ptr<Transport::Accepted> accepted_;  // only the loop calls and destroys it
+  const std::shared_ptr<Transport::Accepted> accepted_;  // called and destroyed only in `loop_`
   std::atomic<std::size_t> room_ = 0;
   std::atomic<std::size_t> passing_ = 0;  // connections on their way to the loop
-  std::mutex mutex_;                      // for the next two
-  tcp::acceptor acceptor_;                // a second descriptor of the plain port
+  std::mutex mutex_;                      // guards `acceptor_` and `undecided_`
+  tcp::acceptor acceptor_;                // a duplicate descriptor of the plaintext listener
   std::list<Channel> undecided_;
   std::condition_variable_any stopped_;
   std::jthread thread_;

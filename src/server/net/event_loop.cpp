@@ -41,7 +41,8 @@ asio::any_io_executor EventLoop::executor() {
   return Executor(*this);
 }
 
-// Handlers are looked for in each turn, because the waker's event may wait behind many sockets.
+// Checks for posted handlers on every call, because the waker's event may be queued behind many
+// sockets.
 std::size_t EventLoop::run_until(Instant deadline) {
   const std::size_t sockets = poller_.report(has_handlers_ ? Instant() : deadline);
   if (!has_handlers_) return sockets;

@@ -12,8 +12,8 @@
 
 namespace holdfast::server {
 
-// The events of one thread. It waits in a Poller, so a request costs no system calls besides that
-// wait, the read and the write.
+// The event loop of one thread. It waits in a Poller, so a request costs no system calls besides
+// that wait, the read and the write.
 //
 // Rare events are left to Asio: connecting, accepting, timers, signals, and a write that must wait.
 // Asio waits for them on a further thread, and their handlers come back to this loop.
@@ -26,7 +26,7 @@ class EventLoop {
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
-  bool has_handlers() const { return has_handlers_; }  // that run_until() will call
+  bool has_handlers() const { return has_handlers_; }  // whether posted handlers are pending
   Poller& poller() { return poller_; }
   // For asio::post() and for Asio's objects. Their handlers run in run_until().
   asio::any_io_executor executor();
@@ -50,7 +50,8 @@ class EventLoop {
   std::atomic<bool> has_handlers_ = false;
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> keeps_running_{io_.get_executor()};
-  // Asio opens its files for its first object. Later, the process may have none left.
+  // Makes Asio open its internal file descriptors now, because the process may run out of them
+  // later.
   asio::steady_timer first_object_{io_};
   std::thread thread_;
 };

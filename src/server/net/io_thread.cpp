@@ -60,8 +60,8 @@ class IoThread::Reporter final : public ClientSession::Events {
     if (std::exchange(is_confirmation_due_, false)) reports_.push_back({id_, Report::Kind::kSent});
   }
   void closed() override { reports_.push_back({id_, Report::Kind::kBroken}); }
-  // The kernel forgets the events of a closed socket, and the node's thread must still find this
-  // one among the closes; see Arrivals.
+  // Keeps a broken socket open until the node orders kAbort. Closing it would discard its epoll
+  // events, from which the node's thread must still learn of the disconnect; see Arrivals.
   bool aborts_later() const override { return true; }
 
  private:
@@ -121,7 +121,8 @@ void IoThread::run() {
     loop_.run_until(Instant::max());
     end_turn();
   }
-  // The node takes these replies for sent, so it has not waited for their slow readers.
+  // Flush the remaining replies to slow clients. The node counts them as sent, so it has not
+  // waited.
   for (const Instant end = now() + stretched(kLastFlushTime);
        sessions_.is_any_flushing() && now() < end;) {
     loop_.run_until(end);
@@ -129,7 +130,8 @@ void IoThread::run() {
   }
 }
 
-// The reports go first, so that the node works on them while this thread sends.
+// Reports are handed over before orders are executed, so that the node works while this thread
+// sends.
 void IoThread::end_turn() {
   const auto exchange = [this] {
     const bool has_reports = !reporting_.empty();

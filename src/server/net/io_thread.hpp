@@ -16,8 +16,8 @@ namespace holdfast::server {
 // thread gives it batches of orders, and takes batches of reports.
 class IoThread {
  public:
-  // In each direction, about this many bytes of a connection may be between the two threads. Then
-  // the sender waits for a confirmation.
+  // Flow control between the two threads: about this many bytes may be in flight per connection and
+  // direction before the sender waits for a confirmation.
   static constexpr std::size_t kWindowBytes = 128 << 10;
 
   struct Order {
@@ -53,12 +53,12 @@ class IoThread {
 
   // The thread calls `node`.wake() when it has reports. REQUIRES: `node` outlives this object.
   explicit IoThread(Waker& node);
-  // The thread first executes the orders that it was given.
+  // Waits until the thread has executed its pending orders.
   ~IoThread();
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;
 
-  // Leaves `orders` empty.
+  // Passes the orders to the thread, and leaves `orders` empty.
   void give(std::vector<Order>& orders);
   // Appends the new reports.
   void take(std::vector<Report>& reports);
@@ -75,13 +75,13 @@ class IoThread {
 
   Waker& node_;
   EventLoop loop_;
-  // Only the thread of this object uses these four.
+  // These four members are used only by the I/O thread.
   ClientSessions sessions_{loop_};
   std::vector<Order> executing_;
   std::vector<Report> reporting_;
   bool is_stopping_ = false;
 
-  std::mutex mutex_;  // for these two
+  std::mutex mutex_;  // guards `orders_` and `reports_`
   std::vector<Order> orders_;
   std::vector<Report> reports_;
   std::thread thread_;

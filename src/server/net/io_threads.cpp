@@ -8,14 +8,14 @@ namespace holdfast::server {
 
 namespace {
 
-// When the reports of a turn have taken this long, the others wait for the next turn.
+// The time limit for delivering reports in one event-loop turn. The rest wait for the next turn.
 constexpr Duration kDeliveryTime = std::chrono::milliseconds(5);
 constexpr Duration kGatheringTime = std::chrono::milliseconds(1);
 
 }  // namespace
 
-// The node's thread and the log's need a processor each. Four threads bring the node's thread more
-// requests than it can execute.
+// The node's thread and the log thread need a processor each. Four I/O threads are enough to
+// saturate the node's thread.
 std::size_t default_io_threads(std::size_t processors) {
   return processors < 4 ? 0 : std::min<std::size_t>(processors / 2, 4);
 }
@@ -24,7 +24,7 @@ struct IoThreads::Lane {
   explicit Lane(Waker& node) : thread(node) {}
 
   IoThread thread;
-  std::vector<IoThread::Order> orders;  // until hand_over()
+  std::vector<IoThread::Order> orders;  // buffered until hand_over()
   std::size_t sockets = 0;
 };
 
@@ -45,7 +45,8 @@ class IoThreads::Stream final : public node::ClientStream {
   void leave_lane() { --lane_.sockets; }
   void start(std::unique_ptr<ClientSession::Events> client) { client_ = std::move(client); }
 
-  // Returns false if the node knows of the end already. Otherwise the thread will report it.
+  // Makes the I/O thread read to the end of the stream and report it. Returns false if the node
+  // already knows that the stream has ended.
   bool await_end() {
     if (!is_open_ || has_ended_) return false;
     if (!std::exchange(is_end_ordered_, true)) order(Kind::kReadToEnd);
@@ -75,7 +76,7 @@ class IoThreads::Stream final : public node::ClientStream {
     }
   }
 
-  // Within the window, bytes count as sent at once, so most replies need no report.
+  // Up to kWindowBytes count as sent immediately, so most replies need no confirmation.
   bool send(std::string bytes) override {
     unconfirmed_bytes_ += bytes.size();
     const bool fits = unconfirmed_bytes_ < IoThread::kWindowBytes;
@@ -83,7 +84,7 @@ class IoThreads::Stream final : public node::ClientStream {
     order(fits ? Kind::kSend : Kind::kSendAndConfirm, SplicedText(std::move(bytes)));
     return fits;
   }
-  // The I/O thread gets only views, because it must not free the pieces.
+  // The buffers stay in `lent_`, and the I/O thread gets only views, because it must not free them.
   bool send_spliced(SplicedText bytes) override {
     if (!bytes.has_pieces()) return send(std::move(bytes.text()));
     lent_ = std::move(bytes);
@@ -114,7 +115,7 @@ class IoThreads::Stream final : public node::ClientStream {
   Lane& lane_;
   std::uint64_t id_;
   std::unique_ptr<ClientSession::Events> client_;
-  SplicedText lent_;  // until the I/O thread has sent it, or closed the socket
+  SplicedText lent_;  // kept alive until the I/O thread has sent it or closed the socket
   std::size_t unconfirmed_bytes_ = 0;
   bool is_open_ = true;  // the node has not closed the stream
   bool has_ended_ = false;
@@ -142,8 +143,8 @@ void IoThreads::add(std::unique_ptr<ClientSocket> socket, const Accept& accept) 
   stream.start(accept(stream));
 }
 
-// An answer of another node begins a turn anyway, and new requests would mostly wait for it. So a
-// busy node is not woken for them, and has a few large turns instead of many small ones.
+// A busy node that awaits a peer's reply is not woken for new requests: the reply wakes it anyway,
+// and most requests would have to wait for it. This gives fewer, larger event-loop turns.
 Instant IoThreads::prepare_wait(bool expects_answers) {
   if (!reports_.empty() && closing_.empty()) return {};
   if (is_busy_ && expects_answers && closing_.empty()) return now() + kGatheringTime;
@@ -172,8 +173,8 @@ void IoThreads::deliver() {
   reports_.erase(reports_.begin(), reports_.begin() + delivered);
 }
 
-// Delivers the reports of the closed streams, one stream after the other, as far as the threads
-// have reported their ends.
+// Delivers the reports of the streams in `closing_`, stream by stream. Stops at the first stream
+// whose end its I/O thread has not reported yet.
 void IoThreads::deliver_closes() {
   if (closing_.empty()) return;
   boost::unordered_flat_map<std::uint64_t, std::vector<std::size_t>> positions;
@@ -191,7 +192,7 @@ void IoThreads::deliver_closes() {
       deliver(std::exchange(reports_[at], {.id = 0, .kind = {}}));
     if (awaits_end(closing_.front())) break;
   }
-  std::ranges::for_each(closing_, awaits_end);  // the threads work on all of them meanwhile
+  std::ranges::for_each(closing_, awaits_end);  // request all remaining ends in parallel
 }
 
 void IoThreads::collect() {
@@ -214,8 +215,8 @@ void IoThreads::hand_over() {
   }
 }
 
-// A node that stops asks this for all its clients, so the threads catch up only once in a turn. A
-// closed connection is reported later, because the node is still using the stream.
+// A stopping node calls this for every client, so catch_up() runs only once per event-loop turn.
+// Reports of a closed connection are deferred, because the node is still using the stream.
 void IoThreads::read_arrived(std::uint64_t id) {
   if (!std::exchange(has_caught_up_, true)) {
     hand_over();

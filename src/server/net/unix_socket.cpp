@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t kSocketPathBytesMax = sizeof(sockaddr_un::sun_path) - 1;
 constexpr auto kUnchangedOwner = static_cast<uid_t>(-1);
 
-// REQUIRES: the path fits.
+// REQUIRES: the path has at most kSocketPathBytesMax bytes.
 struct SocketPath : sockaddr_un {
   explicit SocketPath(const std::string& path)
       : sockaddr_un{.sun_family = AF_UNIX, .sun_path = {}} {
@@ -40,7 +40,7 @@ int try_to_connect(const std::string& path) {
   const int error =
       ::connect(socket, SocketPath(path).address(), sizeof(sockaddr_un)) == 0 ? 0 : errno;
   ::close(socket);
-  return error == EAGAIN ? 0 : error;  // the server's queue of connections is full
+  return error == EAGAIN ? 0 : error;  // EAGAIN: a server listens, but its backlog is full
 }
 
 std::optional<gid_t> find_group(const std::string& name) {
@@ -77,7 +77,7 @@ std::optional<std::string> fault_of_path(const std::string& path, bool may_be_in
 }  // namespace
 
 UnixSocket::~UnixSocket() {
-  // Somebody may have removed the file, and another server may have the path now.
+  // Unlink the file only if it is still ours, because another server may have taken over the path.
   struct stat status {};
   if (::lstat(path_.c_str(), &status) == 0 && status.st_ino == inode_) ::unlink(path_.c_str());
 }
@@ -109,7 +109,8 @@ std::expected<tcp::acceptor, std::string> UnixSocket::open(const asio::any_io_ex
   }
   path_ = path;
   inode_ = status.st_ino;
-  // Nobody can connect before listen(), so nobody gets in by the permissions of the umask.
+  // Set the group and mode before listen(), so that nobody can connect under the umask's
+  // permissions.
   if (!options.unix_socket_group.empty() &&
       ::lchown(path, kUnchangedOwner, *find_group(options.unix_socket_group)) != 0) {
     return failed("--unixsocketgroup");
@@ -132,7 +133,7 @@ std::optional<std::string> unix_address(const tcp::socket& socket) {
   }
   std::error_code unknown;
   std::string path = std::filesystem::current_path(unknown) / address.sun_path;
-  // CLIENT LIST separates its fields by blanks, and its clients by line breaks.
+  // Replace whitespace, which CLIENT LIST uses to separate fields and clients.
   std::ranges::replace_if(
       path, [](char c) { return static_cast<unsigned char>(c) <= ' '; }, '_');
   return (path.starts_with('/') ? path : "/" + path) + ":0";

@@ -24,8 +24,8 @@ class UnixSocket {
   // server listens.
   static std::optional<std::string> objection(const config::Options& options, bool may_be_in_use);
 
-  // Replaces a socket that a killed server has left behind. The result has the type for TCP,
-  // because the server only accepts, reads and writes, which is the same for all stream sockets.
+  // Listens at the path, replacing a socket that a killed server has left behind. The result is a
+  // tcp::acceptor, which works because accept, read and write are the same for all stream sockets.
   [[nodiscard]] std::expected<tcp::acceptor, std::string> open(
       const asio::any_io_executor& executor, const config::Options& options);
 
@@ -34,7 +34,7 @@ class UnixSocket {
   ino_t inode_ = 0;
 };
 
-// Returns "/PATH:0", as Redis names both ends of such a connection, or nullopt for a TCP socket.
+// Returns "/PATH:0", Redis's name for both ends of a Unix socket connection, or nullopt for TCP.
 std::optional<std::string> unix_address(const tcp::socket& socket);
 
 }  // namespace holdfast::server

@@ -15,7 +15,8 @@ namespace {
 constexpr auto kWaitPause = std::chrono::milliseconds(100);
 constexpr auto kWaitProgressPause = std::chrono::seconds(2);
 
-// Empty unless the node rebuilds its indexes. An old node may lack the command.
+// Describes a running rebuild of the node's search indexes. Empty if there is none, or if the node
+// is too old for RAFT HEALTH.
 std::string trouble_of_indexes(Link& link) {
   const resp::Value reply = link.call({"RAFT", "HEALTH", "RAW"});
   if (std::holds_alternative<resp::Value::Error>(reply.value)) return {};
@@ -24,13 +25,13 @@ std::string trouble_of_indexes(Link& link) {
   return health::rebuilding_text(view->own().indexes);
 }
 
-// Finds out which members have caught up. It asks each member itself, so that it works with every
-// version of the servers, and is never told about a process that has ended since.
+// Finds out which members have caught up. Each member is asked directly, which works with every
+// server version and avoids stale reports about a process that has since exited.
 class Readiness {
  public:
   Readiness(Cluster& cluster, std::string label) : cluster_(cluster), label_(std::move(label)) {}
 
-  // Returns the line for the user, or else the reason for waiting.
+  // Returns the line to print if the cluster is ready, and otherwise the reason to keep waiting.
   std::expected<std::string, std::string> judge(bool for_all) {
     try {
       const Result found = examine();
@@ -57,7 +58,7 @@ class Readiness {
     std::vector<std::string> troubles;
   };
 
-  // Throws LinkLost if the answer must wait.
+  // Throws LinkLost if readiness can't be determined yet.
   Result examine() {
     // A new leader knows what is committed only after it has answered a read.
     const auto [leader, members] = cluster_.run({Choice::kLeader, {}}, [](Cluster::Node& node) {
@@ -72,8 +73,8 @@ class Readiness {
     for (const Address& address : cluster_.group().addresses()) {
       if (cluster_.group().is_given(address)) ask(address);
     }
-    // Under load, a follower is always a little behind. So it must only have what was committed at
-    // the last look.
+    // Under load, a follower always lags a little. So it only has to reach the commit index of the
+    // previous poll.
     const std::uint64_t committed = leader.number("commit_index");
     const std::uint64_t term = leader.number("term");
     const std::uint64_t wanted = term == term_ ? committed_ : UINT64_MAX;
@@ -103,7 +104,7 @@ class Readiness {
     }
   }
 
-  // Empty if the member is ready.
+  // Returns why the member is not ready, or an empty string if it is.
   std::string trouble_of(const Fields& member, std::uint64_t wanted) {
     const std::uint64_t id = member.number("id");
     if (member.number("connected") == 0) return "is down, or the leader can't reach it";
@@ -124,9 +125,9 @@ class Readiness {
   Cluster& cluster_;
   std::string label_;
   std::map<std::uint64_t, Fields> answers_;              // by node
-  std::map<std::uint64_t, std::string> index_troubles_;  // of the nodes that have answered
+  std::map<std::uint64_t, std::string> index_troubles_;  // by node; see trouble_of_indexes()
   std::string last_error_;
-  std::uint64_t term_ = 0;  // of the leader at the last look
+  std::uint64_t term_ = 0;  // the leader's term at the previous poll
   std::uint64_t committed_ = 0;
 };
 

@@ -19,8 +19,8 @@ let hasHistory = false;
 let showsAllProblems = false;
 let last = null;  // the last status, and when it came
 
-// The code is zero if there is no answer. Without credentials of its own, the browser shows no
-// dialog for a 401.
+// Returns code 0 if there is no response. `credentials: "omit"` keeps the browser from showing its own login dialog on
+// a 401.
 async function ask(path, headers = {}) {
   try {
     const url = new URL(path, location.origin + location.pathname);
@@ -50,7 +50,7 @@ function problemItem(problem) {
   return item;
 }
 
-// The loss of one machine is a problem in each shard.
+// Long lists are collapsed, because losing one machine causes a problem in every shard.
 function showProblems(problems) {
   fill(byId("problems"), ...problems.slice(0, showsAllProblems ? Infinity : kProblemsShown).map(problemItem));
   byId("more-problems").hidden = problems.length <= kProblemsShown;
@@ -77,7 +77,7 @@ function show(status) {
   latency.add(Math.max(...all("read_p99_us")) || null, Math.max(...all("write_p99_us")) || null);
 }
 
-// The node tells ages, so the charts do not depend on its clock.
+// The node sends ages rather than timestamps, so the charts do not depend on its clock.
 async function loadHistory() {
   const {code, text} = await ask("history");
   if (code !== 200) return;
@@ -98,7 +98,7 @@ async function loadEvents() {
   for (const chart of [throughput, latency]) chart.change({marks});
 }
 
-// Old values must not look as if all were well.
+// Marks the page as stale when no status arrives, so that old values don't suggest that all is well.
 function showSilence(reason) {
   const name = last ? `Node ${last.status.seen_by}` : "The node";
   const age = last ? `The values below are ${time(Math.max(Date.now() - last.at, 1000) * 1000)} old. ` : "";
@@ -111,7 +111,7 @@ async function update() {
   try {
     const {code, text} = await ask("status");
     if (code !== 200) return showSilence(code === 503 ? text.slice(0, 200) : "");
-    // A browser runs a hidden page rarely, so the node knows more of that time than the page.
+    // Reload the history after a gap in the updates, which occurs when the browser throttles a hidden tab.
     if (last && Date.now() - last.at > kTimeoutMs) hasHistory = false;
     last = {status: JSON.parse(text), at: Date.now()};
     show(last.status);

@@ -4,7 +4,7 @@
 
 const kChartMs = 3600e3;
 const kSpansMs = [30e3, 60e3, 120e3, 300e3, 900e3, 1800e3, kChartMs];
-const kColumns = 150;  // a longer span has the points of several seconds in one column
+const kColumns = 150;  // over a long time span, each column combines several points
 const kGapMs = 5e3;  // a line is broken where the node did not answer for this long
 const kSeries = ["writes", "reads"];
 
@@ -21,8 +21,8 @@ function axisTop(value) {
   return power * [1, 2, 3, 4, 6, 8, 10].find((factor) => power * factor >= value);
 }
 
-// A scale has the values of the grid's lines for some values, the position of a value on the axis,
-// and one value for all those in a column.
+// A scale has three functions: `grid` chooses the grid lines for the data, `position` maps a value to the axis, and
+// `combine` reduces the values in one column to a single value.
 const kRateScale = {
   grid: (values) => [0, 0.5, 1].map((share) => share * axisTop(Math.max(10, ...values))),
   position: (value) => value,
@@ -72,13 +72,13 @@ class Chart {
     this.change({points: [...this.points.filter((point) => at - point.at < kChartMs), {at, reads, writes}]});
   }
 
-  // Takes the points that the node has kept. Own ones from before the node's start stay.
+  // Replaces the points with the node's history, but keeps older ones, such as those from before the node restarted.
   restore(kept) {
     if (!kept.length) return;
     this.change({points: [...this.points.filter((point) => point.at < kept[0].at), ...kept]});
   }
 
-  // The columns have fixed times, so that the line keeps its shape while it moves.
+  // Columns are aligned to absolute times, so that the line keeps its shape as it scrolls.
   columns(span) {
     const newest = this.points.at(-1).at;
     const groups = new Map();

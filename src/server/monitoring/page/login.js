@@ -2,8 +2,8 @@
 /* exported Login */
 "use strict";
 
-// Fills the parts of the page that show keys and clients. If they need a user, it asks for one, and
-// keeps the password only in this object.
+// Fills the parts of the page that show keys and clients, and prompts for a login if they need one. The password is
+// kept only in this object.
 class Login {
   // Each part has a `path`, a `note` and `show(answer)`, which clears the part if the answer is null.
   constructor(parts) {
@@ -22,7 +22,7 @@ class Login {
     });
   }
 
-  // The node looks at its keys only while it is asked, so a page that nobody sees does not ask.
+  // A hidden tab sends no requests, because they would keep the node scanning its keys.
   async update() {
     if (this.isAsking || document.hidden) return;
     this.isAsking = true;

@@ -50,7 +50,7 @@ function syncText(facts) {
   return facts.sync_us ? time(facts.sync_us) : "idle";
 }
 
-// `severity` tells the worst problem of the member among some checks.
+// `severity(checks)` returns the severity of the member's worst problem among the named checks.
 function factList(facts, severity) {
   const row = (name, checks, ...parts) => [element("dt", "", name), element("dd", severity(checks), ...parts)];
   const left = facts.certificate_left_seconds;

@@ -4,7 +4,7 @@
 
 const kEventsShown = 6;
 
-// Has the date only if that is not today.
+// Formats a time, and includes the date unless it is today.
 function moment(unixMs) {
   const date = new Date(unixMs);
   return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
@@ -32,7 +32,7 @@ class Events {
   }
 }
 
-// The members learn of a backup or an archive one after the other, so the newest time counts.
+// Members learn of a backup or an archive at different times, so this shows the newest that any member reports.
 function backupParts(status) {
   const newest = (name) => status.members.map((member) => member.facts).filter((facts) => facts?.[name])
       .sort((a, b) => b[name] - a[name])[0];

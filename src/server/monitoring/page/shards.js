@@ -23,7 +23,7 @@ function shardRow(row, own, status) {
       element("td", "client wide", row.address));
 }
 
-// Quotes the verdict of the first shard that is down or has a critical problem, or else of this node's.
+// Shows the summary of the first shard that is down or has a critical problem, or else that of this node's shard.
 function shardNote(facts, status) {
   const troubled = status.problems.find((problem) => problem.shard && problem.severity === "critical");
   const shard = status.shards.find((one) => one.state === "down") ??

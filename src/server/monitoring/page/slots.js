@@ -37,7 +37,7 @@ function movesText(facts) {
   return `${parts.join(" · ")} · hatched: still to come`;
 }
 
-// Shows a lane of all slots for each shard, with those that it owns and those that it is to get.
+// Draws a bar for each shard, which marks the slots that the shard owns and those that are moving to it.
 function showSlots(facts, status) {
   const section = document.getElementById("slots");
   const owners = Object.entries(facts.slots_owned ?? {});

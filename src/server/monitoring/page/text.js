@@ -27,8 +27,7 @@ function withCode(text) {
   return text.split("`").map((part, i) => i % 2 ? element("code", "", part) : part);
 }
 
-// Shows a name or a word from a user. Characters that are invisible, or that reverse the text after
-// them, are spelled out.
+// Renders user-supplied text, such as a key name. Invisible and bidirectional control characters are escaped.
 function literal(text) {
   const spelled = text.replace(/[\p{Cf}\p{Zl}\p{Zp}]/gu, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);
   return element("code", "", spelled || "\"\"");
