@@ -25,7 +25,7 @@ std::vector<sim::Scenario> all_scenarios() {
   return all;
 }
 
-// Returns why the run failed, or an empty text.
+// Runs the scenario. Returns the reason for its failure, or an empty string if it passed.
 std::string failure_of(const sim::Scenario& scenario, sim::ScenarioRun& run) {
   const ChecksThrow checks_throw;
   try {

@@ -1,4 +1,5 @@
-// Eviction with more data than a seed of the swarm writes: megabytes, or tens of thousands of keys.
+// Eviction scenarios with more data than a random run writes: megabytes, or tens of thousands of
+// keys.
 
 #include <algorithm>
 #include <array>
@@ -15,8 +16,8 @@ namespace {
 
 using Commands = Conversation::Commands;
 
-// As on a real server, the room above the limit must hold the writes that are under way, so the
-// batches are small too.
+// As on a real server, the writes in flight must fit into the headroom above `maxmemory`. So a
+// small `maxmemory` needs small batches.
 constexpr std::uint64_t kSmallestMaxmemory = 4 << 20;
 constexpr std::size_t kBatchBytes = 64 << 10;
 constexpr std::size_t kLongValueBytes = 8000;
@@ -42,7 +43,8 @@ std::uint64_t cached_bytes_at(KvSuite& kv, NodeId server) {
   return state_at(kv, server).eviction().caches().front().bytes;
 }
 
-// A new cluster needs a moment to put the rules in force that have eviction.
+// Waits until all nodes have converged on the newest rules version (kv::kRules). A new cluster
+// needs a moment to activate that version, and eviction depends on it.
 void await_one_state(KvSuite& kv) {
   kv.wait_until([&] {
     return kv.cluster().has_converged() &&
@@ -138,7 +140,8 @@ void feed_fills_the_memory(ScenarioRun& run) {
   kv.end();
 }
 
-// A leader that finds a cache far above its budget must not take these bytes for growth.
+// Writes must proceed while a cache shrinks to a much lower budget. The leader must not mistake the
+// excess bytes for growth caused by new writes.
 void writes_pass_a_shrinking_cache(ScenarioRun& run) {
   constexpr std::size_t kKeys = 20'000;
   constexpr std::uint64_t kBudget = 16 << 10;

@@ -1,4 +1,5 @@
-// The tests of lab 5 of MIT's 6.5840. The catalog's plan takes the place of its shard controller.
+// The tests of lab 5 of MIT's 6.5840. The slot assignment that SHARD PLAN stores replaces the
+// course's shard controller.
 
 #include <algorithm>
 #include <array>
@@ -21,7 +22,8 @@ SlotSet slots_at(ShardSuite& suite, std::uint64_t group) {
   return suite.world().newest_state(ShardId(group))->shards().slots.slots_of(ShardId(group));
 }
 
-// Shares differ by at most one, and no slot moves between two groups that both stay.
+// Rebalances the slots among `groups`. Checks that their slot counts differ by at most one, and
+// that no group both gains and loses slots.
 void configure_minimally(ShardSuite& suite, const ShardSuite::Groups& groups) {
   const std::array before{slots_at(suite, 1), slots_at(suite, 2), slots_at(suite, 3)};
   suite.configure(groups);

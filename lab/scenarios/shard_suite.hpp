@@ -7,9 +7,9 @@
 
 namespace holdfast::sim {
 
-// What the scenarios with shards share: three clusters that form a store, in which only the first
-// has slots at first, and keys whose values are known. A group of the course joins by getting its
-// share of the slots, and leaves by giving them all away.
+// The fixture of the sharding scenarios: a store of three shards, and keys with known values.
+// Initially shard 1 owns all slots. A "group", the term of MIT's 6.5840, is a shard: it joins by
+// receiving its share of the slots, and leaves by giving them all away.
 class ShardSuite {
  public:
   using Groups = std::vector<std::uint64_t>;
@@ -20,14 +20,15 @@ class ShardSuite {
   ShardSuite(const ShardSuite&) = delete;
   ShardSuite& operator=(const ShardSuite&) = delete;
 
-  // Plans even shares for these groups. configure() also waits for the end of the moves.
+  // Starts to distribute the slots evenly among `groups`. configure() also waits until the slots
+  // have moved.
   void plan(const Groups& groups);
   void configure(const Groups& groups);
   void await_moves() { moves_.await_end(); }
 
   void put_keys(std::size_t count, std::size_t value_bytes = 10);
   void append_to_all();
-  // Reads the keys of this shard, or all. Each must have its value.
+  // Checks that each key has its expected value. If `only` is set, reads only that shard's keys.
   void check_keys(ShardId only = {});
   // Returns how many keys can be read within two seconds each.
   std::size_t count_readable();

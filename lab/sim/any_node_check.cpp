@@ -77,7 +77,8 @@ void AnyNodeCheck::check_subscribers(const std::string& channel, bool cuts_a_nod
     });
   }
   if (!world_.run_until([&] { return confirmed == members_.size(); }, kSettleTime)) return;
-  // A node that falls behind and loads a snapshot closes the connections of its subscribers.
+  // Count only open connections, because a node that falls behind and loads a snapshot disconnects
+  // its subscribers.
   const auto open_before = [&](auto end) {
     return [&subscribers, end] {
       return static_cast<std::size_t>(
@@ -121,9 +122,9 @@ void AnyNodeCheck::return_token(Worker& worker) {
 
 // Two workers use the leader, so that one of them always waits there.
 //
-// A worker does not wait for the token while its node lags, after a reordered message or during a
-// stalled sync. So a bad trial is repeated. A later one must be nearly even, because chance alone
-// would pass one of many.
+// A worker misses turns while its node lags, after a reordered message or during a stalled sync. So
+// a trial with an unfair result is repeated. The repetitions have a stricter threshold, because
+// otherwise one of them would pass by chance.
 void AnyNodeCheck::check_waiters() {
   constexpr int kRounds = 8, kTrials = 8;
   Cluster& owner = world_.cluster(world_.moves().owner_of("token"));

@@ -10,19 +10,20 @@
 
 namespace holdfast::sim {
 
-// Checks that a store looks like one server from each of its nodes, after all faults have ended.
-// So it finds what the faults have left behind. Each check throws a Monitor::Violation. It does
-// nothing while a node runs an older version, and gives up if the members change.
+// Checks that a store behaves like a single server at each of its nodes. It runs after all faults
+// have ended, to find stale state that they left behind. A failed check throws Monitor::Violation.
+// The checks are skipped if a node runs an older version or the membership changes.
 class AnyNodeCheck {
  public:
   explicit AnyNodeCheck(World& world);
 
   bool is_steady() const;
 
-  // The subscribers of all nodes are counted everywhere, and those of a node that is cut off are
-  // not. REQUIRES: no other client has subscribed to `channel`, although many may have before.
+  // Checks that each node counts the subscribers of all nodes, except those of a partitioned node.
+  // REQUIRES: no other client is still subscribed to `channel`.
   void check_subscribers(const std::string& channel, bool cuts_a_node);
-  // Workers at all nodes share one token, and none of them starves.
+  // Checks that no worker starves when workers at all nodes compete for one list element (the
+  // token) with blocking pops.
   void check_waiters();
 
  private:

@@ -33,7 +33,7 @@ std::vector<NodeId> Backbone::machines_outside(ShardId shard) const {
 }
 
 void Backbone::cut(const Cut& cut, Duration lasts) {
-  constexpr std::uint64_t kHealing = std::uint64_t{51} << 56;  // an event, for Events::at()
+  constexpr std::uint64_t kHealing = std::uint64_t{51} << 56;  // event tag for Events::at()
   for (const NodeId from : machines_outside({})) {
     if (shard_of(peer_id(from)) != cut.shard || (cut.node && node_in_shard(from) != cut.node))
       continue;
@@ -58,7 +58,8 @@ void Backbone::connect_to(NodeId from, const std::map<NodeId, std::vector<Addres
   links_.connect_to(from, machines);
 }
 
-// Before a machine has dialled a peer, that is the node of the plan's own cluster for its shard.
+// Returns the machine that `from` has dialled to reach `peer`. The default is the node in the
+// original cluster of the peer's shard, whose machine id equals its peer id.
 NodeId Backbone::machine_of(NodeId from, NodeId peer) const {
   const auto found = dialled_.find({from, peer});
   return found == dialled_.end() ? peer : found->second;

@@ -10,8 +10,9 @@ namespace holdfast::sim {
 
 class Cluster;
 
-// The network between the clusters of a World. Several of them may call themselves the same shard.
-// So a machine is known here by the far_node() of its site, and to its peers by that of its shard.
+// The network between the clusters of a World. Several clusters may claim the same shard id, so
+// each also has a unique number, its site. This class identifies a machine by far_node(site, node),
+// while the nodes identify their peers by far_node(shard, node).
 class Backbone final : private Network::Receiver {
  public:
   struct Cut {
@@ -23,14 +24,14 @@ class Backbone final : private Network::Receiver {
 
   Backbone(Events& events, Rng rng);
 
-  // REQUIRES: the cluster has the next site, and lives as long as events run.
+  // REQUIRES: clusters are added in the order of Cluster::site(), and live as long as events run.
   void add(Cluster& cluster) { clusters_.push_back(&cluster); }
   Cluster* cluster_at(std::uint64_t site) const;  // may return null
   void cut(const Cut& cut, Duration lasts);
   Network& network() { return network_; }
   const Counters& counters() const { return counters_; }
 
-  // These are for the clusters. `from` is a machine.
+  // Cluster calls these functions. `from` is a machine id: far_node(site, node).
   void connect_to(NodeId from, const std::map<NodeId, std::vector<Address>>& peers);
   bool is_up(NodeId from, NodeId peer) const { return links_.is_up(from, machine_of(from, peer)); }
   void send(NodeId from, const replica::Outgoing& outgoing);

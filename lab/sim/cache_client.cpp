@@ -10,7 +10,7 @@ namespace holdfast::sim {
 
 namespace {
 
-// A key takes at least 64 bytes, so fewer than half of them fit.
+// A key takes at least 64 bytes, so fewer than half of kCachedKeys fit into the budget.
 constexpr std::int64_t kCachedKeys = 32;
 constexpr const char* kCacheBudget = " budget=1kb";
 constexpr int kBudgetAttempts = 20;
@@ -32,7 +32,8 @@ void CacheClient::begin_round() {
       [this](std::int64_t) { write_neighbours(); });
 }
 
-// With shards, no key can move to another database.
+// Writes two keys just outside the cache: one in database 1, and one with a shorter prefix. A
+// sharded store does not support MOVE, so SELECT is used there.
 void CacheClient::write_neighbours() {
   const std::vector<std::string> set{"SET", prefix(), "kept"};
   Commands commands = world_.plan().shards > 1
@@ -56,7 +57,8 @@ void CacheClient::overflow() {
   later(std::chrono::milliseconds(rng_.chance(0.5) ? 3 : 30), [this] { end_declaration(); });
 }
 
-// Faults can delay the eviction for any time, so it is only counted.
+// Polls until the cache has shrunk to its budget. Faults can delay the eviction indefinitely, so
+// running out of attempts is not a failure.
 void CacheClient::await_budget(int attempts) {
   ask({with_all_keys("TOUCH")}, [this, attempts](std::int64_t count) {
     const bool fits = count < kCachedKeys / 2;
@@ -66,8 +68,9 @@ void CacheClient::await_budget(int attempts) {
   });
 }
 
-// Any command after CONFIG SET follows the late victims in the log, so it can't count the keys that
-// were there before them. A node's state can.
+// Removes the cache declaration, and checks that no key is evicted afterwards. The initial key
+// count comes directly from the nodes' state machines, because a command sent after CONFIG SET
+// would run only after the evictions that were still in flight.
 void CacheClient::end_declaration() {
   ask({{"CONFIG", "SET", "caches", ""}}, [this](std::int64_t) {
     count_keys(keys_in_states_without_caches(), [this](std::int64_t count) {
@@ -90,11 +93,12 @@ std::int64_t CacheClient::keys_in_states_without_caches() {
   return most;
 }
 
-// A write before EXISTS makes it go through the log.
+// Checks that at least `at_least` keys remain. The dummy DEL forces EXISTS through the log.
 void CacheClient::count_keys(std::int64_t at_least, Then then) {
   ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
       [this, at_least, then = std::move(then)](std::int64_t count) {
-        // Under older rules, a maxmemory-policy lets the late victims go.
+        // Under an older rules version, an eviction that was in flight still takes effect if a
+        // maxmemory-policy is set, so missing keys are tolerated in that case.
         const Plan& plan = world_.plan();
         const bool may_be_old = plan.begins_old || plan.has_fault(FaultKind::kOtherVersion);
         if (count < at_least && !(plan.has_drift && may_be_old))

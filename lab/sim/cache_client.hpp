@@ -12,15 +12,15 @@
 
 namespace holdfast::sim {
 
-// A client that overflows caches, and checks that no key outside of them vanishes. The checks of
-// the other clients do the same for their keys. Each round has a prefix of its own, so a late
-// request of an earlier round does no harm:
+// A client that overfills caches (the setting `caches`), and checks that no key outside of them is
+// evicted. The other clients check the same for their keys. Each round uses a new key prefix, so a
+// delayed request of an earlier round does no harm. A round has four steps:
 //
-//  1. Declare a cache, and write keys that are almost in it: in another database, or with a shorter
+//  1. Declare a cache, and write keys that are just outside: in another database, or with a shorter
 //     prefix.
 //  2. Write far more keys in the cache than fit.
-//  3. Either wait until the cache has shrunk to its budget, or end the declaration at once at
-//     another node, while victims may be on their way. No key may vanish after that.
+//  3. Either wait until the cache has shrunk to its budget, or remove the declaration right away
+//     via another node, while evictions may be in flight. No key may vanish after that.
 //  4. Check the keys of the first step, and delete all keys.
 class CacheClient final : public Client {
  public:

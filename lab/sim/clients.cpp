@@ -31,7 +31,9 @@ std::size_t occurrences(std::string_view text, std::string_view part) {
 Clients::Clients(World& world)
     : world_(world), plan_(world.plan()), recorder_(world.planned_cluster(plan_.observed)) {
   if (!plan_.has_clients) return;
-  // With `maxmemory`, a policy would evict the keys of the clients. CacheClient changes `caches`.
+  // SettingsDrift needs a setting that it can vary safely. With `has_low_limits`, a
+  // `maxmemory-policy` would evict the clients' keys. With `has_caches`, CacheClient controls
+  // `caches`.
   if (plan_.has_drift && !(plan_.has_low_limits && plan_.has_caches))
     drift_.emplace(plan_.has_low_limits, Rng(plan_.seed + 80));
   world.configure([this](ShardId shard, NodeId id, node::Options& options) {
@@ -57,8 +59,9 @@ Kind* Clients::add(Args&&... args) {
 }
 
 void Clients::add_recorded_clients(Rng& rng) {
-  // If a connection breaks, the outcomes of a whole pipeline may be unknown. With so many possible
-  // pushes and pops, a list would take too long to check.
+  // Pipelining clients use no lists, sets or sorted sets. A broken connection leaves the outcomes
+  // of a whole pipeline unknown, and that many possible pushes and pops would make the
+  // linearizability check too slow.
   Mix pipelined = plan_.mix;
   pipelined.list = pipelined.set = pipelined.sorted_set = 0;
   for (std::uint64_t number = 1; number <= plan_.clerks + plan_.pipeliners; ++number) {
@@ -82,8 +85,8 @@ void Clients::add_recorded_clients(Rng& rng) {
   }
 }
 
-// These clients have no timeouts, or very short ones, so their numbers keep them from being cut
-// off.
+// These clients have no timeouts, or very short ones. They get numbers above World::kClientsMax,
+// which exempts them from network partitions.
 void Clients::add_special_clients(Rng& rng) {
   std::uint64_t number = std::max<std::uint64_t>(clients_.size(), World::kClientsMax);
   stale_reader_ = add<StaleReader>(world_, ++number, plan_.mix.keys, rng.fork());
@@ -105,11 +108,12 @@ void Clients::run() {
   for (const auto& client : clients_) client->start();
   if (drift_) drift_->watch(world_.cluster());
   world_.run_for(plan_.duration);
-  // With shards, the nodes must catch up under load. Otherwise the time to the next write counts.
+  // With shards, the nodes must catch up while the clients still run. With a single shard, the
+  // recovery counts towards the time limit of check_progress().
   if (plan_.shards > 1) world_.recover();
   for (const auto& client : clients_) client->stop();
   check_progress();
-  // The last round of CacheClient may have left a full cache, for which a move waits.
+  // Remove any full cache that CacheClient has left behind, because it would block slot moves.
   if (plan_.has_caches && plan_.shards > 1) world_.insist({"CONFIG", "SET", "caches", ""});
   world_.await_turn();
   world_.settle();
@@ -123,7 +127,7 @@ void Clients::check_progress() {
   if (memory_client_ != nullptr) world_.insist({"DEL", MemoryClient::kEndlessFeed});
   const Instant healed = world_.now();
   world_.insist({"SET", "progress", "made"});
-  // Another workload may keep a shard down.
+  // The time limit applies only without other workloads, which may keep a shard down.
   if (plan_.workloads.empty() && world_.now() > healed + kProgressTime)
     throw World::Violation("no progress after healing");
   const auto are_idle = [&] { return std::ranges::all_of(clients_, &Client::is_idle); };
@@ -144,7 +148,7 @@ void Clients::check_data() {
   check_history();
 }
 
-// The checks that wait for timeouts cost much with many nodes, so only some runs have them.
+// Checks that wait for timeouts are slow to simulate with many nodes, so only some runs make them.
 void Clients::check_nodes() {
   AnyNodeCheck any_node(world_);
   if (plan_.queue_clients > 0) any_node.check_waiters();
@@ -160,7 +164,8 @@ void Clients::check_nodes() {
 
 // Clients have stopped, so the leader must propose the expiry of the remaining keys by itself.
 void Clients::check_expired() {
-  constexpr Duration kExpiryTime = 3s;  // above the longest time to live, by the slowest clock
+  // This exceeds the longest TTL, even on the node with the slowest clock.
+  constexpr Duration kExpiryTime = 3s;
   const Instant end = world_.now() + kExpiryTime;
   for (const auto& client : clients_) {
     const auto key = client->short_lived_key();

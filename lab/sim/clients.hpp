@@ -12,7 +12,7 @@
 
 namespace holdfast::sim {
 
-// The workload of the plan's clients, which use any node of any shard. After the faults, it checks:
+// Runs the clients that the Plan asks for, at any node of any shard. After the faults, it checks:
 //
 //  - A write of a new client succeeds soon, and all clients get their answers.
 //  - Nodes that lost their data are added again, and the members of a shard have equal states.
@@ -23,11 +23,11 @@ namespace holdfast::sim {
 //  - The history of all operations is linearizable.
 class Clients {
  public:
-  // REQUIRES: the world has not begun, because some clients need settings of the nodes.
+  // REQUIRES: World::begin() has not been called yet, because some clients change node settings.
   explicit Clients(World& world);
 
   void run();
-  // Counts the operations, and returns them. It is also called after a violation.
+  // Adds the operations to the counters, and returns their history. Also called after a violation.
   lincheck::History finish();
 
  private:
@@ -49,7 +49,7 @@ class Clients {
   std::optional<SettingsDrift> drift_;
   std::map<bool, Jobs> jobs_;  // by whether the clients of the queue use ONCE
   std::vector<std::unique_ptr<Client>> clients_;
-  // These are among clients_, or null.
+  // These pointers refer to elements of clients_, or are null if the run has no such client.
   StaleReader* stale_reader_ = nullptr;
   FeedClient* feed_client_ = nullptr;
   MemoryClient* memory_client_ = nullptr;

@@ -26,9 +26,9 @@ class Conversation final : private StreamEnd {
   Conversation(const Conversation&) = delete;
   Conversation& operator=(const Conversation&) = delete;
 
-  // REQUIRES: the callback of the last call was called.
+  // REQUIRES: the callback of the previous call has already run.
   void ask(const Commands& commands, Callback callback);
-  // The same for a message that no command has asked for.
+  // Like ask(), but sends nothing and waits for an unsolicited message, such as a Pub/Sub message.
   void await_message(Callback callback) {
     replies_awaited_ = 1;
     callback_ = std::move(callback);

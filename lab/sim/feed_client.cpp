@@ -82,7 +82,7 @@ void FeedClient::begin_copy() {
       });
 }
 
-// Some plans allow only small transactions, so many keys are read in several.
+// Reads the keys in batches of one transaction each, because some runs limit the transaction size.
 void FeedClient::copy_keys(std::vector<std::string> rest, Keys copied) {
   constexpr std::ptrdiff_t kKeysAtOnce = 24;
   const auto end = rest.begin() + std::min(std::ssize(rest), kKeysAtOnce);
@@ -147,7 +147,8 @@ void FeedClient::take_entry(const Items& fields) {
   };
   Key key{.revision = leading_number(entry["revision"])};
   const std::uint64_t more = leading_number(entry["more"]);
-  // Only refused requests flush or swap a database before check_copy().
+  // A "reset" event reports a flushed or swapped database. Before check_copy(), only requests that
+  // must be refused try that, so the event must not appear.
   demand(entry["event"] != "reset", "is of a refused request");
   demand(key.revision > finished_revision_, "has no higher revision than earlier requests");
   demand(more_ == 0 || more + 1 == more_, "interrupts the entries of a request");
@@ -199,7 +200,8 @@ void FeedClient::check_copy() {
   constexpr Duration kCatchUpTime = std::chrono::seconds(120);
   constexpr Duration kLookPause = std::chrono::milliseconds(50);
   const Instant end = world_.now() + kCatchUpTime;
-  // Without a position there is no feed, for example because a node has an older version.
+  // With neither a copy nor a position, there is nothing to wait for: the feed was never created,
+  // for example because a node runs an older version.
   std::optional<Keys> keys;
   while ((copy_ || position_ > 0) && !(keys = keys_at_leader())) {
     if (world_.now() > end) throw Monitor::Violation("the reader of a feed did not catch up");

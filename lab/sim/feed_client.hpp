@@ -14,9 +14,10 @@
 
 namespace holdfast::sim {
 
-// Keeps a copy of the keys with a prefix as docs/feeds.md says: it reads them once, and then only
-// a feed, at any node. It checks that the entries have consecutive numbers and rising revisions,
-// and that there is a gap only if the stream was full. In the end, its copy must equal the data.
+// Mirrors the keys with a given prefix as docs/feeds.md describes: it reads them once, and then
+// follows their change feed at any node. It checks that feed entries have consecutive numbers and
+// rising revisions, with gaps only if the stream was full. In the end, its copy must equal the
+// data.
 class FeedClient final : public Client {
  public:
   FeedClient(World& world, std::uint64_t client, Rng rng);
@@ -24,14 +25,15 @@ class FeedClient final : public Client {
   void start() override { pause(); }
   void stop() override {}  // it writes nothing, and goes on until check_copy()
   bool is_idle() const override { return true; }
-  // Waits until it has read the whole feed, and compares. REQUIRES: the cluster is healed.
+  // Waits until the whole feed has been read, and compares the copy with the leader's data.
+  // REQUIRES: the cluster is healed.
   void check_copy();
 
  private:
   using Items = std::vector<resp::Value>;
   struct Key {
     std::uint64_t revision = 0;
-    std::optional<std::string> value = {};  // of a short string
+    std::optional<std::string> value = {};  // set only for short strings
     bool operator==(const Key&) const = default;
   };
   using Keys = std::map<std::string, Key>;
@@ -44,7 +46,7 @@ class FeedClient final : public Client {
   void read_feed();
   void take_entries(const Items& entries);
   void take_entry(const Items& fields);
-  // Returns nullopt unless the copy has all entries that the leader has.
+  // Returns the leader's keys, or nullopt if the copy has not caught up with the leader's feed.
   std::optional<Keys> keys_at_leader();
 
   World& world_;
@@ -55,9 +57,12 @@ class FeedClient final : public Client {
   std::unique_ptr<Conversation> conversation_;
   std::optional<Keys> copy_;
   std::uint64_t position_ = 0;  // the number of the last entry that was read
-  // The highest revision of the entries so far, and that of the requests that have ended.
+  // The highest revision in any feed entry so far, and the highest one among the requests whose
+  // entries have all been read.
   std::uint64_t revision_ = 0, finished_revision_ = 0;
-  std::uint64_t more_ = 0;  // as in the last entry
+  // The field `more` of the last feed entry: how many entries of the same request are still to
+  // come.
+  std::uint64_t more_ = 0;
   Timers timers_{world_.events()};
 };
 

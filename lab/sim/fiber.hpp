@@ -25,7 +25,7 @@ class Fiber {
   bool is_done() const { return is_done_; }
 
  private:
-  // Lets the other side run, and waits until it hands control back.
+  // Passes control to the body or to the caller of resume(), and waits until control comes back.
   void hand_over(bool to_body);
   void give_turn(bool to_body);
   void await_turn(bool of_body);

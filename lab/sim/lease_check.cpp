@@ -15,7 +15,8 @@ namespace {
 
 }  // namespace
 
-// A clock is at most 4.5 % too fast, and a grant is a tenth shorter than its grantor's promise.
+// The factors convert a node's promise not to vote into simulator time. A clock runs at most 4.5 %
+// fast (hence 955), and a granted lease is 10 % shorter than the grantor's own promise (hence 900).
 void LeaseCheck::sent(Instant now, const raft::Core& core, Instant lease_end,
                       const std::vector<replica::Outgoing>& messages) {
   leases_[core.id()] = {core.term(), core.verified_index(), lease_end};
@@ -29,7 +30,7 @@ void LeaseCheck::sent(Instant now, const raft::Core& core, Instant lease_end,
   }
 }
 
-// The turns of two nodes may overlap, so this one may lie before the last commit.
+// The event-loop turns of two nodes may overlap, so `now` may be earlier than `committed_at_`.
 void LeaseCheck::turn_ended(Instant now, const raft::Core& core, Instant lease_end) {
   if (monitor_.has_given_up()) return;
   leases_[core.id()] = {core.term(), core.verified_index(), lease_end};

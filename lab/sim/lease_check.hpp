@@ -8,20 +8,21 @@
 
 namespace holdfast::sim {
 
-// Checks the conditions on which local reads rest, also if no client happens to read at the moment
-// at which one is broken. All times are true times. While a follower believes in its lease:
+// Checks the invariants of lease-based local reads, even when no client is reading. All times are
+// simulator times, not those of a node's clock. While a follower considers its lease valid:
 //
 //  1. it has every entry that is committed,
-//  2. a majority of each set of its voters has promised not to vote, and
+//  2. a majority of the voters (of both sets, in a joint membership) has promised not to vote, and
 //  3. no node has become the leader of a later term.
 //
-// Monitor checks that promises are kept.
+// Monitor checks that the nodes keep their promises not to vote.
 class LeaseCheck {
  public:
   explicit LeaseCheck(const Monitor& monitor) : monitor_(monitor) {}
 
   void process_ended(NodeId id) { leases_.erase(id); }
-  // `lease_end` is that of the lease that the node holds as a follower.
+  // Records the promises not to vote that `messages` carry. `lease_end` is the expiry of the lease
+  // that the sender holds as a follower.
   void sent(Instant now, const raft::Core& core, Instant lease_end,
             const std::vector<replica::Outgoing>& messages);
   // To be called after Monitor::turn_ended().

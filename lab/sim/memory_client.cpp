@@ -11,8 +11,8 @@ namespace holdfast::sim {
 
 namespace {
 
-constexpr std::int64_t kFittingKeys = 26;     // of about 700 bytes
-constexpr std::int64_t kFeedEntriesMax = 30;  // of 4,000 bytes
+constexpr std::int64_t kFittingKeys = 26;     // about 700 bytes each
+constexpr std::int64_t kFeedEntriesMax = 30;  // 4,000 bytes each
 constexpr std::size_t kBufferBytes = 30'000;
 
 std::string script_that_writes(const std::string& prefix, std::int64_t count) {

@@ -11,12 +11,12 @@
 
 namespace holdfast::sim {
 
-// The only client of a plan with a small maxmemory, a maxmemory-policy and feeds. Its scripts do
-// nothing unless a key has the number of their round, so a late request does no harm. In each
-// round, the buffers of one node take most of its memory.
+// The only client in runs with a small maxmemory, a maxmemory-policy and feeds. It works in rounds.
+// Its scripts do nothing unless a key holds their round number, so a delayed request does no harm.
+// In each round, simulated buffers take most of one node's memory, and the steps are:
 //
 //  1. Delete all keys, and write keys that fit. None of them may be evicted.
-//  2. Write far more keys than fit, or trim a sorted set, which each node must sweep by itself.
+//  2. Write far more keys than fit, or trim a sorted set, whose memory each node frees itself.
 //  3. Overwrite one key whose feed has no limit in bytes. The writes must be refused in time.
 class MemoryClient final : public Client {
  public:
@@ -28,7 +28,8 @@ class MemoryClient final : public Client {
   void start() override { begin_round(); }
   void stop() override;
   bool is_idle() const override { return true; }
-  // After all faults have ended, the data must shrink to the smallest limit of a voter.
+  // Checks that the data shrinks to the smallest `maxmemory` of any voter once the faults have
+  // ended.
   void check_limit();
 
  private:
@@ -39,7 +40,7 @@ class MemoryClient final : public Client {
   void check_fitting_keys();
   void trim_sorted_set();
   void fill_feed();
-  // The reply is -1 if the round is over.
+  // Runs `body` as a Lua script. If its round is already over, the script only returns -1.
   void run_script(const std::string& body, Then then);
   void later(Duration at_most, std::function<void()> then);
   // Passes the last reply to `then`. After any error, it instead begins another round.
@@ -54,7 +55,7 @@ class MemoryClient final : public Client {
   Timers timers_{world_.events()};
 };
 
-// Throws Monitor::Violation if the sums of memory of a running node differ from those of its keys.
+// Throws Monitor::Violation if a running node's memory totals differ from the sum over its keys.
 void check_accounts(World& world);
 
 }  // namespace holdfast::sim

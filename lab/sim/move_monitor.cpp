@@ -32,8 +32,9 @@ SlotContents contents_of(const kv::Keyspace& keyspace, SlotSpan span) {
   return contents;
 }
 
-// A node may tell another shard of a step before it has applied the rest of that entry. The monitor
-// looks only between entries, so it does not know of such a step yet.
+// Returns whether a node is in the middle of applying an entry that the monitor has not seen. That
+// node may already have told another shard about a move, while the monitor inspects states only
+// between entries.
 bool is_ahead_of_monitor(Cluster& cluster, Index seen) {
   return std::ranges::any_of(cluster.nodes(), [&](NodeId node) {
     const Program* program = cluster.process(node).program();
@@ -48,7 +49,7 @@ MoveMonitor::MoveMonitor(World& world) : world_(world), rng_(world.rng().fork())
 void MoveMonitor::follow(Cluster& cluster) {
   Seen& seen = seen_[cluster.shard()];
   if (seen.cluster == &cluster) return;
-  // The steps of a cluster that the plan does not have were not seen from their beginning.
+  // Stop checking if this is a replacement cluster, whose moves were not observed from their start.
   has_given_up_ |= cluster.site() > world_.plan().shards;
   seen = {.cluster = &cluster};
   if (cluster.shard() == kHomeShard) seen.owned = SlotSet(SlotSpan());
@@ -61,7 +62,7 @@ bool MoveMonitor::plan(const std::string& key, ShardId to) {
   return reply && !reply->is_error();
 }
 
-// The next plan may also come in the middle of the step.
+// Sometimes waits only briefly, so that the next SHARD PLAN arrives in the middle of this move.
 void MoveMonitor::move(const std::string& key) {
   using namespace std::chrono_literals;
   world_.await([this] { return !is_busy_; }, "another workload keeps moving slots");
@@ -146,7 +147,8 @@ void MoveMonitor::follow_source(ShardId shard, const kv::StateMachine& state, Se
   if (!step || (is_same_step && before->phase == step->phase)) return;
   if (step->phase == Phase::kCopying) return aim_at("start", shard, step->to);
   if (step->phase == Phase::kFrozen) {
-    // Since the freeze, writes to other slots may have raised the shard's counter.
+    // Use the shard's previously seen revision, because writes to other slots may have raised the
+    // current one since the freeze.
     const auto [digest, highest_revision] = contents_of(state.keyspace(0), step->span);
     frozen_[{shard, step->step}] = {digest, std::max(highest_revision, seen.revision)};
     return aim_at("freeze", shard, step->to, 0.15);
@@ -181,7 +183,8 @@ void MoveMonitor::follow_target(ShardId shard, const kv::StateMachine& state, Se
 void MoveMonitor::follow_owners(ShardId shard, const kv::StateMachine& state, Seen& seen) {
   if (state.shards().slots == seen.slots) return;
   const std::uint64_t given_ms = state.shards().slots.last_handover().time_ms;
-  // A shard whose clock is far behind does not wait; see kv::learn_slots().
+  // A shard must not learn of a slot handover before its own clock has reached the handover's time.
+  // A shard whose clock is far behind is exempt; see kv::learn_slots().
   if (given_ms != seen.slots.last_handover().time_ms && given_ms > state.cluster_time_ms() &&
       given_ms < state.cluster_time_ms() + 1000 && world_.plan().has_right_clocks())
     throw Monitor::Violation("a shard knows of a move before its time\n" + world_.describe());
@@ -196,9 +199,10 @@ void MoveMonitor::follow_owners(ShardId shard, const kv::StateMachine& state, Se
   if (seen.owned.size() > before.size()) aim_at("activate", shard, shard);
 }
 
-// A leader that is cut off or paused may go on later with what it has begun.
+// With probability `chance`, injects a fault at the source or the target of a move. The faults
+// include pauses and isolation, after which a stale leader may resume its part of the move.
 void MoveMonitor::aim_at(const std::string& entry, ShardId source, ShardId target, double chance) {
-  constexpr std::uint64_t kAimedFault = std::uint64_t{52} << 56;  // an event, for Events::at()
+  constexpr std::uint64_t kAimedFault = std::uint64_t{52} << 56;  // event tag for Events::at()
   world_.counters().add("moves: " + entry);
   if (!world_.has_faults() || !rng_.chance(chance)) return;
   world_.counters().add("moves: faults aimed at " + entry);

@@ -8,38 +8,42 @@ namespace holdfast::sim {
 
 class World;
 
-// Moves slots, and looks at the state of each shard after each event. It checks that no slot has
-// two owners, and that each step of a move brings exactly the keys that were frozen. While faults
-// last, it aims further ones at the entries of the moves.
+// Moves slots between shards, and inspects each shard's state after every event. It checks that no
+// slot has two owners, and that the target of a move receives exactly the keys that the source
+// froze. During the fault phase, it injects extra faults when a shard applies a log entry of a
+// move.
 class MoveMonitor {
  public:
   struct Release {
     ShardId shard;
-    Index index;  // of its entry, or of one soon after it
+    Index index;  // index of the entry that released the slots, or slightly higher
     std::uint64_t time_ms = 0;
   };
 
   explicit MoveMonitor(World& world);
 
-  // Replaces the store's plan by one that moves the key's slot. Returns whether that is confirmed.
+  // Sends a SHARD PLAN that moves the key's slot to `to` and replaces any earlier plan. Returns
+  // whether the command was acknowledged.
   bool plan(const std::string& key, ShardId to);
-  // Plans to move the key's slot to any other shard, and waits up to 2 s for that.
+  // Starts to move the key's slot to a random other shard, and waits up to 2 s for it to arrive.
   void move(const std::string& key);
-  // Waits until the store's plan is carried out, and no keys are left behind.
+  // Waits until all planned moves have finished, and their sources have deleted the moved keys.
   void await_end();
-  // The operator of Plan::has_moves moves the slots of these keys again and again.
+  // Registers a key whose slot operate_shards() moves repeatedly if Plan::has_moves is set.
   void keep_moving(std::string key) { moving_keys_.push_back(std::move(key)); }
   const std::vector<std::string>& moving_keys() const { return moving_keys_; }
-  // The workload is about to lose data on purpose, so nothing is checked any more.
+  // Disables all checks. A workload calls this before it loses data on purpose.
   void give_up() { has_given_up_ = true; }
-  // These two are for the world.
+  // Only World calls these two functions.
   void follow(Cluster& cluster);
   void look();
 
   const std::vector<Release>& releases() const { return releases_; }
   bool is_moving(std::uint16_t slot) const;
-  ShardId owner_of(std::uint16_t slot) const;    // zero between the release and the activation
-  ShardId owner_of(std::string_view key) const;  // the home shard instead of zero
+  // Returns zero if the old owner has released the slot and the new one has not activated it yet.
+  ShardId owner_of(std::uint16_t slot) const;
+  // Returns the owner of the key's slot, or kHomeShard while the slot has no owner.
+  ShardId owner_of(std::string_view key) const;
 
  private:
   // The newest state that any node of a shard has had.
@@ -68,7 +72,7 @@ class MoveMonitor {
   World& world_;
   Rng rng_;
   std::map<ShardId, Seen> seen_;
-  std::map<std::pair<ShardId, Index>, Frozen> frozen_;  // by source and step
+  std::map<std::pair<ShardId, Index>, Frozen> frozen_;  // by source shard and kv::Outgoing::step
   std::vector<Release> releases_;
   std::vector<std::string> moving_keys_;
   bool is_busy_ = false;  // a workload is in move()

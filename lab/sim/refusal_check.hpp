@@ -10,17 +10,16 @@
 
 namespace holdfast::sim {
 
-// Whether this error says that a limit or the rights of a user have kept a request in the log from
-// being executed.
+// Returns whether `error` means that a logged request was rejected by a limit or by an ACL.
 bool is_refusal(std::string_view error);
 
-// A replica of the monitor's own, which applies each committed entry one request at a time. It
-// checks that a refused request has changed no data, and has caused no message or invalidation.
+// An extra state machine, owned by Monitor, that applies committed entries request by request. It
+// checks that a refused request changes no data, and causes no Pub/Sub message or invalidation.
 class RefusalCheck final : private kv::ApplyEvents {
  public:
   RefusalCheck(const kv::Limits& limits, Counters& counters);
 
-  // Returns what is wrong, or nothing.
+  // Applies one entry. Returns a description of the violation, or nullopt if there is none.
   std::optional<std::string> apply(Index index, std::string_view payload);
   std::uint64_t digest() { return state_.digest(); }
 

@@ -11,12 +11,12 @@ namespace holdfast::sim {
 
 namespace {
 
-// Calls the commands in ARGV, each of which follows its number of words.
+// Lua code that runs the commands in ARGV. Each command is preceded by its number of words.
 constexpr const char* kCallAll =
     "local at = 1 while at <= #ARGV do local words = tonumber(ARGV[at]) "
     "redis.pcall(unpack(ARGV, at + 1, at + words)) at = at + words + 1 end ";
 
-// Each of these reaches another limit.
+// Each of these scripts exceeds a different limit.
 constexpr const char* kTooMuchWork = "for i = 1, 9 do redis.call('flushall') end";
 constexpr const char* kEndless = "while true do end";
 constexpr const char* kLongMessage = "redis.call('publish', 'nobody', ('x'):rep(20000))";
@@ -82,7 +82,8 @@ Conversation::Commands RefusedClient::draw_damage() {
   Commands damage;
   for (std::uint64_t left = rng_.between(1, 6); left > 0; --left) damage.push_back(rng_.pick(all));
   if (world_.plan().shards == 1) return damage;
-  // With shards, a second slot would get the request refused before it reaches its limit.
+  // Keep only the commands for one slot. A sharded store would reject a cross-slot request before
+  // it reaches the limit under test.
   const auto slot_of = [](const auto& words) { return words.size() > 1 ? key_slot(words[1]) : 0; };
   std::erase_if(
       damage, [&, slot = slot_of(damage[0])](const auto& words) { return slot_of(words) != slot; });
@@ -93,7 +94,7 @@ void RefusedClient::exceed_limit() {
   Commands commands = draw_damage();
   const bool is_transaction = rng_.chance(0.5);
   const char* work =
-      world_.plan().shards > 1 ? kLongMessage : kTooMuchWork;  // shards refuse its flush
+      world_.plan().shards > 1 ? kLongMessage : kTooMuchWork;  // scripts can't flush shards
   const std::string end = rng_.chance(0.05) ? kEndless
                           : is_transaction
                               ? rng_.pick(std::vector{work, kLongMessage, kLongReply})
@@ -114,8 +115,9 @@ void RefusedClient::exceed_limit() {
   expect_refusal(*first_, commands, "a request above a limit");
 }
 
-// The setting is accepted only under rules that have the guard. Turning it off ends the throttling,
-// so the other requests of this client reach their own limits again.
+// Starts calling an endless script. CONFIG SET fails if the cluster's rules version lacks the
+// guard, which skips this test. Toggling the guard also clears earlier throttling, so this client's
+// other requests hit their intended limits again.
 void RefusedClient::run_away() {
   first_ = connect();
   const std::vector<std::string> call{rng_.chance(0.7) ? "EVAL" : "EVAL_RO", kEndless, "0"};
@@ -126,20 +128,22 @@ void RefusedClient::run_away() {
 }
 
 void RefusedClient::repeat_endless(const std::vector<std::string>& call, int full_runs) {
-  // A late CONFIG SET, a snapshot or a leap of the clocks may each grant three more.
+  // The limit is generous, because a delayed CONFIG SET, a snapshot or a clock jump may each allow
+  // three more unthrottled runs.
   constexpr int kFullRunsMax = 12;
   if (full_runs > kFullRunsMax) throw Monitor::Violation("an endless script is not throttled");
   first_->ask({call}, [this, call, full_runs, asked = world_.now()](const auto& reply) {
     const std::string* error = reply ? error_text(*reply) : nullptr;
     if (error != nullptr && error->contains("throttled")) return await_full_run(call, 0);
     if (error == nullptr || !error->contains("ms of work")) return pause();
-    // Slow calls leave the other clients enough time without a throttle.
+    // A slow call resets the count: it leaves other clients enough time, so no throttling is due.
     const bool was_slow = world_.now() - asked > std::chrono::milliseconds(50);
     repeat_endless(call, was_slow ? 0 : full_runs + 1);
   });
 }
 
-// Earlier rules throttle a script for a minute.
+// Repeats the throttled script until it gets an unthrottled run again. Skipped without
+// kMeasuredThrottle, because older versions throttle a script for a whole minute.
 void RefusedClient::await_full_run(const std::vector<std::string>& call, int throttled_runs) {
   constexpr int kThrottledRunsMax = 60;
   const auto measures = [this](ShardId shard) {

@@ -15,15 +15,15 @@ namespace holdfast::sim {
 // does one of these again and again, at any node:
 //
 //  - It sends a transaction or a script that damages the keys of the other clients, and then
-//    reaches a limit. The checks of these clients notice if anything remains.
+//    reaches a limit. Those clients notice if the rollback is incomplete.
 //  - It calls an endless script again and again, which must soon be throttled, and must soon get
-//    a full run again.
+//    an unthrottled run again.
 //  - It logs in as a new user, deletes that user at another node, and then writes as this user.
-//  - It fills the memory of a node for a moment, so that the writes of all its clients meet
+//  - It fills the memory of a node for a moment, so that the writes of all its clients hit
 //    `maxmemory`.
 class RefusedClient final : public Client {
  public:
-  // The setting that the nodes need.
+  // The `maxmemory` with which the nodes must be started for this client.
   static constexpr std::uint64_t kMaxmemory = 1 << 30;
 
   RefusedClient(World& world, std::uint64_t client, Rng rng)
@@ -48,7 +48,8 @@ class RefusedClient final : public Client {
   void fill_memory();
   void free_memory();
   std::unique_ptr<Conversation> connect();
-  // Calls `then` if the last reply is no error. Otherwise it gives up, and pauses.
+  // Calls `then` if the last reply is not an error. Otherwise abandons the current action and
+  // pauses.
   void ask(Conversation& conversation, const Commands& commands, std::function<void()> then);
   void expect_refusal(Conversation& conversation, const Commands& commands, const char* what);
 

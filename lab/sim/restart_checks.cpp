@@ -11,7 +11,8 @@ void check_new_user_after_restart(World& world) {
   const NodeId node = cluster.any_node(world.rng()).node;
   const raft::Membership members = cluster.membership();
   if (!members.contains(node) || !members.has_quorum([&](NodeId id) { return id != node; })) return;
-  // The service manager would start a node that is down.
+  // Pause the node and crash it only later, because the simulated service manager would restart a
+  // crashed node too early.
   cluster.pause(node);
   world.insist({"ACL", "SETUSER", "newcomer", "on", ">secret", "~*", "+@all"});
   cluster.crash(node, false);

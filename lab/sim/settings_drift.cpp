@@ -46,7 +46,7 @@ std::string SettingsDrift::in_force(node::Node& node) const {
 }
 
 void SettingsDrift::watch(Cluster& cluster) {
-  constexpr std::uint64_t kEvent = std::uint64_t{53} << 56;  // for Events::at()
+  constexpr std::uint64_t kEvent = std::uint64_t{53} << 56;  // event tag for Events::at()
   if (!objector_ || cluster.was_ever_no_member(objector_)) return;
   for (const NodeId id : cluster.nodes()) {
     node::Node* node = node_of(cluster, id);
@@ -57,7 +57,7 @@ void SettingsDrift::watch(Cluster& cluster) {
   cluster.events().after(kWatchPause, kEvent, [this, &cluster] { watch(cluster); });
 }
 
-// Returns false if the members have changed meanwhile, or lack the feature.
+// Returns false if the membership changed during the restarts, or a member lacks kDeclaredSettings.
 bool SettingsDrift::restart_all(Cluster& cluster) {
   const raft::Membership membership = cluster.membership();
   std::vector<NodeId> left;
@@ -75,7 +75,7 @@ bool SettingsDrift::restart_all(Cluster& cluster) {
     const kv::Declarations& declared = node->replica().machine().declarations();
     const auto values = declared.values_of(setting_);
     const Line line = values.contains(member.id) ? Line(values.at(member.id)) : std::nullopt;
-    // A line for `read-mode` is declared only when the rules have that setting.
+    // A node declares its `read-mode` only once the feature kLocalReads is active.
     const bool lacks_read_mode =
         has_read_mode_ && kv::has(node->replica().machine().rules(), kv::feature::kLocalReads) &&
         !declared.values_of(kv::kReadModeSetting).contains(member.id);
@@ -130,7 +130,7 @@ void SettingsDrift::check_restarts(Cluster& cluster, Counters& counters) {
   if (!restart_all(cluster)) return;
   check_members(cluster);
   objector_ = NodeId();
-  // No node has had this line before.
+  // Use a value with which no node has been started before.
   const Line same = setting_ == kv::kCachesSetting ? "db=8 budget=4096 policy=lfu" : "allkeys-lfu";
   for (const Line& line : {same, Line()}) {
     choices_ = {line};

@@ -9,19 +9,20 @@
 
 namespace holdfast::sim {
 
-// Starts the nodes with other settings for eviction each time, and checks the rule of
-// kv::Declarations. No client changes that setting, and none of its values evicts any key of a run.
-// The checks throw a Monitor::Violation.
+// Varies one eviction setting between node starts, and checks that the cluster chooses the
+// effective value as kv::Declarations specifies. No client changes that setting, and none of the
+// values causes an eviction. A failed check throws Monitor::Violation.
 class SettingsDrift {
  public:
-  // `of_caches`: the setting is `caches`, not `maxmemory-policy`.
+  // Varies the setting `caches` if `of_caches` is true, and `maxmemory-policy` otherwise.
   SettingsDrift(bool of_caches, Rng rng);
 
-  // Gives a node that starts its line.
+  // Chooses the setting's value for a node that is starting, and stores it in `options`.
   void choose(NodeId id, node::Options& options);
-  // From now on, eviction must not begin while a member has always forbidden it.
+  // Checks periodically that eviction stays off if one member has always been configured to forbid
+  // it.
   void watch(Cluster& cluster);
-  // Restarts all members three times: with any lines, with the same line, and with none.
+  // Restarts all members three times: with random values, with one common value, and with no value.
   // REQUIRES: all faults have ended.
   void check_restarts(Cluster& cluster, Counters& counters);
 
@@ -36,9 +37,9 @@ class SettingsDrift {
   const std::string_view setting_;
   const std::string off_;
   std::vector<Line> choices_;
-  NodeId objector_;               // its line always forbids eviction; zero if there is none
-  std::map<NodeId, Line> lines_;  // of each node's last start
-  bool has_read_mode_ = false;    // all nodes have a line for it
+  NodeId objector_;               // the node that always forbids eviction, or zero
+  std::map<NodeId, Line> lines_;  // the value with which each node was last started
+  bool has_read_mode_ = false;    // all nodes are started with `read-mode local`
 };
 
 }  // namespace holdfast::sim

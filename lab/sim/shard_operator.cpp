@@ -48,7 +48,8 @@ void remove_and_add_back(World& world) {
   if (world.has_faults()) world.add_shard(last, true);
 }
 
-// In a small memory, the other shards may rightly have no room for the keys of one that leaves.
+// Performs one random operator action. With `has_small_memory`, it does not choose to remove a
+// shard, whose keys might not fit into the other shards.
 void change_shards(World& world) {
   if (world.plan().regrows) return remove_and_add_back(world);
   const std::uint64_t draw = world.rng().below(60);
@@ -85,7 +86,8 @@ void operate_shards(World& world) {
     world.run_for(world.rng().between(1ms, 400ms));
   }
   world.await_turn();
-  // A move may rightly wait for room, or for clocks that differ by years.
+  // Cancel moves that may legitimately be stuck: on a lack of memory, or on clocks that are years
+  // apart.
   if (plan.has_small_memory || world.keys_may_expire_early()) cancel_all_moves(world);
   world.moves().await_end();
   check_agreement_of_shards(world);

@@ -11,14 +11,14 @@
 
 namespace holdfast::sim {
 
-// One connection of a workload to a node. Its functions wait, so an event must not call them; see
-// Conversation for that.
+// A blocking connection from a workload to a node. Event callbacks must not block, so they use
+// Conversation instead.
 class Talk final : private StreamEnd {
  public:
   using Commands = std::vector<client::Words>;
   static constexpr Duration kTimeout = std::chrono::seconds(3);
 
-  // `client` is for Streams::cut(). The client 0 is never cut off.
+  // `client` identifies the caller in Streams::cut(). Client 0 is never cut off.
   explicit Talk(Endpoint to, std::uint64_t client = 0);
   ~Talk() override { close(); }
   Talk(const Talk&) = delete;
@@ -34,7 +34,7 @@ class Talk final : private StreamEnd {
 
   bool is_open() const { return stream_ != 0; }
   bool has_news() const { return !arrived_.empty() || !is_open(); }  // receive() would not wait
-  const std::string& error() const { return error_; }  // the one that has failed ask()
+  const std::string& error() const { return error_; }  // the error that made ask() fail
   const Endpoint& endpoint() const { return to_; }
 
  private:

@@ -97,7 +97,7 @@ bool Tasks::run_events(const Condition& condition, Instant until) {
 }
 
 void Timers::after(Duration time, std::function<void()> action) {
-  constexpr std::uint64_t kTimer = std::uint64_t{42} << 56;  // an event, for Events::at()
+  constexpr std::uint64_t kTimer = std::uint64_t{42} << 56;  // event tag for Events::at()
   events_.after(time, kTimer, [token = std::weak_ptr(token_), action = std::move(action)] {
     if (!token.expired()) action();
   });

@@ -21,12 +21,14 @@ class Tasks {
 
   // `look` is called after each event.
   void watch(std::function<void()> look) { look_ = std::move(look); }
-  // Returns whether the condition became true in time. An empty one never does.
+  // Returns whether the condition became true within `at_most`. With a null condition, it just
+  // sleeps.
   bool wait(const Condition& condition, Duration at_most);
-  // Returns when all bodies have. If one of them or an event throws, all tasks are unwound, the
-  // newest first, and the outermost call throws that exception.
+  // Runs each body as a task, and returns when all have finished. If a body or an event throws, all
+  // tasks are unwound, the newest first, and the outermost call rethrows that exception.
   void run_together(std::vector<std::function<void()>> bodies);
-  // Waits until all other tasks have ended or wait here. The oldest of these goes on first.
+  // Blocks until all other tasks have ended or are also blocked here. The oldest task resumes
+  // first.
   void await_turn();
 
  private:

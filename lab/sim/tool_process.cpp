@@ -11,10 +11,10 @@ namespace holdfast::sim {
 
 namespace {
 
-// These two are as in the real environment.
+// These two constants have the same values as in the real tools::Environment.
 constexpr Duration kSleepMax = std::chrono::milliseconds(200);
 constexpr Duration kKeepAliveTime = std::chrono::seconds(20);
-// Virtual time must pass for a tool that polls.
+// Minimum duration of a wait, so that virtual time advances even if a tool polls in a loop.
 constexpr Duration kWaitMin = std::chrono::microseconds(100);
 
 }  // namespace
@@ -69,7 +69,7 @@ class ToolProcess::Thread final : public tools::Environment {
     process_.cluster_.report_action(std::string(text.substr(0, text.rfind('\n'))));
   }
 
-  std::uint64_t turn = 0;  // events that were scheduled in an earlier turn are ignored
+  std::uint64_t turn = 0;  // counts resumptions, so that stale wake-up events can be ignored
   std::exception_ptr failure;
   Thread* joiner = nullptr;
   Fiber fiber;
@@ -159,7 +159,8 @@ class ToolProcess::Connection final : public client::Stream, private StreamEnd {
   }
 
  private:
-  // A tool that polls a quiet connection is woken late, because each change of threads costs time.
+  // The longer the connection has been idle, the further the wait may extend beyond `until`. This
+  // saves thread switches, which slow down the simulation, when a tool polls.
   void wait(Instant until) {
     const Duration least = std::min((process_.now() - heard_at_) / 2, kSleepMax);
     waiter_ = process_.running_;
@@ -262,7 +263,7 @@ void ToolProcess::resume_at(Thread& thread, Instant when) {
     if (cluster_.now() < suspended_until_) return resume_at(thread, suspended_until_);
     resume(thread);
     if (is_dead()) return kill(true);
-    // Any other exception than Failure ends the real program, too.
+    // Propagate any exception other than Failure, because it would also end the real program.
     if (threads_.front()->failure) std::rethrow_exception(threads_.front()->failure);
     if (!has_ended()) waited_(*this);
   });

@@ -18,7 +18,8 @@ struct Route {
   Streams* streams = nullptr;
   NodeId node;
   bool is_shard_port = false;
-  // These see the bytes that the tool sends and reads. They run on the tool's thread.
+  // These callbacks observe the bytes that the tool sends and receives. They run on the tool's
+  // thread.
   std::function<void(std::string_view)> sent = [](std::string_view) {};
   std::function<void(std::string_view)> received = [](std::string_view) {};
 };
@@ -28,14 +29,14 @@ struct Route {
 // time between two waits.
 class ToolProcess {
  public:
-  // The tool may be unwound after its starter has returned, so this must own what it uses.
+  // The function must own its captures, because the tool may outlive the scope that started it.
   using Main = std::function<int(tools::Environment&)>;
   using Router = std::function<std::optional<Route>(const Address&)>;
   enum class Blow : std::uint8_t {
     kInterrupt,  // Ctrl-C
     kKill,
     kPowerLoss,
-    kPowerLossAtDisk,  // at one of the next operations of the disk, if there are enough
+    kPowerLossAtDisk,  // during one of the next few disk operations, if the tool gets that far
   };
   static constexpr std::uint64_t kClient = 1;  // for Streams::cut()
 
@@ -46,13 +47,13 @@ class ToolProcess {
   ToolProcess(const ToolProcess&) = delete;
   ToolProcess& operator=(const ToolProcess&) = delete;
 
-  // REQUIRES: the caller is no task of the tool.
+  // Interrupts or kills the tool. REQUIRES: the caller is not one of the tool's own tasks.
   void strike(Blow blow);
   void suspend_until(Instant when) { suspended_until_ = when; }  // as by SIGSTOP
-  void close_output() { is_output_closed_ = true; }              // as by the end of a pipe's reader
+  void close_output() { is_output_closed_ = true; }              // like a broken pipe
   bool has_ended() const;
   bool has_succeeded() const { return exit_code_ == 0; }
-  // It is empty while the tool runs, and if the tool was killed.
+  // Returns nullopt while the tool runs, and if it was killed.
   std::optional<int> exit_code() const { return exit_code_; }
   bool was_struck() const { return was_struck_; }
   std::string take_output() { return std::exchange(output_, {}); }
@@ -71,7 +72,7 @@ class ToolProcess {
   void run_main(const Main& main, tools::Environment& environment);
   Instant now() const { return cluster_.now() + time_of_unwinding_; }
   bool is_dead() const { return is_killed_ || disk_->operations() >= power_off_at_; }
-  // Suspends the running task until this time at most.
+  // Suspends the running task until it is woken, or at the latest until `until`.
   void wait(Instant until);
   void resume_at(Thread& thread, Instant when);
   void resume(Thread& thread);
@@ -91,7 +92,7 @@ class ToolProcess {
   bool is_output_closed_ = false;
   bool was_struck_ = false;
   bool is_killed_ = false;
-  std::uint64_t power_off_at_ = UINT64_MAX;  // an operation of the disk
+  std::uint64_t power_off_at_ = UINT64_MAX;  // the power fails at this count of disk operations
   Duration time_of_unwinding_{};
   Instant suspended_until_;
 };

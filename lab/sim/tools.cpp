@@ -89,7 +89,8 @@ void Tools::inject(const Fault& fault) {
     strike_ = {.waits_left = rng.below(rng.chance(0.5) ? 20 : 100),
                .blow = static_cast<ToolProcess::Blow>(rng.below(4))};
   }
-  // A tool rightly takes a cluster for gone if all its addresses lead to another one.
+  // Never reuse the address of a single-node cluster: a tool would correctly conclude that the
+  // cluster is gone.
   if (fault.kind == FaultKind::kAddressReused && world_.plan().nodes > 1) {
     reuse_.until = std::clamp(world_.now() + fault.lasts, reuse_.until, world_.calm_at());
     if (rng.chance(0.5)) world_.cluster().streams().break_one();
@@ -134,7 +135,8 @@ void Tools::request_sent(Endpoint to) {
   cluster.pause(to.node);
 }
 
-// Often the tools know the reused address only from the members that advertise it.
+// Chooses the addresses for a tool's command line. It often omits the address that a foreign
+// cluster will reuse, so that the tool learns that address only from the member list.
 client::Endpoints Tools::draw_endpoints(Cluster& cluster) {
   const Plan& plan = world_.plan();
   client::Endpoints endpoints{.addresses = cluster.addresses()};
@@ -146,8 +148,9 @@ client::Endpoints Tools::draw_endpoints(Cluster& cluster) {
   return endpoints;
 }
 
-// A tool belongs to the cluster that answers first at an address that its user has named. So such
-// an address leads to a foreign cluster only after the tool has read the id of its own.
+// A tool adopts the id of the first cluster that answers at an address from its command line
+// (`is_given`). So those addresses lead to the foreign cluster only once the tool knows the right
+// id.
 std::optional<Route> Tools::route(const Address& address, bool is_given,
                                   const std::shared_ptr<bool>& knows_cluster) {
   if (const auto server = servers_.find(address.to_string()); server != servers_.end())
@@ -171,7 +174,7 @@ std::optional<Route> Tools::route(const Address& address, bool is_given,
   return own;
 }
 
-// An event throws the violation, because the tool might catch it.
+// The violation is thrown from a separate event, because the tool might catch it on its own stack.
 Route Tools::route_to_foreign_cluster() {
   world_.counters().add("tools: connections to the other cluster");
   Route foreign{.streams = &reuse_.foreign->streams(), .node = NodeId(1)};

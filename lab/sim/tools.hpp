@@ -14,40 +14,42 @@ namespace holdfast::sim {
 
 class World;
 
-// Runs the code of src/tools in a world, and injects the faults that concern tools: they are
-// interrupted or killed, and the address of a node leads to a foreign cluster. That cluster must be
-// asked nothing but its id and PING.
+// Runs the code of src/tools in a World, and injects two kinds of faults: a tool is interrupted or
+// killed, or a node's address is reused by a foreign cluster. A tool may send that cluster only
+// RAFT ID and PING.
 class Tools {
  public:
-  // Gets the addresses that the user names on the command line. It must own what it uses.
+  // A tool's main function, which gets the addresses from the command line. It must own its
+  // captures.
   using Command = std::function<int(tools::Environment&, const client::Endpoints&)>;
   using StoreCommand = std::function<int(tools::Environment&, client::Cluster&)>;
   using Disk = std::unique_ptr<VirtualDisk>;
 
   explicit Tools(World& world) : world_(world) {}
 
-  // The command gets a client::Cluster that accepts shards.
+  // Wraps `command` so that it gets a client::Cluster on which accept_shards() was called.
   static Command on_store(StoreCommand command);
-  // The tool's endpoints are the nodes of the shard `at`. Without a disk, it gets an empty one.
+  // Starts a tool whose endpoints are the nodes of shard `at`. A null `disk` means an empty disk.
   ToolProcess& start(Command command, Disk disk = nullptr, ShardId at = kHomeShard);
   // Starts a tool and waits for its end. `name` is for reports.
   ToolProcess& run(const std::string& name, Command command, Disk disk = nullptr,
                    ShardId at = kHomeShard);
   void await_end(const std::string& name, ToolProcess& tool);
   void demand_success(const std::string& name, const ToolProcess& tool);
-  // The same for a tool that moves slots, and is repeated until it succeeds. A move evicts nothing,
-  // so a full cache stops it. The workloads end their caches soon after the faults.
+  // Like demand_success(), for a tool that moves slots and that the caller retries. A move evicts
+  // nothing, so it fails at a full cache. That failure is tolerated for World::kPatience after the
+  // faults, by which time the workloads have removed their caches.
   void demand_moves(const std::string& name, const ToolProcess& tool);
 
   // The tools reach the node 1 of `streams` at this address.
   void add_server(const Address& address, std::shared_ptr<Streams> streams) {
     servers_[address.to_string()] = std::move(streams);
   }
-  // Waits for the caller's turn and for the store's recovery. Then one of the next requests of a
-  // tool makes its node hang until wake_hung_node(), if a majority remains without that node.
+  // Calls World::await_turn(), which waits for recovery. Then, the node that receives one of the
+  // next tool requests hangs until wake_hung_node(), provided that a majority remains without it.
   void hang_a_node(NodeId spared = {});
 
-  // These are for the world.
+  // Only World calls the following functions.
   void set_foreign_cluster(Cluster& cluster);
   void inject(const Fault& fault);
   void wake_hung_node();
@@ -56,7 +58,7 @@ class Tools {
  private:
   struct Reuse {
     Cluster* foreign = nullptr;
-    NodeId node;  // of the home shard; the same one in the whole run
+    NodeId node;  // the node of kHomeShard whose address is reused; fixed for the whole run
     Instant until;
   };
   struct Hang {

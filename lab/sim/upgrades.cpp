@@ -12,8 +12,8 @@ Upgrades::Upgrades(Cluster& cluster, const Plan& plan) : cluster_(cluster), plan
   }
 }
 
-// An older version refuses to start once newer rules are in force. The node then stays down until
-// it is upgraded again.
+// A downgraded node refuses to start if the cluster has activated a newer rules version than it
+// knows. The node then stays down until it is upgraded again.
 void Upgrades::change_version(NodeId node, Rng& rng) {
   cluster_.crash(node, rng.chance(0.3));
   Process& process = cluster_.process(node);
@@ -32,7 +32,8 @@ void Upgrades::upgrade_all_but(NodeId node) {
   for (const NodeId other : cluster_.others(node)) upgrade(other);
 }
 
-// Restored nodes begin their cluster without those that are absent, and a tool may remove members.
+// The check is skipped where the old node may not be a member: a cluster restored from a backup
+// forms without its absent nodes, and a workload's tool may remove members.
 void Upgrades::check_way_back(Cluster& judged) const {
   if (plan_.restored || !plan_.workloads.empty()) return;
   for (const NodeId old : never_upgraded_) {

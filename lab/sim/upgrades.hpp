@@ -7,8 +7,8 @@
 
 namespace holdfast::sim {
 
-// Installs other versions of Holdfast on the nodes, and checks that the operator keeps a way back
-// for as long as one member has never been upgraded.
+// Upgrades and downgrades nodes, and checks that a rollback remains possible as long as one member
+// has never been upgraded.
 class Upgrades {
  public:
   // Installs the older version on all nodes if the plan begins with it.
@@ -16,11 +16,11 @@ class Upgrades {
 
   // Upgrades the node, or gives it the older version again. It is down afterwards.
   void change_version(NodeId node, Rng& rng);
-  // These two also restart the nodes that they upgrade.
+  // Unlike change_version(), these two functions restart the nodes that they upgrade.
   void upgrade(NodeId node);
   void upgrade_all_but(NodeId node);
-  // Throws a violation if this cluster, or another shard of its store, has rules in force that such
-  // a member does not know.
+  // Throws Monitor::Violation if `judged` has activated a rules version (see kv::kRules) that is
+  // too new for a never-upgraded member of this cluster. `judged` may be any shard of the store.
   void check_way_back(Cluster& judged) const;
 
  private:

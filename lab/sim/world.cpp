@@ -13,11 +13,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t kWorldFault = std::uint64_t{50} << 56;  // an event, for Events::at()
+constexpr std::uint64_t kWorldFault = std::uint64_t{50} << 56;  // event tag for Events::at()
 
 ClusterOptions cluster_options(const Plan& plan, Place place, Observer* observer,
                                const std::vector<Plan::Configure>& changes) {
-  // An empty queue accepts a write of any size, and replies are not counted in the limit.
+  // A node may exceed its limit on pending bytes by this much, because an empty queue accepts a
+  // write of any size, and replies do not count towards the limit.
   constexpr std::size_t kPendingSlack = 1 << 20;
   const auto command_line = [&plan, &changes, place](NodeId id) {
     node::Options options;
@@ -165,7 +166,8 @@ void World::form_store() {
     add_shard(planned_cluster(ShardId(number)), true);
 }
 
-// A shard that has left the store no longer holds back the rules of the others, nor they its own.
+// Checks that no shard has activated a rules version that is too new for a node of any shard. A
+// shard that may have left the store upgrades independently, so it is checked only against itself.
 void World::check_way_back() {
   const auto may_have_left = [this](const auto& site) {
     return leaving_.contains(site->cluster.shard());
@@ -184,7 +186,8 @@ void World::schedule_faults() {
     for (Fault& fault : site->plan.faults) fault.at += now() - Events::kStart;
     site->faults.schedule();
   }
-  // All nodes are upgraded when the faults end. A shard that joins late may have newer rules.
+  // Check that a rollback is possible just before the faults end, when all nodes get upgraded. Skip
+  // the check if a shard joins late, because it may bring a newer rules version.
   if (plan_.begins_old && plan_.late_shards == 0 && !plan_.has_faults_at_birth())
     events_.after(plan_.duration - 1ms, kWorldFault, [this] { check_way_back(); });
   for (const Fault& fault : plan_.faults) {
@@ -230,8 +233,8 @@ void World::await_turn() {
 }
 
 void World::recover() {
-  if (tools_.has_hung_node()) return;  // the store has recovered before
-  // A node that has lost its data notices that only when it has reached the others.
+  if (tools_.has_hung_node()) return;  // hang_a_node() has already waited for the recovery
+  // Wait an extra second, because a node notices a loss of its data only once it reaches its peers.
   run_for(std::max(calm_at_ + 1s - now(), Duration()));
   for (const ShardId shard : shards()) {
     if (store_.contains(shard)) await_members(site_of(shard));
@@ -239,7 +242,8 @@ void World::recover() {
   introduce_lost_shards();
 }
 
-// Some plans send only one entry at a time, so a node may need long to catch up. It must not stall.
+// Waits until all members have caught up. Some runs replicate only one entry at a time, so the wait
+// continues as long as the slowest node makes progress.
 void World::await_members(Site& site) {
   constexpr Duration kStallMax = 10s;
   Cluster& nodes = site.cluster;
@@ -269,8 +273,8 @@ void World::settle() {
   }
 }
 
-// Two shards lose each other if both replace all their members while they are apart. The manual
-// tells the operator to repeat `holdfast shard add` then.
+// Repeats `holdfast shard add` for shards that have lost contact, as the manual tells operators to.
+// Two shards lose contact if both replace all their members during a partition.
 void World::introduce_lost_shards() {
   const kv::StateMachine* home = newest_state(kHomeShard);
   if (home == nullptr) return;

@@ -17,19 +17,20 @@
 
 namespace holdfast::sim {
 
-// The simulated store of a plan: its shards, the network between them, and the faults of both.
-// Workloads are sequential functions that run side by side, and let virtual time pass with the
-// functions below. Each of these may throw, and a workload must not catch that.
+// The simulated store that a Plan describes: its shards, the network between them, and their
+// faults. Workloads are sequential functions that run concurrently, and let virtual time pass by
+// calling the methods below. Any method may throw, and a workload must not catch the exception.
 class World {
  public:
   using Violation = Monitor::Violation;
   using Condition = Tasks::Condition;
   using Configure = Plan::Configure;
 
-  // After the faults, all that is awaited must happen within this time. A switch-over whose
-  // follower was killed takes longest: it waits a minute, and perhaps for a dead connection.
+  // Timeout for anything that is awaited after the faults have ended. The slowest case is an
+  // import's switch-over after `import --follow` was killed: it waits a minute, and perhaps also
+  // for a dead connection to time out.
   static constexpr Duration kPatience = std::chrono::seconds(90);
-  // The clients with the numbers from 1 to this one may be cut off from nodes.
+  // Only the clients numbered 1 to kClientsMax may be cut off from nodes.
   static constexpr std::uint64_t kClientsMax = 8;
 
   // REQUIRES: `plan` and `counters` outlive the world.
@@ -40,7 +41,8 @@ class World {
 
   // Starts the nodes, and joins the shards with `holdfast shard add`.
   void begin();
-  // The times of the plan count from now. After its duration, nodes that end are started again.
+  // Schedules the plan's faults relative to now. After Plan::duration, nodes that exit are
+  // restarted.
   void schedule_faults();
 
   // Time.
@@ -57,21 +59,22 @@ class World {
   void run_together(std::vector<std::function<void()>> bodies) {
     tasks_.run_together(std::move(bodies));
   }
-  // Waits until the faults are over and each other workload has ended or waits here. The caller
-  // then has the store for itself until it ends. REQUIRES: the caller is a workload's own function.
+  // Blocks until the faults are over and all other workloads have ended or are blocked here. The
+  // caller then has exclusive use of the store until it ends.
+  // REQUIRES: called from a workload's top-level task.
   void await_turn();
 
   // Faults.
   bool has_faults() const { return now() < calm_at_; }
   Instant calm_at() const { return calm_at_; }
-  // Begins a further fault now, unless the faults are over.
+  // Injects an extra fault now, unless the fault phase is over.
   void strike(ShardId shard, const Fault& fault);
   // Cuts the shard, or only one of its nodes, off from all other shards for this time.
   void isolate(ShardId shard, Duration lasts, NodeId only = {});
   // Waits until the faults have ended, and all members have the entries that were committed then.
   void recover();
-  // Also waits until the members of each shard have equal states, which needs a pause in the
-  // writes.
+  // Like recover(), but also waits until the members of each shard have equal states. That requires
+  // a pause in the writes.
   void settle();
 
   // Shards and nodes.
@@ -79,33 +82,36 @@ class World {
   ShardId any_shard() { return rng_.pick(shards()); }
   ShardId other_than(ShardId shard);  // returns `shard` if there is no other one
   Cluster& cluster(ShardId shard = kHomeShard) { return *store_.at(shard); }
-  Cluster& planned_cluster(ShardId shard);  // also before it is added, and after it has left
-  // The node may be down, or a spare one that is no member.
+  // Like cluster(), but also works before the shard has joined the store and after it has left.
+  Cluster& planned_cluster(ShardId shard);
+  // Returns a random node, which may be down, or be a spare node that is not a member.
   Endpoint any_node(Rng& rng);
   // The state of the shard's node that has applied the most; null if no node runs.
   const kv::StateMachine* newest_state(ShardId shard) { return cluster(shard).newest_state(); }
-  // Whether all shards have had this feature in force at all times, and keep it.
+  // Returns whether `feature` is active on all shards throughout the run.
   bool always_has(kv::Feature feature) const;
   bool keys_may_expire_early() const;  // see Cluster
   // Changes the options of all nodes that start from now on.
   void configure(Configure change) { configure_.push_back(std::move(change)); }
 
-  // Returns new machines at new addresses, whose nodes get `--shard`. They are not yet started and
-  // are no part of the store. The plan's faults spare them.
+  // Creates a cluster at new addresses, whose nodes are configured with `--shard`. It is not yet
+  // started or part of the store, and the plan's faults do not affect it.
   Cluster& add_cluster(ShardId shard, std::size_t nodes);
   // Runs `holdfast shard add` until it succeeds, and adopts the cluster.
   void add_shard(Cluster& added, bool rebalances);
-  // From now on, this cluster is its shard. If it replaces another one, the checks of moves end.
+  // Makes `added` the current cluster of its shard. If it replaces another cluster, MoveMonitor
+  // stops checking.
   void adopt(Cluster& added);
-  // A removal of the shard begins. It may take effect long before the tool learns of that.
+  // Records that the shard's removal has begun. The removal may take effect long before the tool
+  // reports it.
   void note_leaving(ShardId shard) { leaving_.insert(shard); }
-  // The shard has left the store, so shards() leaves it out. Its nodes go on.
+  // Removes a shard that has left the store from shards(). Its nodes keep running.
   void retire(ShardId shard) { store_.erase(shard); }
 
   // Commands.
   // Sends a command once, to any node of the shard. Returns nothing if no reply comes within 3 s.
   std::optional<resp::Value> ask(ShardId shard, const client::Words& words);
-  // Repeats a command until the store has executed it. REQUIRES: it may be executed twice.
+  // Retries a command until the store has executed it. REQUIRES: the command is idempotent.
   resp::Value insist(const client::Words& words, std::uint32_t database = 0);
 
   const Plan& plan() const { return plan_; }
@@ -115,7 +121,7 @@ class World {
   Counters& counters() { return counters_; }
   Counters counters_of_clusters() const;
   Rng& rng() { return rng_; }
-  std::string describe();  // returns what each shard knows, for a violation
+  std::string describe();  // describes each shard's state, for failure messages
 
  private:
   struct Site;

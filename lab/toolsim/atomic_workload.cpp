@@ -1,5 +1,5 @@
-// Checks that a transaction never runs without its script, and that a command which is split among
-// slots is atomic for each of them.
+// Checks that a transaction never runs with its EVALSHA failing for a missing script, and that a
+// multi-key command which is split by slot is atomic within each slot.
 
 #include <fmt/format.h>
 
@@ -43,7 +43,8 @@ void check_scripts_in_transactions(World& world) {
   promise.run({shop, shop, shop});
 }
 
-// Sets, deletes and reads two keys in each of several slots. A value is the version and the key.
+// Sets, deletes and reads two keys in each of several slots. Each value consists of a version
+// number and the key's name.
 class SplittingClient {
  public:
   SplittingClient(Promise& promise, const std::string& name) : promise_(promise), client_(promise) {
@@ -86,7 +87,8 @@ class SplittingClient {
     return words;
   }
 
-  // A node may lag behind the CONFIG SET, but it has the setting once it has served such a command.
+  // A node may reply CROSSSLOT until it has applied the CONFIG SET that enables splitting. Once it
+  // has served a split command, CROSSSLOT is a violation.
   void check_refusals(const std::vector<resp::Value>& replies) {
     if (client_.is_new()) was_served_ = false;
     for (const resp::Value& reply : replies) {
@@ -116,7 +118,7 @@ class SplittingClient {
   std::vector<std::string> keys_;
   std::uint64_t acknowledged_ = kDeleted;
   std::set<std::uint64_t> unknown_;
-  bool was_served_ = false;  // on this connection
+  bool was_served_ = false;  // a split command has succeeded on this connection
 };
 
 void check_split_commands(World& world) {

@@ -18,7 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr const char* kNumbersKey = "{b}numbers";  // its slot begins at the home shard
+constexpr const char* kNumbersKey = "{b}numbers";  // kHomeShard initially owns its slot
 constexpr const char* kBackupPath = "/backup";
 constexpr const char* kArchivePath = "/archive";
 
@@ -26,7 +26,7 @@ client::Words append_number(std::uint64_t number) {
   return {"APPEND", kNumbersKey, fmt::format("{},", number)};
 }
 
-// Returns how many writes a state has. Throws unless it has each of the first ones exactly once.
+// Returns the number n of appends in the restored state. Throws unless they are exactly 1 to n.
 std::uint64_t writes_in(const tools::Replay& replay) {
   const kv::Reply reply = replay.state().read(std::array<std::string_view, 2>{"GET", kNumbersKey});
   const auto* bulk = std::get_if<kv::Reply::Bulk>(&reply.value);
@@ -45,7 +45,8 @@ std::uint64_t writes_in_backup(storage::File& file) {
   return writes;
 }
 
-// Only a head changes its bytes, and it never goes back.
+// Checks an overwrite in the bucket. Log files must keep their contents, and the last index in the
+// archive's head object must never decrease.
 void check_replaced_object(const std::string& key, const std::string& old,
                            const std::string& next) {
   if (key.ends_with(".entries") && old != next)
@@ -75,7 +76,8 @@ class ArchiveTrial {
     }
     world_.recover();
     if (bucket_) end_rivalry();
-    // A power loss may still be waiting for the archiver's next writes.
+    // A delayed power loss may still be armed for the archiver's next disk writes, so trigger it
+    // now.
     if (archiver_->was_struck()) archiver_->strike(ToolProcess::Blow::kPowerLoss);
     follow();
     world_.tools().hang_a_node();
@@ -117,7 +119,8 @@ class ArchiveTrial {
     archiver_ = &world_.tools().start(in_place(keep), std::move(disk));
   }
 
-  // The first archiver may stand still for so long that the second one takes over.
+  // Starts a second archiver. Usually also suspends the first one, so that the second may take
+  // over.
   void start_rival() {
     if (world_.rng().chance(0.8))
       archiver_->suspend_until(world_.now() + world_.rng().between(2s, 8s));
@@ -125,7 +128,8 @@ class ArchiveTrial {
     start_archiver(nullptr);
   }
 
-  // Goes on until one archiver has worked alone for longer than it takes to notice another one.
+  // Ends the rival archiver, and waits until the remaining archiver has run for longer than it
+  // would take to detect a competitor.
   void end_rivalry() {
     if (rival_ != nullptr) {
       world_.run_until([&] { return rival_->has_ended(); }, 10s);
@@ -138,7 +142,8 @@ class ArchiveTrial {
     }
   }
 
-  // The late request of a killed archiver looks like another archiver, too.
+  // An archiver may exit only after an injected fault, or because it detected another archiver in
+  // the bucket. A delayed request of a killed archiver can also trigger that detection.
   void check_end(const ToolProcess& archiver) {
     if (bucket_ && archiver.errors().contains("another `holdfast backup --follow`")) {
       world_.counters().add("bucket: archivers that give way");
@@ -154,8 +159,8 @@ class ArchiveTrial {
     world_.tools().demand_success("verify", world_.tools().run("verify", in_place(command)));
   }
 
-  // Lets the archiver work for a while, and starts it again if it has ended. Returns the number of
-  // writes in the last moment that can be restored.
+  // Lets the archiver run for a while, and restarts it if it has ended. Returns the number of
+  // writes at the latest restorable point in time.
   std::uint64_t follow() {
     world_.run_for(world_.rng().between(500ms, 1500ms));
     if (archiver_->has_ended()) {
@@ -166,7 +171,7 @@ class ArchiveTrial {
     return check(archiver_->copy_of_disk());
   }
 
-  // Restores a random moment and the last one of each span that the archive offers.
+  // For each time span that the archive covers, restores a random point in time and the span's end.
   static int restore_moments(tools::Environment& environment, const std::string& dir,
                              Findings& findings) {
     if (!tools::is_archive(environment, dir)) return 0;
@@ -206,7 +211,8 @@ class ArchiveTrial {
     return findings->moments.empty() ? 0 : findings->moments.back().writes;
   }
 
-  // The cluster time is as exact as the wall clocks of the nodes.
+  // Checks that a restored point in time has exactly the writes up to then. The tolerance is
+  // kWallClockErrorMax, because the archive's timestamps come from the nodes' wall clocks.
   void check_moment(const Restored& moment) {
     world_.counters().add("tools: moments restored");
     const auto count_before = [&](Instant Writer::Write::*time, Duration slack) {
@@ -232,12 +238,13 @@ class ArchiveTrial {
   Index last_entry_;
 };
 
-// Each backup replaces the one before, and the power of its machine fails right after it.
+// Takes backups to the same file repeatedly, with a power loss on the tool's machine after each.
 void try_backup(World& world) {
   world.moves().keep_moving(kNumbersKey);
   Writer writer(world, append_number);
   auto disk = std::make_unique<VirtualDisk>();
-  std::optional<std::uint64_t> promised;  // writes, by the last backup that has succeeded
+  // The number of writes that were acknowledged before the last successful backup began.
+  std::optional<std::uint64_t> promised;
   const auto back_up = [&]() -> const ToolProcess& {
     const std::uint64_t acknowledged = writer.acknowledged();
     ToolProcess& tool = world.tools().run(
@@ -261,12 +268,13 @@ void try_backup(World& world) {
   world.tools().demand_success("backup", back_up());
 }
 
-// Each backup has a new name. Whatever has become of its command, an object must be a whole backup.
+// Takes backups to a bucket, each under a new name. Every object must be a complete backup, even if
+// the tool failed or was killed.
 void try_backup_to_bucket(World& world) {
   world.moves().keep_moving(kNumbersKey);
   const auto bucket = BucketServer::add_to(world);
   Writer writer(world, append_number);
-  std::vector<std::uint64_t> promised;  // writes, by the number of the backup
+  std::vector<std::uint64_t> promised;  // for each backup, the writes acknowledged before it began
   const auto back_up = [&]() -> const ToolProcess& {
     const std::string key = std::to_string(promised.size());
     promised.push_back(writer.acknowledged());
@@ -301,8 +309,8 @@ void try_bucket(World& world) {
   ArchiveTrial(world, BucketServer::add_to(world)).run();
 }
 
-// The checks read the archive of the home shard, and compare its times with the true time.
-// StoreCopies checks archives during moves.
+// Disables slot moves and wrong clocks, because the checks read only the archive of kHomeShard and
+// compare its timestamps with the simulator's time. StoreCopies checks archives during moves.
 void prepare_for_archive(Plan& plan, Rng& rng) {
   plan.has_moves = false;
   plan.require_right_clocks();

@@ -16,7 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 using tools::bucket::uri_decoded;
 
-constexpr std::uint64_t kLateRequest = std::uint64_t{44} << 56;  // an event, for Events::at()
+constexpr std::uint64_t kLateRequest = std::uint64_t{44} << 56;  // event tag for Events::at()
 constexpr const char* kWriterMetadata = "x-amz-meta-holdfast-write";
 
 std::vector<std::string> split_at(std::string_view text, std::string_view separator) {
@@ -117,7 +117,7 @@ bool BucketServer::has_fault(double probability, const std::string& name) {
   return true;
 }
 
-// Requests that change something are rarer, so they have more faults.
+// Writes are rarer than GET requests, so they get a higher fault rate.
 void BucketServer::serve(StreamId id, Request request) {
   const double rate = request.method == "GET" ? fault_rate_ / 2 : 2 * fault_rate_;
   const bool completes = request.method == "POST" && request.query.contains("uploadId");
@@ -181,7 +181,7 @@ BucketServer::Response BucketServer::get(Request& request) {
           object.bytes.substr(first, last + 1 - first)};
 }
 
-// Pages have any size, also none.
+// Returns one page of a listing. The page has a random size, and may be empty.
 BucketServer::Response BucketServer::list(Request& request) {
   const std::string& prefix = request.query["prefix"];
   std::string token = request.query["continuation-token"];

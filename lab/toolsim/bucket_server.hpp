@@ -20,12 +20,12 @@ class BucketServer final : private Streams::NodeSide {
   static std::shared_ptr<BucketServer> add_to(World& world);
   explicit BucketServer(World& world);
 
-  // Returns the command with the variables that lead to this server.
+  // Wraps `command` so that its environment variables point to this server.
   Tools::Command reaching(Tools::Command command) const;
   // Returns null if the object does not exist.
   const std::string* find(const std::string& key) const;
 
-  // It is called before an object is replaced, and may throw a violation.
+  // This callback runs before an object is overwritten, and may throw World::Violation.
   std::function<void(const std::string& key, const std::string& old, const std::string& next)>
       check_replacement = [](const auto&, const auto&, const auto&) {};
 
@@ -41,7 +41,7 @@ class BucketServer final : private Streams::NodeSide {
   struct Object {
     std::string bytes;
     std::string etag;
-    std::string writer;  // its metadata
+    std::string writer;  // the header x-amz-meta-holdfast-write
   };
   struct Upload {
     std::string writer;
@@ -66,7 +66,9 @@ class BucketServer final : private Streams::NodeSide {
   Streams streams_;
   double fault_rate_;
   std::uint64_t part_bytes_;
-  bool has_etags_by_content_;  // S3 has others for objects that KMS encrypts
+  // Whether an ETag is a hash of the contents. In S3, that is not so for objects encrypted with
+  // KMS.
+  bool has_etags_by_content_;
   Instant down_until_;
   std::map<StreamId, std::string> arrived_;
   std::map<std::string, Object> objects_;

@@ -11,8 +11,8 @@ constexpr const char* kBusyTag = "{busy}";
 constexpr std::uint64_t kBusyStepsAtOnce = 20;
 constexpr std::uint64_t kBusyFillSteps = 60;
 
-// Makes the steps up to ARGV[2] that are not made yet, so a call may be repeated. Those up to
-// ARGV[3] only add elements. ARGV[4] tells whether paths may have =~.
+// Applies the numbered edits up to ARGV[2] that are still missing, so a call is idempotent. Edits
+// up to ARGV[3] only add elements. ARGV[4] tells whether JSON paths may use the operator =~.
 constexpr const char* kBusyEditScript = R"lua(
 local tag, call = KEYS[1], redis.call
 local list, hash, set, zset, stream, text = tag..'l', tag..'h', tag..'s', tag..'z', tag..'x', tag..'t'
@@ -73,7 +73,7 @@ end
 return 1
 )lua";
 
-// Returns a digest of one key, without the times of deliveries.
+// Returns a digest of one key. For a stream, it omits the delivery times of pending entries.
 constexpr const char* kBusyReadScript = R"lua(
 local key, call = KEYS[1], redis.call
 local reads = {
@@ -116,7 +116,8 @@ class BusyKeys {
   }
 
  private:
-  // The target's index has met the document while its text was incomplete.
+  // Checks that a search finds the moved document, although the target shard's index first saw it
+  // when only a part of it had arrived.
   void check_index() {
     const std::string sum =
         client::text_in(must({"JSON.GET", kBusyTag + std::string("j"), ".sum"}, 1));
@@ -151,7 +152,8 @@ class BusyKeys {
     }
   }
 
-  // Without faults, the writes must not keep the slot from moving.
+  // Moves the slot repeatedly during the faults. Afterwards one more move must finish despite the
+  // writes.
   void move() {
     MoveMonitor& moves = world_.moves();
     while (world_.has_faults()) {

@@ -62,7 +62,8 @@ class ClusterImportTrial {
     }
   }
 
-  // Until they have a leader, the nodes may not have applied the entry that made them a shard.
+  // Restarts all running nodes of the shard. Until they elect a leader, they may not have reapplied
+  // the entry that made them a shard, and the import must cope with that.
   void restart(Cluster& shard) {
     for (const NodeId node : shard.nodes()) {
       if (!shard.process(node).is_running()) continue;
@@ -72,7 +73,7 @@ class ClusterImportTrial {
     world_.counters().add("tools: an import meets a shard that is starting");
   }
 
-  // Each run names another node of the source, and another shard.
+  // Starts the import tool with the addresses of a random source master and a random shard.
   ToolProcess& start(Step step) {
     const client::Server source{address_of_master(world_.rng().below(masters_.size()))};
     const ShardId entry = world_.any_shard();
@@ -102,15 +103,17 @@ class ClusterImportTrial {
     if (draw > 4) fail_over_between_shards(index);
   }
 
-  // The tool can't tell a second failover from a restart, so each master has only one. A single
-  // server loses no writes, because the tool would stop for good.
+  // Each master fails over at most once, because the tool can't tell a second failover from a
+  // restart. A standalone source loses no writes in a failover, because the tool would stop
+  // permanently.
   void fail_over(RedisSource& master, std::uint64_t kept_offset) {
     if (master.has_failed_over()) return;
     master.fail_over(master.is_of_cluster() ? kept_offset : UINT64_MAX);
     world_.counters().add("tools: a master of the source fails over");
   }
 
-  // Kills the tool while a shard has more writes of the master than another, and loses these.
+  // Kills the tool while one shard has imported more of a master's writes than another shard. The
+  // master then fails over, and loses those extra writes.
   void fail_over_between_shards(std::size_t index) {
     std::vector<std::uint64_t> offsets;
     const auto differ = [&] {
@@ -137,7 +140,8 @@ class ClusterImportTrial {
     streams.heal();
   }
 
-  // The move is undone when the follower has stopped, so the import can go on.
+  // Begins a slot migration in the source, which must stop `import --follow`. The migration is then
+  // cancelled, so that the import can continue.
   void open_a_move() {
     world_.recover();
     if (follower_ != nullptr) follower_->strike(ToolProcess::Blow::kKill);
@@ -145,7 +149,7 @@ class ClusterImportTrial {
     follower_ = &start(Step::kFollow);
     world_.await([&] { return has_ended() || follower_->errors().contains(", lag "); },
                  "the import did not catch up");
-    if (has_ended()) return;  // it has met a master that hangs
+    if (has_ended()) return;  // the tool gave up on a hanging master
     RedisSource& master = masters_[world_.rng().below(masters_.size())];
     master.set_moving(true);
     world_.await(has_ended, "the import goes on although the source moves a slot");
@@ -166,7 +170,8 @@ class ClusterImportTrial {
     timers_.after(5ms, [this] { check_fences(); });
   }
 
-  // The follower may still be waiting on a connection that a fault has silenced.
+  // Waits until the import has begun. The tool may still be blocked on a connection that died
+  // silently during the faults.
   void await_begin() {
     const auto has_begun = [&] {
       const kv::StateMachine* state = world_.newest_state(kHomeShard);
@@ -175,7 +180,8 @@ class ClusterImportTrial {
     world_.await(has_begun, "the import did not begin");
   }
 
-  // The first attempts are killed at some point, also between the openings of two shards.
+  // Retries the switch-over until it succeeds. The first attempts are killed at random times,
+  // possibly when only some of the shards have been opened for writes.
   void switch_over() {
     const bool is_separate = world_.rng().chance(0.5);
     for (std::uint64_t kills = world_.rng().below(4), calm_attempts = 0;;) {
@@ -225,7 +231,7 @@ class ClusterImportTrial {
   }
 
   World& world_;
-  // The masters go on after the trial, because tools may still use them.
+  // Ownership is shared because running tools may still use the masters after this object is gone.
   std::shared_ptr<std::deque<RedisSource>> shared_masters_ =
       std::make_shared<std::deque<RedisSource>>();
   std::deque<RedisSource>& masters_ = *shared_masters_;
@@ -235,7 +241,8 @@ class ClusterImportTrial {
 
 void prepare_for_cluster_import(Plan& plan, Rng& rng) {
   plan.has_clients = plan.has_moves = false;
-  // With rare snapshots, a node that starts knows nothing of shards until it has applied its log.
+  // Sometimes make snapshots rare, so that a restarted node learns of shards only by replaying its
+  // log.
   if (rng.chance(0.5)) plan.replica.snapshot_log_bytes = 1 << 20;
 }
 

@@ -1,5 +1,5 @@
-// Loses a whole shard during the faults, replaces it, and lets its old machines return. Then
-// it puts all disks of another shard back, which an archiver must outlast.
+// Loses a whole shard during the faults, replaces it, and lets its old machines return. Then it
+// rolls all disks of another shard back to older copies, which a running archiver must survive.
 
 #include <fmt/format.h>
 
@@ -26,7 +26,7 @@ class Disaster {
   }
 
   void run() {
-    // Writes of unknown outcome may arrive late, so the order of these two must not matter.
+    // Use SADD because it commutes: a retried write of "saved" may still arrive after "later".
     for (const std::string& key : keys_) world_.insist({"SADD", key, "saved"});
     const Tools::Disk backup = rng_.chance(0.75) ? back_up() : nullptr;
     for (const std::string& key : keys_) world_.insist({"SADD", key, "later"});
@@ -64,7 +64,7 @@ class Disaster {
     return repeat("backup", command, kHomeShard).copy_of_disk();
   }
 
-  // The first key is on its way to or from the lost shard, or has just arrived.
+  // Switches the shard off during, or just after, a move of the first key's slot to or from it.
   void lose(Cluster& old) {
     for (const std::string& key : keys_) owners_.push_back(world_.moves().owner_of(key));
     world_.moves().plan(keys_[0], owners_[0] == lost_ ? witness_ : lost_);
@@ -76,7 +76,8 @@ class Disaster {
 
   Cluster& start_successor(VirtualDisk* backup) {
     Cluster& next = world_.add_cluster(lost_, rng_.chance(0.5) ? 1 : 3);
-    if (lost_ == kHomeShard) next.expect_shard_stop();  // until the others follow it
+    // A new home shard may stop serving until the other shards have accepted it.
+    if (lost_ == kHomeShard) next.expect_shard_stop();
     if (backup != nullptr) {
       const auto file = backup->open(kDisasterBackup, storage::OpenMode::kRead);
       CHECK(file);
@@ -110,9 +111,10 @@ class Disaster {
     }
   }
 
-  // The witnesses learn of the later writes from the reports that follow them.
+  // Rolls the shard's disks back to older copies. The pause before the rollback lets the other
+  // shards learn of the newer writes from this shard's reports, so they can detect the loss.
   void put_back(Cluster& shard) {
-    // The archive begins before the entries that are lost, or after them.
+    // Start the archiver either before or after the writes that the rollback will lose.
     std::optional<StoreCopies> begun;
     if (rng_.chance(0.5)) begun.emplace(world_);
     world_.run_for(2s);
@@ -128,7 +130,8 @@ class Disaster {
     shard.monitor().give_up();
     for (auto& [node, copy] : copies) shard.process(node).replace_disk(std::move(*copy));
     bring_back(shard);
-    archive.suspend_archiver(8s);  // the other shard may be down when it next looks at the store
+    // Suspend the archiver, so that the shard `lost_` may be down when it next polls the store.
+    archive.suspend_archiver(8s);
     replace(shard, lost_);
     if (rng_.chance(0.5)) interrupt(world_.cluster(lost_));
     for (const std::string& key : keys_) world_.insist({"SADD", key, "anew"});
@@ -169,13 +172,13 @@ class Disaster {
   const ShardId lost_ = world_.any_shard();
   const ShardId witness_ = world_.other_than(lost_);
   std::vector<std::string> keys_;
-  std::vector<ShardId> owners_;  // of these keys, before the loss
+  std::vector<ShardId> owners_;  // the owner of each of keys_ before the shard was lost
 };
 
 void prepare_disaster(Plan& plan, Rng& /*rng*/) {
   plan.has_clients = plan.has_moves = false;
   plan.require(kv::feature::kShardRecovery);
-  // The old machines must know an address at which another shard still runs.
+  // Use no spare nodes, so that the returning machines still know a valid address of another shard.
   plan.spares = 0;
 }
 

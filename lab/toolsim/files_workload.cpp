@@ -23,7 +23,8 @@ void delete_files_of_nodes(World& world) {
     const auto leader = std::ranges::find(nodes, world.cluster(shard).leader());
     Fault fault{.kind = FaultKind::kFilesDeleted, .lasts = rng.between(1s, 4s), .draw = rng.seed()};
     if (leader != nodes.end() && rng.chance(0.5)) {
-      // The remainder of the number selects the node.
+      // The fault hits the node at index `draw % nodes.size()`, so adjust `draw` to select the
+      // leader.
       fault.draw += static_cast<std::uint64_t>(leader - nodes.begin()) - fault.draw % nodes.size();
     }
     world.strike(shard, fault);

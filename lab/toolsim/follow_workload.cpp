@@ -40,8 +40,9 @@ client::Words append_at_cluster(std::uint64_t number) {
   return {"APPEND", RedisSource::kKey, fmt::format("c{},", number)};
 }
 
-// Both sides have a client that appends to the same key whenever it is allowed to. So a write that
-// the source takes after the cluster has opened is missing in the end.
+// Tests `import --follow` and its switch-over. The Redis source and Holdfast each have a client
+// that appends to the same key whenever it can. If the source accepts a write after Holdfast has
+// opened for writes, that write is missing from the final value.
 class FollowTrial {
  public:
   explicit FollowTrial(World& world)
@@ -110,8 +111,8 @@ class FollowTrial {
     follower_ = &world_.tools().start(follow_command(false));
   }
 
-  // Repeats the switch-over until the cluster has been opened. If `is_separate`, another process
-  // follows meanwhile.
+  // Retries the switch-over until the cluster accepts writes. If `is_separate`, `import --follow`
+  // keeps running as a separate process.
   void switch_over(bool is_separate) {
     if (!is_separate) std::exchange(follower_, nullptr)->strike(ToolProcess::Blow::kKill);
     for (; phase() != "switched"; world_.run_for(500ms)) {
@@ -133,7 +134,8 @@ class FollowTrial {
         throw World::Violation("a switch-over has given up, and left the source closed:\n" +
                                tool.errors());
       }
-      // A node that begins to hang during the pause may make one attempt give up.
+      // Tolerate one failed attempt after the faults, because a node may begin to hang while the
+      // source's writes are paused.
       if (is_calm && ++calm_attempts_ > 1) world_.tools().demand_success("switch-over", tool);
     }
   }
@@ -143,7 +145,7 @@ class FollowTrial {
     follow_until([&] { return stored().starts_with(value); });
   }
 
-  // A supervisor or a second operator runs the same commands later.
+  // Reruns the import commands after the switch-over, as a supervisor or a second operator might.
   void repeat_commands() {
     if (source_->has_saved_settings() && world_.rng().chance(0.3)) {
       lost_value_ = source_->value();
@@ -193,19 +195,19 @@ class FollowTrial {
   Timers timers_{world_.events()};
   std::optional<Writer> writer_;
   ToolProcess* follower_ = nullptr;
-  std::string lost_value_;  // of the source, before its restart
+  std::string lost_value_;  // the source's value before it restarted empty
   int calm_attempts_ = 0;
 };
 
-// A store that follows a source refuses the commands of the operator who moves slots.
+// Disables slot moves, because a store rejects them during `import --follow`.
 void prepare_for_follow(Plan& plan, Rng& rng) {
   prepare_for_tool(plan, rng);
   plan.has_moves = false;
   plan.add_faults(FaultKind::kSourceFails, 3, 4s, rng);
 }
 
-// An import that was killed has left expiries in the far future. `holdfast import --end` must
-// release each of them, whenever their slots move.
+// Sets expiry times that are shifted into the far future, as a killed import leaves them. `holdfast
+// import --end` must restore each original time, even while the slots move.
 void end_during_moves(World& world, const client::Words& keys) {
   constexpr std::uint64_t kExpiryMs = 9'000'000'000'000;
   for (int round = 0; round < 4; ++round) {
@@ -219,7 +221,7 @@ void end_during_moves(World& world, const client::Words& keys) {
       if (client::number_in(world.insist({"PEXPIRETIME", key})) != kExpiryMs)
         throw World::Violation("import --end reports success, but holds the expiry of " + key);
     }
-    world.run_for(6s);  // the tool's hold on the slots ends
+    world.run_for(6s);  // until the tool's block on slot moves has expired
   }
 }
 

@@ -1,6 +1,6 @@
-// An archiver, which is killed at times, runs while the store gets shards, moves slots and loses a
-// shard again. At the end, the store is flushed. Each moment that the archive offers must have all
-// keys, and so must the state before each entry of the flush.
+// Runs an archiver, and kills it at times, while the store adds shards, moves slots and removes a
+// shard. The run ends with FLUSHALL. Each point in time that the archive offers must have all keys,
+// and so must the state just before each log entry of the FLUSHALL.
 
 #include <fmt/format.h>
 
@@ -29,7 +29,7 @@ void expect_archived_keys(tools::Environment& own, const std::string& until) {
     throw tools::Failure(fmt::format("the state before {} has {} keys", until, keys));
 }
 
-// Returns the times and names of the flush's entries.
+// Returns the timestamp and ShardLog::name_of() of each archived entry that contains FLUSHALL.
 std::multimap<std::uint64_t, std::string> find_archived_flush(const tools::StoreArchive& archive) {
   std::multimap<std::uint64_t, std::string> entries;
   for (const tools::ShardLog& log : archive.logs()) {
@@ -63,7 +63,8 @@ int check_grown_archive(tools::Environment& own, std::uint64_t filled_ms, Counte
   return 0;
 }
 
-// Returns a cluster time that is after all of these writes.
+// Writes the test keys, and returns a cluster time in milliseconds that is later than all the
+// writes.
 std::uint64_t write_archived_keys(World& world) {
   constexpr std::uint64_t kClocksApartMs = 200;
   std::vector<std::function<void()>> writes;
@@ -80,7 +81,8 @@ std::uint64_t write_archived_keys(World& world) {
   return part(0) * 1000 + part(1) / 1000 + kClocksApartMs;
 }
 
-// Returns the archiver, which runs on after the faults.
+// Kills and restarts the archiver until the faults end. Returns the last one, which is still
+// running.
 ToolProcess& archive_through_faults(World& world) {
   const Tools::Command keep = [](tools::Environment& own, const client::Endpoints& nodes) {
     return tools::keep_archive(own, nodes, {.dir = kGrowingArchive});
@@ -98,7 +100,7 @@ ToolProcess& archive_through_faults(World& world) {
   }
 }
 
-// Succeeds if the archive has all shards at the time of the last look.
+// Returns exit code 0 if the archive covers all shards up to less than a second ago.
 int is_archive_whole(tools::Environment& own, const client::Endpoints&) {
   const auto periods = tools::StoreHistory(tools::StoreArchive(own, kGrowingArchive)).periods();
   return !periods.empty() && periods.back().missing.empty() &&
@@ -120,7 +122,8 @@ void run_growth(World& world) {
     if (world.now() > end)
       throw World::Violation("the archive does not catch up:\n" + archiver->errors());
   }
-  // A second flush would have another id, and an empty state before it.
+  // Do not retry FLUSHALL. A second flush would get its own id, and the check would find an empty
+  // state before it.
   if (!Talk(world.any_node(world.rng())).ask({{"FLUSHALL"}})) return;
   world.run_for(std::chrono::milliseconds(500));
   archiver->strike(ToolProcess::Blow::kInterrupt);

@@ -61,7 +61,7 @@ class MembersTrial {
   // Starts an unused node with --join as a learner, and returns a change that makes it a voter.
   MemberChange admit_spare(ChangeKind kind) {
     const NodeId node(next_spare_++);
-    // A fault of its disk may end the first start. The operator then starts the node again.
+    // Retry as an operator would, because a disk fault may abort the node's first start.
     while (!cluster_.has_data(node)) {
       operator_.join(node, std::nullopt);
       world_.await([&] { return operator_.is_idle(); }, "a new node did not join");
@@ -73,7 +73,7 @@ class MembersTrial {
     Rng& rng = world_.rng();
     const raft::Membership members = committed_members();
     const NodeId member = rng.pick(members.members).id;
-    // The last spare node is for the end of the run.
+    // Keep one spare node for the change at the end of the run.
     if (next_spare_ < cluster_.nodes().size() && rng.chance(0.4)) {
       MemberChange change =
           admit_spare(rng.pick(std::vector{ChangeKind::kAdd, ChangeKind::kPromote}));
@@ -85,7 +85,8 @@ class MembersTrial {
     if (members.members.size() > 3 && rng.chance(0.5) && cluster_.may_remove(member)) {
       return {.kind = ChangeKind::kRemove, .node = member.value()};
     }
-    // A simulated machine can be reached at several ports.
+    // Changing only the port gives a new address, and the simulated machine is still reachable
+    // there.
     Address address = cluster_.address(member);
     address.port += static_cast<std::uint16_t>(++moves_ % 90);
     return {.kind = ChangeKind::kMove, .node = member.value(), .address = address.to_string()};
@@ -97,7 +98,8 @@ class MembersTrial {
       const bool is_calm = !world_.has_faults();
       if (is_calm) world_.recover();
       const ToolProcess& tool = run_tool(change);
-      // An earlier run has removed the node if this one says that it is not a member.
+      // A removal also counts as done if the tool failed because an earlier attempt removed the
+      // node.
       is_done = tool.has_succeeded() || (change.kind == ChangeKind::kRemove && tool.exit_code() &&
                                          is_in_force(change, committed_members()));
       if (is_calm && !is_done) world_.tools().demand_success("member", tool);
@@ -128,7 +130,8 @@ class MembersTrial {
   std::uint64_t moves_ = 0;
 };
 
-// Nobody else may change the members of the home shard, or make one of them join again.
+// Drops the faults that change the members of kHomeShard or make one rejoin, because only this
+// workload may do that.
 void prepare_for_members(Plan& plan, Rng& rng) {
   plan.spares = 3;
   std::erase_if(plan.faults, [](const Fault& fault) {

@@ -9,7 +9,7 @@ namespace holdfast::sim {
 
 namespace {
 
-// Calls `take` with each message of the channel, and with nothing whenever it subscribes anew.
+// Calls `take` with each message of the channel, and with nullopt after each new subscription.
 void keep_listening(Promise& promise, const std::string& channel,
                     const std::function<void(std::optional<std::string>)>& take) {
   for (RoamingClient listener(promise); listener.next_round(); listener.close()) {

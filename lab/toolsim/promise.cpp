@@ -21,8 +21,8 @@ void Promise::run(std::vector<std::function<void()>> clients) {
   world_.run_together(std::move(clients));
 }
 
-// A leader may stall for longer than its shard is out of reach, so that its old requests meet the
-// new ones of clients that have given up.
+// Injects faults into the shards that own keys_. A leader may stall for longer than its shard is
+// unavailable, so that its stale requests race with new requests of clients that have timed out.
 void Promise::disturb_owners() {
   Rng rng = world_.rng().fork();
   const Duration timeout = world_.plan().replica.request_timeout;

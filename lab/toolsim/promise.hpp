@@ -5,13 +5,13 @@
 
 namespace holdfast::sim {
 
-// The frame of a workload that checks one promise of the manual with ordinary clients. It runs
-// during the faults, and after them until the promise was seen to hold a few more times.
+// The harness for a workload that checks one documented guarantee (a "promise") with ordinary
+// clients. It runs during the faults, and afterwards until a few more checks have passed.
 class Promise {
  public:
-  // The slots of these keys keep moving, and their owners get further faults.
+  // The slots of `keys` are moved repeatedly, and the shards that own them get extra faults.
   Promise(World& world, std::string name, std::vector<std::string> keys);
-  // Shards with the rules of release 0.4.0 don't keep these promises, so the plan gets none.
+  // Keeps the plan from using the behavior of release 0.4.0, whose shards lack these guarantees.
   static void prepare(Plan& plan, Rng& rng);
 
   void run(std::vector<std::function<void()>> clients);
@@ -32,7 +32,7 @@ class Promise {
   std::size_t calm_checks_ = 0;
 };
 
-// A client without cluster mode, which connects to any node of the store whenever it must.
+// A client that is not cluster-aware. Whenever it needs a connection, it picks a random node.
 class RoamingClient {
  public:
   explicit RoamingClient(Promise& promise)
@@ -43,8 +43,8 @@ class RoamingClient {
   bool is_new() const { return is_new_; }  // the connection has begun in this round
   void reconnect_to_same_node();
   void close() { talk_->close(); }
-  // Returns one reply for each command. If one does not come, it is UNKNOWN, and the connection is
-  // closed.
+  // Returns one reply for each command. A missing reply is reported as an UNKNOWN error, and closes
+  // the connection.
   std::vector<resp::Value> ask_all(const Talk::Commands& commands,
                                    std::optional<Duration> timeout = {});
   resp::Value ask(const client::Words& command) { return ask_all({command}).front(); }
@@ -53,7 +53,7 @@ class RoamingClient {
   void on_push(std::function<void(const resp::Value::Push&)> take) { on_push_ = std::move(take); }
 
   bool is_open() const { return talk_ && talk_->is_open(); }
-  const Endpoint& node() const { return talk_->endpoint(); }  // also after a close
+  const Endpoint& node() const { return talk_->endpoint(); }  // still valid after close()
   Rng& rng() { return rng_; }
 
  private:

@@ -1,4 +1,5 @@
-// Reads that local reads could get wrong, while leadership moves and holders are cut off.
+// Checks that `read-mode local` stays linearizable while leadership is transferred and lease
+// holders are partitioned.
 
 #include <fmt/format.h>
 
@@ -66,7 +67,8 @@ class ReadsAtAnyNode {
   }
 
   Promise& promise_;
-  std::uint64_t last_sent_ = 0;  // these three are numbers of brief keys
+  // The serial numbers of the last short-lived key that was sent, acknowledged, and seen expired.
+  std::uint64_t last_sent_ = 0;
   std::uint64_t last_set_ = 0;
   std::uint64_t last_gone_ = 0;
 };
@@ -74,7 +76,8 @@ class ReadsAtAnyNode {
 void check_reads(World& world) {
   Promise promise(world, "reads are linearizable", {"{r}"});
   ReadsAtAnyNode reads(promise);
-  // `copy` rises together with the counter, and `noise` keeps a write of its hash under way.
+  // The hash field `copy` is incremented atomically with the counter. Another client increments the
+  // field `noise`, so that a write to the hash is always in flight.
   const Talk::Commands count{
       {"MULTI"}, {"INCR", "{r}counter"}, {"HINCRBY", "{r}hash", "copy", "1"}, {"EXEC"}};
   const auto read = [&] { reads.read(); };
@@ -85,7 +88,7 @@ void check_reads(World& world) {
                [&] { reads.write_brief_keys(); }, read, read, read});
 }
 
-// A leader hands over just after a node has been cut off, which may still hold a lease.
+// Schedules leadership transfers just after isolating a node, which may still hold a lease.
 void prepare_reads(Plan& plan, Rng& rng) {
   Promise::prepare(plan, rng);
   plan.begins_old = false;

@@ -16,7 +16,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t kSourceTick = std::uint64_t{43} << 56;  // an event, for Events::at()
+constexpr std::uint64_t kSourceTick = std::uint64_t{43} << 56;  // event tag for Events::at()
 constexpr const char* kOkReply = "+OK\r\n";
 
 std::string bulk_reply(std::string_view bytes) {
@@ -63,7 +63,7 @@ std::string RedisSource::value(const std::string& key) const {
   return all;
 }
 
-// A checksum of zero means that the server has not computed it.
+// Returns the data as an RDB file. Its checksum is zero, which in RDB means "not computed".
 std::string RedisSource::snapshot() const {
   std::string file = "REDIS0010" + (data_.empty() ? "" : std::string("\xfe\0", 2));
   for (const std::string& key : keys_) {
@@ -73,7 +73,8 @@ std::string RedisSource::snapshot() const {
   return file + documents().in_snapshot() + "\xff" + std::string(8, '\0');
 }
 
-// The tool recognizes a promoted replica by its backlog. So writes are lost only with a large one.
+// The import tool recognizes a promoted replica by its replication backlog. So this failover loses
+// writes only if `repl-backlog-size` was raised from its tiny initial value.
 void RedisSource::fail_over(std::uint64_t kept_offset) {
   close_connections();
   const bool has_large_backlog = settings_.at("repl-backlog-size") != "300";
@@ -141,7 +142,8 @@ bool RedisSource::refuses_writes() const {
          count_replicas() < std::stoull(settings_.at("min-replicas-to-write"));
 }
 
-// Redis counts its replicas before it looks at a pause, and again when a paused write goes on.
+// Redis checks `min-replicas-to-write` before CLIENT PAUSE blocks a write, and again when the write
+// resumes. So the model can simply skip writes during a pause.
 void RedisSource::try_write() {
   if (refuses_writes() || is_paused()) return;
   ++writes_;
@@ -229,7 +231,7 @@ std::string RedisSource::execute_client(StreamId id, const Words& words) {
     }
     return bulk_reply(lines);
   }
-  if (subcommand == "client kill") {  // only by the id
+  if (subcommand == "client kill") {  // supports only CLIENT KILL ID
     const auto victim = peers_.find(std::stoull(words.at(3)));
     if (victim == peers_.end()) return ":0\r\n";
     victim->second.parser = resp::RequestParser();

@@ -12,8 +12,8 @@
 
 namespace holdfast::sim {
 
-// A model of a Redis 7 master, as far as `holdfast import --follow` uses it. A client of its own
-// appends "s1,", "s2," and so on to its keys in turn, whenever Redis would let it.
+// Models the parts of a Redis 7 master that `holdfast import --follow` uses. A built-in client
+// appends "s1,", "s2," and so on to the keys round-robin, whenever Redis would accept writes.
 class RedisSource final : private Streams::NodeSide {
  public:
   static constexpr const char* kKey = "numbers";
@@ -24,7 +24,7 @@ class RedisSource final : private Streams::NodeSide {
     Address master;
   };
 
-  // With `ranges`, it is a master of a Redis Cluster.
+  // If `ranges` is not empty, the server acts as a master of a Redis Cluster.
   RedisSource(Events& events, Rng rng, std::vector<std::string> keys = {kKey},
               std::vector<Range> ranges = {});
 
@@ -33,7 +33,7 @@ class RedisSource final : private Streams::NodeSide {
   // The value has all writes that were acknowledged since the last restart, except those that a
   // failover has lost.
   std::string value(const std::string& key = kKey) const;
-  // From now on it has a JSON module, and each write is a transaction that also changes a document.
+  // Enables the JSON module. From now on, each write is a transaction that also changes a document.
   void load_json_module() { has_json_module_ = true; }
   SourceDocuments documents() const {
     return data_.empty() ? SourceDocuments() : data_.back().documents;
@@ -44,11 +44,12 @@ class RedisSource final : private Streams::NodeSide {
   // The server executes nothing for this time.
   void hang(Duration time);
   void close_connections();
-  // The server comes back empty, with another history and the settings that it has saved.
+  // The server comes back empty, with a new replication id and the settings that it last saved.
   void restart();
   // A replica takes over at the same address. It may lack the writes after this offset.
   void fail_over(std::uint64_t kept_offset);
-  // A slot is on its way to a master without slots, which CLUSTER SLOTS does not show.
+  // Simulates a slot migration to a master that owns no slots yet, and so is absent from CLUSTER
+  // SLOTS.
   void set_moving(bool is_moving) { is_moving_ = is_moving; }
   bool is_of_cluster() const { return !ranges_.empty(); }
   std::uint64_t offset() const { return offset_; }
@@ -60,14 +61,14 @@ class RedisSource final : private Streams::NodeSide {
   struct Write {
     std::string key;
     std::string part;
-    std::uint64_t offset;       // at which it begins in the stream
-    SourceDocuments documents;  // after it
+    std::uint64_t offset;       // the replication offset at which the write begins
+    SourceDocuments documents;  // the documents after the write
   };
   struct Peer {
     resp::RequestParser parser;
     std::string name;
     bool is_replica = false;
-    bool is_closed = false;  // the commands that have arrived before are still executed
+    bool is_closed = false;  // commands received before the close are still executed
     std::uint64_t acknowledged = 0;
   };
 
@@ -101,7 +102,7 @@ class RedisSource final : private Streams::NodeSide {
   std::uint64_t writes_ = 0;
   std::string history_;  // the replication id
   std::string earlier_history_;
-  std::optional<std::uint64_t> fork_offset_;  // the two are the same up to here
+  std::optional<std::uint64_t> fork_offset_;  // the offset at which a failover changed history_
   std::uint64_t offset_ = 0;
   std::string backlog_;  // the last bytes before offset_
   Instant paused_until_;

@@ -1,5 +1,5 @@
-// A backup of a single cluster goes into the running store, while the tool is killed again and
-// again. Then a backup of the store goes into another single cluster.
+// Restores a backup of an unsharded cluster into the running store, and kills the restore tool
+// repeatedly. Then restores a backup of the store into another unsharded cluster.
 
 #include <fmt/format.h>
 
@@ -44,8 +44,8 @@ class RestoreTrial {
     return cluster;
   }
 
-  // Returns the last reply, or its last item, as text. REQUIRES: the commands may be executed
-  // twice.
+  // Retries the commands until they succeed. Returns the last reply as text, or its last element if
+  // it is an array. REQUIRES: the commands are idempotent.
   std::string insist(Cluster& cluster, const Talk::Commands& commands) {
     for (const Instant end = world_.deadline();; world_.run_for(std::chrono::milliseconds(100))) {
       Talk talk(cluster.any_node(world_.rng()));
@@ -146,7 +146,7 @@ class RestoreTrial {
   std::uint64_t token_ = 0;  // the highest revision that any of the stores has given out
 };
 
-// With a low limit for values, a small backup takes many requests.
+// Lowers the maximum value size, so that even a small backup takes many requests to restore.
 void prepare_restore(Plan& plan, Rng& rng) {
   plan.has_clients = plan.has_moves = plan.restored = false;
   plan.late_shards = 0;

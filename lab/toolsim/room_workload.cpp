@@ -86,7 +86,8 @@ class SmallTarget {
     }
   }
 
-  // No tool has checked these plans, so only the nodes can stop them.
+  // Sends SHARD PLAN directly, without a tool's capacity check, so the nodes themselves must stop a
+  // move that does not fit.
   void keep_moving() {
     for (; world_.has_faults(); world_.run_for(std::chrono::seconds(1))) {
       plan_all();
@@ -97,7 +98,8 @@ class SmallTarget {
     submit_plan({"SHARD", "PLAN", "100", "1000000"});
   }
 
-  // World::insist() may choose any shard, but only the home shard takes a plan.
+  // Retries SHARD PLAN at kHomeShard, the only shard that accepts it. World::insist() would pick
+  // any shard.
   void submit_plan(const client::Words& words) {
     for (const Instant end = world_.deadline();; world_.run_for(std::chrono::milliseconds(50))) {
       const auto reply = world_.ask(kHomeShard, words);
@@ -150,7 +152,7 @@ class SmallTarget {
   World& world_;
   Rng rng_;
   std::size_t last_key_ = 0;
-  std::string own_key_;  // of the target
+  std::string own_key_;  // a key that the target shard owns from the start
   std::vector<std::string> hashes_;
 };
 

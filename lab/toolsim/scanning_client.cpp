@@ -89,7 +89,7 @@ bool ScanningClient::write(const Talk::Commands& commands) {
   return are_known;
 }
 
-// Many of these meet a key of another type, and fail.
+// Returns a random write. Many of these writes fail because the key has a different type.
 client::Words ScanningClient::draw_edit() {
   // {0} and {1} are keys of one slot, {2} and {3} digits, and {4} is a color.
   const std::vector creations{"HSET {0} n {2} color {4} v AA{3}A",
@@ -137,7 +137,8 @@ void ScanningClient::edit() {
   write(commands);
 }
 
-// Each of these makes the nodes build an index again. Database 0 also has the keys of others.
+// Runs a random command that makes the nodes rebuild an index. Database 0 is never swapped or
+// permanently flushed, because other clients use it too.
 void ScanningClient::change_indexes() {
   Rng& rng = client_.rng();
   const std::string field = "more" + std::to_string(rng.below(9));
@@ -216,8 +217,8 @@ ScanningClient::Question ScanningClient::draw_question(std::vector<Document> doc
   return question;
 }
 
-// Returns how a reply differs from its answer, an empty text if none does, or nullopt after an
-// error.
+// Runs the searches, and describes the first reply that differs from the expected answer. Returns
+// an empty string if all match, or nullopt after an error.
 std::optional<std::string> ScanningClient::search(const std::vector<Question>& questions) {
   Talk::Commands commands;
   for (const Question& question : questions) commands.push_back(question.command);
@@ -240,8 +241,8 @@ std::optional<std::string> ScanningClient::search(const std::vector<Question>& q
   return "";
 }
 
-// Between the scans, late writes may create a key and remove it again. So if there are any, only
-// a second difference in a row counts.
+// Writes that are still in flight may create a key and delete it again between the two scans. So
+// with `has_late_writes_`, only two mismatches in a row are a violation.
 void ScanningClient::compare() {
   const auto documents = scan();
   if (!documents) return;

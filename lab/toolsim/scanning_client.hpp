@@ -4,12 +4,13 @@
 
 namespace holdfast::sim {
 
-// Changes its own hashes and documents in all ways, and compares each search with the result that a
-// plain scan of these keys gives. A search counts if the scans before and after it are equal.
+// A client that edits its own hashes and JSON documents at random, and compares search results with
+// a plain scan of those keys. A search is checked only if the scans before and after it agree.
 class ScanningClient {
  public:
   static constexpr const char* kPrefix = "scanned:";
-  // With this setting, the store undoes each request that undone() returns.
+  // undone() wraps a command in a script that exceeds the limit set by undoing_limit(), so the
+  // store executes the command and then rolls it back.
   static client::Words undoing_limit() { return {"CONFIG", "SET", "max-reply-bytes", "16kb"}; }
   static client::Words undone(client::Words command);
 
@@ -36,7 +37,7 @@ class ScanningClient {
   RoamingClient client_{promise_};
   std::uint32_t database_;
   bool has_indexes_ = false;
-  bool has_late_writes_ = false;  // a write may still be on its way
+  bool has_late_writes_ = false;  // a write of unknown outcome may still be in flight
 };
 
 }  // namespace holdfast::sim

@@ -1,5 +1,5 @@
-// Checks that no command at --listen takes one shard for the store, and that a script which uses
-// all slots of a shard is executed as a whole or not at all, while these slots move.
+// Checks, while slots move, that commands at the --listen port cover the whole store and not just
+// one shard, and that a script which uses all slots of a shard is atomic.
 
 #include <fmt/format.h>
 

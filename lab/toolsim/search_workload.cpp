@@ -9,7 +9,8 @@
 namespace holdfast::sim {
 namespace {
 
-// Gives a document the version ARGV[1], and adds that to its filter. A late request does nothing.
+// Sets a document's version to ARGV[1], and adds the version to the document's Bloom filter. A
+// delayed request with an older version does nothing.
 constexpr const char* kNextVersionScript = R"lua(
 local key, version, call = KEYS[1], tonumber(ARGV[1]), redis.call
 if version <= tonumber(call('get', 'last' .. key) or 0) then return 0 end
@@ -20,14 +21,15 @@ if call('exists', key) == 0 then call('json.set', key, '$', '{}') end
 return call('json.merge', key, '$', cjson.encode({version = version, odd = version % 2}))
 )lua";
 
-// So many further documents come first in the index "padded", which makes the others a late page.
+// The number of filler documents that sort first in the index "padded". They push the real
+// documents to a later page of the results.
 constexpr std::size_t kPadding = 70;
 constexpr const char* kPadScript = R"lua(
 for i = 1, ARGV[1] do redis.call('json.set', KEYS[1] .. i, '$', '{"version":0}') end
 )lua";
 
-// Clients write and search at once. So a search may show any version of a document from the newest
-// one that was known at its start to the newest one that was sent by its end.
+// Clients write and search concurrently. So a search may return any version of a document between
+// the newest one confirmed before the search began and the newest one sent before it ended.
 class VersionedDocuments {
  public:
   explicit VersionedDocuments(Promise& promise) : promise_(promise) {
@@ -69,7 +71,7 @@ class VersionedDocuments {
     std::string key;
     std::uint64_t sent = 0;
     std::uint64_t known = 0;  // the document has this version, or a later one
-    std::uint64_t added = 0;  // the filter has this version
+    std::uint64_t added = 0;  // the document's Bloom filter contains this version
   };
 
   void ask_filter(RoamingClient& client, const Versions& document) {
@@ -82,7 +84,8 @@ class VersionedDocuments {
       promise_.check(false, fmt::format("the filter {} has lost {}", filter, added));
   }
 
-  // The other writes are scripts, for which any local read must wait.
+  // Increments an indexed counter with a plain command. All other writes here are scripts, which
+  // block every local read and so could hide a stale search.
   void raise_tally(RoamingClient& client) {
     const resp::Value reply = client.ask({"HINCRBY", "tally:" + promise_.keys().front(), "n", "1"});
     if (!has_failed(reply)) tally_ = std::max(tally_, client::number_in(reply).value_or(0));
@@ -103,7 +106,8 @@ class VersionedDocuments {
     Talk::Commands commands;
     const std::uint64_t version = written == nullptr ? 0 : ++written->sent;
     if (written != nullptr) {
-      // After a few long commands, writers must wait for the indexes.
+      // An occasional large argument triggers the backpressure that makes writers wait for
+      // indexing.
       const std::string ballast(client.rng().chance(0.05) ? 200'000 : 0, 'x');
       commands.push_back(
           {"EVAL", kNextVersionScript, "1", written->key, std::to_string(version), ballast});
@@ -127,7 +131,8 @@ class VersionedDocuments {
     if (!has_failed(reply)) check(versions_in(reply, kPadding), false, before);
   }
 
-  // Each page may be read at another node. A page whose load has failed is asked for again.
+  // Reads all documents through an FT.AGGREGATE cursor. Each page may be read at a different node,
+  // and a page that fails to load is requested again.
   void read_cursor(RoamingClient& client) {
     const std::vector<Versions> before = documents_;
     Found found;
@@ -189,10 +194,11 @@ class VersionedDocuments {
 
   Promise& promise_;
   std::vector<Versions> documents_;
-  std::uint64_t tally_ = 0;  // the highest that was acknowledged
+  std::uint64_t tally_ = 0;  // the highest acknowledged result of raise_tally()
 };
 
-// The cache ends with the faults, because a move stops at a full one.
+// Declares ScanningClient's keys a small cache until the faults end. The cache must be removed
+// then, because a full cache blocks slot moves.
 void evict_scanned_keys(World& world) {
   world.insist({"CONFIG", "SET", "caches",
                 fmt::format("prefix={} budget=1kb policy=random", ScanningClient::kPrefix)});
@@ -211,7 +217,8 @@ void check_searches(World& world) {
                                              [&] { ScanningClient(world, tags, database).run(); }};
   if (world.rng().chance(0.2)) clients.emplace_back([&] { evict_scanned_keys(world); });
   if (world.rng().chance(0.4)) return promise.run(std::move(clients));
-  // A search needs all shards, so many more succeed without the further faults of Promise::run().
+  // Run without the extra faults of Promise::run(). A search needs all shards, so far more searches
+  // succeed this way.
   clients.emplace_back([&] { world.recover(); });
   world.run_together(std::move(clients));
 }
@@ -219,7 +226,7 @@ void check_searches(World& world) {
 void prepare_searches(Plan& plan, Rng& rng) {
   Promise::prepare(plan, rng);
   plan.require(kv::feature::kIndexes);
-  // With little work in a turn, the indexes lag behind the keys.
+  // A small work budget per event-loop turn makes the indexes lag behind the keys.
   if (rng.chance(0.5)) plan.replica.turn_work_max = rng.between(200, 5'000);
   // With fewer faults, more slots move while searches are answered.
   if (rng.chance(0.4)) std::erase_if(plan.faults, [&](const Fault&) { return rng.chance(0.8); });

@@ -11,8 +11,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Checks what must move with a slot, and what a client sees of the whole store. A probe ends
-// without a verdict if its client gets an error or loses its connection.
+// Checks that sessions, blocked clients and subscriptions follow a moving slot, and that store-wide
+// commands stay correct. A check (a "probe") is abandoned if its client gets an error or loses its
+// connection.
 class MoveProbes {
  public:
   explicit MoveProbes(World& world)
@@ -49,7 +50,8 @@ class MoveProbes {
     return leader;
   }
 
-  // A slot that moves often gets collections, and keys that expire meanwhile.
+  // Writes the test keys. The frequently moved slot of {k0} gets collections, and keys that expire
+  // during the run.
   void write_keys() {
     const std::string script =
         "for i = 1, 12 do "
@@ -94,8 +96,8 @@ class MoveProbes {
     moves_.await_end();
   }
 
-  // Sends INCR after INCR while the key's slot moves, without waiting for replies. Those that are
-  // executed must be so in their order, and none may get TRYAGAIN because of the move.
+  // Pipelines INCR commands while the key's slot moves. They must execute in the order sent, and
+  // none may get TRYAGAIN because of the move.
   void keep_pipeline() {
     const auto is_moving = [this, slot = key_slot(kPipelineKey)] { return moves_.is_moving(slot); };
     while (world_.has_faults() && world_.run_until(is_moving, world_.calm_at() - world_.now())) {
@@ -121,7 +123,8 @@ class MoveProbes {
     count("pipelined writes");
   }
 
-  // After a change was acknowledged at any shard, no shard has an earlier version.
+  // Checks that a function can be called at every shard once any shard has acknowledged its
+  // FUNCTION LOAD.
   void change_catalog() {
     const std::string name = fresh_key();
     world_.ask(world_.any_shard(), {"SCRIPT", "LOAD", "return '" + name + "'"});
@@ -134,8 +137,8 @@ class MoveProbes {
       throw Violation("a shard lacks a function whose loading was acknowledged");
   }
 
-  // A request in a session is repeated at the new owner, and must not be executed again. A session
-  // that only the source has closed stands for one that has expired there.
+  // Checks that a ONCE request is not executed again when it is retried at the slot's new owner.
+  // Sometimes the session is closed at the old owner only, to simulate that it has expired there.
   void repeat_across_move() {
     const std::string key = fresh_key();
     const auto session = answer(world_.any_shard(), {"SESSION", "OPEN"});
@@ -178,7 +181,7 @@ class MoveProbes {
     if (const auto keys = talk.ask({{"KEYS", "fixed-*"}})) check_keys(texts_of(*keys), "KEYS");
   }
 
-  // A node that has just started must not answer by an earlier state.
+  // Checks that a node which has just restarted does not answer from stale state.
   void ask_starting_node() {
     Talk talk(restart_leader(world_.any_shard()));
     if (const auto keys = talk.ask({{"KEYS", "fixed-*"}}))
@@ -187,7 +190,8 @@ class MoveProbes {
       throw Violation("a starting node has answered " + talk.error());
   }
 
-  // The source does not hear that its move has ended, and must not answer with the old value.
+  // Isolates a slot's old owner before it learns that the move has ended. It must not return the
+  // stale value.
   void read_at_former_owner() {
     const std::string key = fresh_key();
     const ShardId from = moves_.owner_of(key), to = world_.other_than(from);
@@ -200,7 +204,8 @@ class MoveProbes {
     count("reads at the former owner");
   }
 
-  // A waiting client must be sent on, and a subscriber at the target must see no event.
+  // Moves a slot under cluster-aware clients. A blocked client must be redirected, and the key's
+  // arrival must cause no keyspace notification at the target.
   void move_beside_cluster_clients() {
     const std::string key = fresh_key();
     const ShardId from = moves_.owner_of(key), to = world_.other_than(from);
@@ -218,7 +223,8 @@ class MoveProbes {
     count("waiting clients sent on");
   }
 
-  // Without cluster mode, a waiting client and a subscriber must follow their slot.
+  // Checks that BLPOP and SSUBSCRIBE keep working across a slot move for clients that are not
+  // cluster-aware.
   void move_beside_listeners() {
     const std::string key = fresh_key();
     Talk waiter(world_.any_node(rng_)), subscriber(world_.any_node(rng_));
@@ -234,7 +240,8 @@ class MoveProbes {
     count("listeners that have followed");
   }
 
-  // A cache must learn of a change, although the node that has served its read has crashed.
+  // Checks that a client with CLIENT TRACKING gets an invalidation even if the node that served its
+  // forwarded read has crashed.
   void crash_beside_cache() {
     const std::string key = fresh_key();
     const ShardId owner = moves_.owner_of(key);
@@ -250,7 +257,7 @@ class MoveProbes {
   MoveMonitor& moves_;
   Rng rng_;
   std::optional<StoreCopies> copies_;
-  std::vector<std::string> fixed_keys_;  // nobody changes them
+  std::vector<std::string> fixed_keys_;  // keys that are written once and never changed
   std::uint64_t probes_ = 0;
 };
 

@@ -25,7 +25,7 @@ std::string stored_document(const std::string& text) {
 
 }  // namespace
 
-// Older rules have no documents.
+// A run that begins with an older Holdfast version can't store JSON documents.
 bool SourceDocuments::are_part_of(const Plan& plan) {
   return !plan.begins_old && plan.seed % 3 != 0;
 }

@@ -10,8 +10,9 @@
 
 namespace holdfast::sim {
 
-// The JSON documents of a RedisSource. Their commands have the meanings of Valkey's module, so an
-// import that repeats them in Holdfast gets other documents.
+// The JSON documents of a RedisSource. Commands on them follow the semantics of Valkey's JSON
+// module, so an import that simply replayed the commands in Holdfast would produce different
+// documents.
 class SourceDocuments {
  public:
   using Words = std::vector<std::string>;
@@ -25,8 +26,8 @@ class SourceDocuments {
   // Returns the reply to DUMP, PEXPIRETIME or TYPE. `command` is in lower case.
   std::string answer(const std::string& command, const std::string& name) const;
   std::string in_snapshot() const;
-  // Throws Monitor::Violation unless the store has the same documents for this key. `ask` returns
-  // the text of its reply.
+  // Throws Monitor::Violation unless the store has the same documents for this key. `ask` must send
+  // a command to the store, and return the reply as text.
   void check(const std::string& key, const std::function<std::string(const Words&)>& ask) const;
 
  private:

@@ -24,8 +24,8 @@ std::string describe_owners(const std::vector<kv::ShardState>& shards, const Slo
   return text;
 }
 
-// Returns an empty text unless two of the shards call a slot their own, or one lacks what it was
-// given.
+// Returns an error message if two shards claim the same slot, or a shard lacks a slot that was
+// handed over to it. Otherwise returns an empty string.
 std::string find_wrong_owner(const std::vector<kv::ShardState>& shards) {
   std::vector<bool> is_owned(kSlotCount);
   for (const kv::ShardState& shard : shards) {
@@ -49,14 +49,14 @@ std::string find_wrong_owner(const std::vector<kv::ShardState>& shards) {
   return {};
 }
 
-// Returns the states of the shards whose archives have this moment.
+// Returns the state at the restore point `until` of each shard whose archive covers that point.
 std::vector<kv::ShardState> shards_at(tools::Environment& environment, const std::string& until) {
   tools::StoreArchive archive(environment, kStoreArchive);
   std::vector<tools::Cut> cuts;
   try {
     cuts = tools::find_moment(environment, archive, {.until = until});
   } catch (const tools::Failure&) {
-    return {};  // the archive lacks that entry
+    return {};  // the archive does not cover `until`
   }
   std::vector<kv::ShardState> states;
   for (const auto& [log, moment] : cuts) {
@@ -66,7 +66,8 @@ std::vector<kv::ShardState> shards_at(tools::Environment& environment, const std
   return states;
 }
 
-// The first one is named as an operator would, by an entry of one shard.
+// Returns two restore points for each slot handover: a log position in the form SHARD/INDEX, as an
+// operator would give it, and a time.
 std::vector<std::string> moments_around(const std::vector<MoveMonitor::Release>& releases) {
   std::vector<std::string> moments;
   for (const MoveMonitor::Release& release : releases) {

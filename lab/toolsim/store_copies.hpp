@@ -4,9 +4,9 @@
 
 namespace holdfast::sim {
 
-// Keeps an archive and makes backups of a store while its slots change their owners. In each
-// backup, and at the moments of the changes in the archive, each slot must have one owner, or be
-// sealed at the shard that it was given to.
+// Archives and backs up a store while slots move. It checks each backup, and the archive around
+// each slot handover: every slot must have exactly one owner, or be completely copied ("sealed") at
+// the shard to which it was handed over.
 class StoreCopies {
  public:
   explicit StoreCopies(World& world);

@@ -1,5 +1,5 @@
-// A shard loses its majority in the middle of the writes. Its remaining nodes are saved while they
-// run, and the backup goes into a new cluster.
+// A shard loses its majority under write load. `backup --without-quorum` saves its surviving nodes
+// while they run, and the backup is restored into a new cluster.
 
 #include <fmt/format.h>
 
@@ -31,7 +31,8 @@ class SurvivorTrial {
     const ToolProcess& tool = back_up();
     world_.tools().demand_success("backup --without-quorum", tool);
     if (!lost.empty()) check_newest_log(shard, survivors, tool);
-    // The lost nodes were only out of reach, and give out further revisions.
+    // Resume the "lost" nodes, so that the old cluster issues more revisions. The restored cluster
+    // must not reuse those.
     for (const NodeId node : lost) shard.resume(node);
     world_.run_for(2s);
     writer_.stop();
@@ -60,7 +61,7 @@ class SurvivorTrial {
     return writes;
   }
 
-  // Reads the part that has the key's slot.
+  // Reads kKey from the part of the tool's backup file that contains the key's slot.
   static Saved read_saved(const ToolProcess& tool) {
     const Tools::Disk disk = tool.copy_of_disk();
     const auto file = tools::or_throw(disk->open(kFile, storage::OpenMode::kRead));
@@ -76,7 +77,8 @@ class SurvivorTrial {
     throw World::Violation("a backup that is not partial lacks a slot");
   }
 
-  // It names all machines, because the other shards know nothing of learners.
+  // Runs the backup with the addresses of all nodes, because the tool can't discover a shard's
+  // learners through the other shards.
   const ToolProcess& back_up() {
     client::Endpoints all{.addresses = {}};
     for (const ShardId shard : world_.shards()) {
@@ -95,7 +97,8 @@ class SurvivorTrial {
     return tool;
   }
 
-  // Returns the members that remain. One may lag, and any may have been restarted.
+  // Pauses enough voters to break the quorum, and adds them to `lost`. Returns the surviving
+  // members, of which one may lag and any may have been restarted.
   std::vector<NodeId> lose_majority(Cluster& shard, std::vector<NodeId>& lost) {
     world_.await([&] { return shard.leader() != NodeId(); }, "a shard has no leader");
     std::vector<raft::Member> members = members_ = shard.membership().members;
@@ -112,7 +115,8 @@ class SurvivorTrial {
     world_.run_for(rng_.between(0ms, 1s));
     const std::uint64_t acknowledged = writer_.acknowledged();
     world_.run_until([&] { return writer_.acknowledged() > acknowledged; }, 2s);
-    // After the faults, the world would start a crashed node again.
+    // Pause the nodes instead of crashing them, because World restarts crashed nodes after the
+    // faults.
     for (const NodeId node : lost) shard.pause(node);
     for (const NodeId node : survivors) {
       if (shard.is_up(node) && rng_.chance(0.3)) shard.crash(node, rng_.chance(0.5));
@@ -124,15 +128,16 @@ class SurvivorTrial {
     return survivors;
   }
 
-  // The backup must have all that `backup --data` would get from any of these nodes.
+  // Checks that the backup is at least as recent as `backup --data` on any survivor's disk would
+  // be.
   void check_newest_log(Cluster& shard, const std::vector<NodeId>& survivors,
                         const ToolProcess& tool) {
     const Saved saved = read_saved(tool);
-    // A change that was under way may have given the remaining nodes a quorum.
+    // A membership change that was in progress may have given the survivors a quorum.
     if (!saved.is_of_survivor && shard.membership().members != members_) return;
     if (!saved.is_of_survivor) throw World::Violation("a backup without a quorum does not say so");
     for (const NodeId node : survivors) {
-      // A node that has lost its data is empty, or refuses to start.
+      // Skip a node that has lost its data: it has an empty log, or has refused to start.
       if (!shard.is_up(node) || !shard.process(node).program()->core().log().last_index()) continue;
       const Tools::Disk disk = shard.process(node).disk().clone();
       const raft::Position stored = tools::replay_folder(*disk, kFolder).end().last;
@@ -167,7 +172,7 @@ class SurvivorTrial {
   World& world_;
   Rng rng_ = world_.rng().fork();
   Writer writer_;
-  std::vector<raft::Member> members_;  // when the lost ones were chosen
+  std::vector<raft::Member> members_;  // the membership when lose_majority() ran
 };
 
 void prepare_survivor(Plan& plan, Rng& rng) {
@@ -176,7 +181,8 @@ void prepare_survivor(Plan& plan, Rng& rng) {
   plan.require(kv::feature::kLiveRestore);
   plan.require_right_clocks();
   prepare_for_tool(plan, rng);
-  // A tool trusts the first cluster that answers at an address that its user has named.
+  // Drop the faults that put a foreign cluster at a node's address. The tool is given all
+  // addresses, and trusts the first cluster that answers.
   std::erase_if(plan.faults, [](const Fault& fault) {
     return fault.kind == FaultKind::kWrongDisk || fault.kind == FaultKind::kAddressReused;
   });

@@ -1,5 +1,5 @@
-// Checks the recipe of docs/messages.md: a value that is still cached after the reply to any read
-// is at least as new as all writes that were acknowledged before that read.
+// Checks the client-side caching recipe of docs/messages.md. If a value is still cached after the
+// reply to any read, it must reflect all writes that were acknowledged before that read.
 
 #include <fmt/format.h>
 

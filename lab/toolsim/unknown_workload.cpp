@@ -27,7 +27,8 @@ class DoubtingWriter {
     }
   }
 
-  // Closes its connection after a short timeout, as libraries do, and goes on at the same node.
+  // Like run(), but closes the connection after a short timeout, as client libraries do, and
+  // reconnects to the same node.
   void run_impatiently() {
     std::vector<std::size_t> abandoned;
     while (client_.next_round()) {
@@ -53,9 +54,9 @@ class DoubtingWriter {
 
  private:
   struct Append {
-    std::uint64_t connection = 0;  // or several that have followed each other at one process
+    std::uint64_t connection = 0;  // unchanged by reconnect_after_close()
     bool is_acknowledged = false;
-    std::string ended_by = {};  // the reason why it must never be executed
+    std::string ended_by = {};  // if set, the reason why this write must never execute
   };
 
   static std::vector<std::size_t> numbers_in(const resp::Value& value) {
@@ -69,7 +70,8 @@ class DoubtingWriter {
     return client_.node().cluster->process(client_.node().node).incarnation() != incarnation_;
   }
 
-  // No order is promised between the earlier writes and the later requests.
+  // Starts a new sequence of ordered requests. Earlier writes are not guaranteed to take effect
+  // before the requests that follow.
   void begin_order(std::vector<std::size_t>& abandoned) {
     ++connection_;
     incarnation_ = client_.node().cluster->process(client_.node().node).incarnation();
@@ -82,7 +84,8 @@ class DoubtingWriter {
                                      : client_.rng().mostly_low(Duration(100), longest / 2);
   }
 
-  // The promise holds only once the close has reached the node.
+  // Waits before reconnecting, because the order is guaranteed only once the node has seen the
+  // close.
   void reconnect_after_close() {
     client_.close();
     promise_.world().run_for(std::max(promise_.world().plan().stream_conditions.delay_max,
@@ -90,8 +93,9 @@ class DoubtingWriter {
     client_.reconnect_to_same_node();
   }
 
-  // Returns the numbers of the writes that got UNKNOWN, or no reply. With a timeout, other commands
-  // may stand between the writes, which then wait in the connection's input.
+  // Pipelines a few appends, and returns the numbers of those that got UNKNOWN or no reply. If
+  // `timeout` is set, other commands may be mixed in, so that later writes wait in the node's input
+  // buffer.
   std::vector<std::size_t> append(std::optional<Duration> timeout = {}) {
     Talk::Commands pipeline;
     std::vector<std::size_t> positions;
@@ -127,7 +131,7 @@ class DoubtingWriter {
     settle(unknown, client_.ask({"GET", key_}), "a probe");
   }
 
-  // The writes that this read does not show must never be executed.
+  // Records that the `unknown` writes which are missing from `value` must never execute later.
   void settle(const std::vector<std::size_t>& unknown, const resp::Value& value,
               const std::string& read) {
     if (value.is_error() || unknown.empty()) return;
@@ -162,8 +166,8 @@ class DoubtingWriter {
   RoamingClient client_;
   std::string key_;
   std::uint64_t connection_ = 0;
-  std::uint64_t incarnation_ = 0;  // of the node, when connection_ began
-  std::vector<Append> appends_;    // by number
+  std::uint64_t incarnation_ = 0;  // the node's incarnation at the last begin_order()
+  std::vector<Append> appends_;    // indexed by the appended number
 };
 
 template <void (DoubtingWriter::*Run)()>

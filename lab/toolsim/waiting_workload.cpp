@@ -1,5 +1,6 @@
-// Checks what docs/messages.md promises to clients that wait. An error would be right after some
-// faults, so these scenes play in a calm store, with one fault each.
+// Checks the guarantees of docs/messages.md for blocked clients. Some random faults would justify
+// an error reply, so each scenario runs after the fault phase and injects a single fault of its
+// own.
 
 #include <fmt/format.h>
 

@@ -18,8 +18,9 @@ class WatchTrial {
   explicit WatchTrial(World& world) : world_(world) {}
 
   void run() {
-    // A watch that falls behind in so short a feed must notice that it has missed changes.
-    // `shard add` refuses a watch's own feed if that began without shards.
+    // Often use a very short feed, so that `watch` falls behind and must notice the missed changes.
+    // Always do so if shards are added later, because `shard add` rejects a feed that `watch`
+    // created by itself in an unsharded store.
     if (world_.rng().chance(0.6) || world_.plan().late_shards > 0) {
       options_.feed = "changes{key}";
       world_.insist(
@@ -69,7 +70,7 @@ class WatchTrial {
     });
   }
 
-  // Reads the output for this time, and starts the tool again if it has ended.
+  // Lets `time` pass and reads the tool's output. Restarts the tool if it has ended.
   void follow(Duration time) {
     world_.run_for(time);
     std::istringstream output(watch_->take_output());
@@ -104,7 +105,7 @@ class WatchTrial {
   std::vector<WatchedKeys> states_{WatchedKeys()};  // after each write
   std::set<WatchedKeys> known_{WatchedKeys()};
   ToolProcess* watch_ = nullptr;
-  WatchedKeys copy_;  // of the reader of the output
+  WatchedKeys copy_;  // the keys as reconstructed from the tool's output
   bool is_ready_ = false;
 };
 

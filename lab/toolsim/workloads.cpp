@@ -33,7 +33,7 @@ const Workload* workload_of_seed(std::uint64_t seed, std::size_t shards) {
   std::erase(fitting, &kSearchWorkload);
   std::erase(fitting, &kReadsWorkload);
   std::erase(fitting, &kBucketWorkload);
-  std::erase(fitting, &kFilesWorkload);  // any plan may have its fault
+  std::erase(fitting, &kFilesWorkload);  // any run may have the fault kFilesDeleted anyway
   std::erase_if(fitting, [&](const Workload* each) { return each->shards_min > shards; });
   return fitting[seed / 5 % fitting.size()];
 }
@@ -49,7 +49,8 @@ const Workload* find_workload(std::string_view name) {
   return found == kWorkloads.end() ? nullptr : *found;
 }
 
-// The special clients would refuse or evict the workload's writes, or drop its sessions.
+// Also turns off low limits, small memory and caches, which would reject the workload's writes,
+// evict its keys or drop its sessions.
 void add_workload(Plan& plan, const Workload& workload) {
   Rng rng(plan.seed ^ 0x546f6f6c);
   plan.workloads.push_back(workload);
@@ -73,7 +74,8 @@ Plan plan_of_seed(std::uint64_t seed, std::string_view workload,
   return plan;
 }
 
-// The tools wait for seconds where a clerk waits for one, so the run lasts longer.
+// Doubles the run's duration, because tools have timeouts of several seconds, and a Clerk of only
+// one.
 void prepare_for_tool(Plan& plan, Rng& rng) {
   plan.has_clients = false;
   plan.duration *= 2;

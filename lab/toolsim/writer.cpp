@@ -6,7 +6,7 @@ namespace holdfast::sim {
 
 using namespace std::chrono_literals;
 
-// With this deadline, the clerk learns the outcome of each write.
+// The deadline is long enough for the Clerk to learn the outcome of every write.
 Writer::Writer(World& world, Commands commands)
     : world_(world),
       commands_(std::move(commands)),
