@@ -1,5 +1,5 @@
 // Reads the input as the commands of an append-only file. The result must not depend on how the
-// bytes are split, and a file that is cut off must give a beginning of the same commands.
+// bytes are split, and a truncated file must give a prefix of the same commands.
 
 #include <algorithm>
 #include <cstdint>
@@ -44,7 +44,9 @@ Commands read_commands(std::string_view file, std::size_t chunk_bytes, const Com
 void read_file(std::string_view file) {
   for (const CommandFormat& format :
        {CommandFormat{.kept_bytes_max = 20}, {.may_be_typed = true}}) {
-    // Zeros at the end count as a cut only if they arrive by themselves.
+    // Require a final line break if the file ends in zeros. Otherwise the result would depend on
+    // the chunks, because trailing zeros count as truncation only if they arrive in a chunk of
+    // their own.
     const bool needs_break = !format.may_be_typed || file.ends_with('\0');
     const Commands whole = read_commands(file, file.size(), format, needs_break);
     const Commands split = read_commands(file, 1 + file.size() % 16, format, needs_break);

@@ -1,8 +1,8 @@
 // Makes an archive as the input says, damages it, and reads it. The reader must give only entries
 // that were written, in their order, and either all of them or a report of damage.
 //
-// The fuzzer could not guess checksums, so the input can also forge numbers before these are
-// computed. The reader must survive such an archive, whatever it takes it for.
+// A fuzzer can't guess checksums, so the input can also forge numeric fields before the checksums
+// are computed. For a forged archive, the only requirement is that the reader does not crash.
 
 #include <algorithm>
 #include <cstdint>
@@ -78,7 +78,7 @@ class Trial {
     const Index previous = head_.last;
     if (some(4) == 4) head_.last = head_.last.plus(some(9));  // a gap
     if (!previous) {
-      // Only the name of a base backup is read here.
+      // The base backup can be an empty file, because only its name is read here.
       const Index index(maybe_forged(head_.last.value()));
       files_[base_file_path(dir_, index, maybe_forged(head_.complete_ms))] = "";
     }

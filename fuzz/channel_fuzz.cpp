@@ -1,5 +1,6 @@
-// Uses each input in three ways: as the fields of each message, as the frames of a peer, and as a
-// script of losses, resets and restarts between two sound processes.
+// Fuzzes the channel between nodes. Each input is used in three ways: as the fields of each message
+// type, as a peer's frames, and as a script of losses, resets and restarts between two correct
+// processes.
 
 #include "node/channel_pair.hpp"
 #include "node/forwarding/messages.hpp"
@@ -26,7 +27,8 @@ void check_messages(std::string_view input) {
   (check_message<Ms>(input), ...);
 }
 
-// A fuzzer can't guess the id of a session, so the frames take it from the last one that was sent.
+// A fuzzer can't guess a session id, so the frames copy it from the last frame that the process
+// sent.
 void feed_frames(std::string_view input) {
   ChannelProcess process(1);
   std::uint64_t id = 0;

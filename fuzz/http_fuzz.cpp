@@ -45,7 +45,7 @@ class Port {
     tcp::socket client(io_);
     client.connect(address_);
     client.set_option(tcp::no_delay(true));
-    // A connection that ends with a reset does not keep its port occupied.
+    // Close with a reset, so that the port does not stay in TIME_WAIT.
     client.set_option(tcp::socket::linger(true, 0));
     ErrorCode error;
     for (const std::string_view piece : {request.substr(0, cut), request.substr(cut)}) {
@@ -55,7 +55,8 @@ class Port {
     client.non_blocking(true);
     std::string response;
     asio::read(client, asio::dynamic_buffer(response), error);
-    // The server waits for more of an incomplete request, and otherwise ends its side.
+    // Check the response only at EOF. Without EOF, the server is still waiting for the rest of the
+    // request.
     if (error == asio::error::eof) check_response(request, response);
     client.close();
     io_.poll();

@@ -1,6 +1,7 @@
-// The first line of the input is a path, and the rest a document. Compact text must parse as
-// itself, and stay compact when the matches are edited. Other text must be safe to search, because
-// a document that arrives in pieces is malformed for a while.
+// The first line of the input is a JSON path, and the rest a document. A valid document's compact
+// text must be unchanged by parsing, and stay compact when the path's matches are edited. Invalid
+// text must be safe to search too, because a document that arrives in chunks is temporarily
+// malformed.
 
 #include <algorithm>
 #include <cstdint>
@@ -32,7 +33,7 @@ std::vector<Value> first_matches(const Path& path, const Value& root) {
   return matches;
 }
 
-// The padding puts the end of a block inside the value, if that is long enough.
+// Pads the value, so that a long one straddles a boundary between two of the Document's blocks.
 void check_edits(const Path& path, const Compact& compact) {
   std::string text = "[\"";
   text.append(1470, 'x').append("\",").append(compact.text).append(",\"").append(800, 'x') += "\"]";

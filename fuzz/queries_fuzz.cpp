@@ -1,6 +1,7 @@
 // Uses the lines of the input as the arguments of FT.SEARCH, FT.AGGREGATE and FT.CREATE. Each reply
-// must be well-formed, shards must count what one index counts, and a definition must survive a
-// snapshot. The input also serves as a document's text, and as a shard's part of a result.
+// must be well-formed, a sharded index must count as many matches as a single one, and an index
+// definition must survive a snapshot. The input also serves as a document's text, and as a shard's
+// partial result.
 
 #include <algorithm>
 #include <cstdint>

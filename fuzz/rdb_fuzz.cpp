@@ -1,6 +1,6 @@
 // Reads the input as an RDB file, in both passes of an import. The result must not depend on how
 // the bytes arrive. Values are split into tiny parts, and each part is loaded as a node does it.
-// The seeds have the checksum zero, which stands for none, so the fuzzer can change them.
+// The corpus files have the checksum zero, which disables the check, so the fuzzer can mutate them.
 
 #include <algorithm>
 #include <cstdint>

@@ -1,6 +1,6 @@
-// Reads the input as a configuration file, and as the text of a flag or a variable. Each text goes
-// to the readers of all kinds of values, except paths, which would look at this machine's files. A
-// value that is accepted must be read alike after it was printed.
+// Reads the input as a configuration file, and as the value of a flag or an environment variable.
+// It goes to the parsers of all value types except paths, whose parser would access the file
+// system. An accepted value must be unchanged by printing and parsing it again.
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -28,7 +28,7 @@ std::string memory_file(std::string_view bytes) {
   return "/proc/self/fd/" + std::to_string(kFile);
 }
 
-// Passes the value that `read` returns to `check`, which must not be refused in turn.
+// If `read` accepts its input, passes the value to `check`. Only `read` may throw BadValue.
 template <class Read, class Check>
 void if_accepted(Read read, Check check) {
   std::optional<decltype(read())> value;
