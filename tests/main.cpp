@@ -1,5 +1,5 @@
-// A test program has the tests of several folders. It keeps to those of tests/FOLDER if it is
-// called through the link test_FOLDER, or with --gtest_filter=test_FOLDER.
+// One test binary contains the tests of several folders. It runs only those of tests/FOLDER if it
+// is called through the link test_FOLDER, or with --gtest_filter=test_FOLDER.
 
 #include <gtest/gtest.h>
 

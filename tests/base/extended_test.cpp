@@ -13,7 +13,7 @@
 namespace holdfast {
 namespace {
 
-// Texts at the edges of the format, halfway between two of its numbers, and random ones.
+// Returns numbers as text: edge cases of the 80-bit float format, rounding ties, and random values.
 std::vector<std::string> texts_of_numbers() {
   std::vector<std::string> texts = {"0", "-0", "inf", "-Infinity", "1e", "0x", "0b1", "1@2", ".5x"};
   texts.insert(texts.end(), {"1e4932", "1.18973149535723176508e4932", "1.18973149535723176509e4932",

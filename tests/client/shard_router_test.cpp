@@ -13,7 +13,8 @@ resp::Value row(std::vector<resp::Value> items) {
   return {resp::Value::Array{std::move(items)}};
 }
 
-// The shard's number is also the id of its cluster. Shard 2 has all slots.
+// Describes one shard as the reply to SHARD does. `number` is also its cluster id. Shard 2 owns all
+// slots.
 resp::Value shard_at(const std::string& number, const std::string& host) {
   const resp::Value node = row({word("id"), word("1"), word("client_address"), word(host + ":1")});
   return row({word("shard"), word(number), word("cluster"), word(number), word("nodes"),

@@ -59,7 +59,7 @@ TEST(BitPages, ChangeOfACopy_CopiesOnePage) {
     EXPECT_EQ(copy.shares_page(original, page), page != 40) << page;
 }
 
-// A page with an overlay is put together in the buffer.
+// BitPages::page() uses the caller's buffer only if it has to merge an overlay into the page.
 bool has_overlay(const BitPages& pages, std::uint64_t page) {
   BitPages::PageBuffer buffer;
   return static_cast<const void*>(pages.page(page, buffer).data()) == buffer.data();

@@ -152,7 +152,7 @@ TEST(PackedCells, StreamThatGrowsAndShrinks_KeepsItsValuesAndTheirPlainWeight) {
   }
 }
 
-// The sums of cells as release 0.4.0 stores them.
+// Sums the digests and sizes that the cells have in the unpacked format of release 0.4.0.
 struct PlainSums {
   void add(const NewCell& plain) {
     digest += plain.cell().digest();
@@ -239,7 +239,7 @@ TEST(PackedCells, PendingEntriesOfEdgeValues_HaveTheDigestAndWeightOfThePlainFor
   }
 }
 
-// Returns an empty stream that has used up its name lists.
+// Returns an empty stream whose table of shared field-name lists is full.
 Stream stream_with_many_names() {
   Stream stream;
   for (std::uint64_t i = 1; i <= 100; ++i)

@@ -26,8 +26,8 @@ namespace client = holdfast::client;
 // Only a test that fails reaches this limit.
 constexpr std::chrono::seconds kPatience(120);
 
-// Uses the client as a program does that was written against the first release. It passes a
-// password in place of an Access, and uses the old names.
+// Checks source compatibility by using the client API of the first release: the old names, and a
+// password in place of an Access.
 class FirstRelease {
  public:
   FirstRelease(const std::vector<Address>& endpoints, const std::string& password)

@@ -325,8 +325,9 @@ TEST(Metrics, TimesAndAnOddName_AreCumulativeAndEscaped) {
 }
 
 TEST(Stopping, NodeWaitsOnlyIfThatKeepsTheQuorum) {
-  // Each letter is a node: ready, down, behind, full, stopping, or waiting to stop. The capital
-  // letter is the observer, which waits too.
+  // Each letter is a node's state: (r)eady, (d)own, (b)ehind, (f)ull, (s)topping, or (w)aiting to
+  // stop. The node with the capital letter wants to stop, and must wait for the nodes in the second
+  // string.
   const std::vector<std::pair<std::string, std::string>> awaited_by_case{
       {"rrW", ""},   {"drW", "1"}, {"brW", "1"},    {"frW", "1"},  {"srW", "1"},
       {"rwW", ""},   {"rWw", "3"}, {"dWw", ""},     {"ffF", ""},   {"dfF", "1"},
@@ -355,7 +356,7 @@ TEST(Rebuilding, NodeIsUnready_AndGetsClientsOnlyIfNoOtherCanSearch) {
   EXPECT_FALSE(is_ready(readiness(view)));
   EXPECT_THAT(found_in(view), ElementsAre("behind 1", "behind 2"));
   EXPECT_EQ(spare_voters(view), 0);
-  last.indexes.percent = 5;  // of a new index
+  last.indexes.percent = 5;  // a new search index is 5 % built
   EXPECT_FALSE(is_ready(readiness_for_clients(view)));
   for (bool* obstacle : {&last.indexes.is_rebuilding, &last.waits_to_stop, &last.is_stopping}) {
     *obstacle = true;

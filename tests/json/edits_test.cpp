@@ -51,7 +51,8 @@ class RandomEditor {
     return value;
   }
 
-  // Makes the same changes in the model and in `edits`, and compares the values that it passes.
+  // Makes the same random changes in `model` and in `edits`, and compares the values that it
+  // visits.
   void change(PlainValue& model, const Value& value, Edits& edits) {
     if (value.is_string()) return extend(model, value, edits);
     if (!value.is_container()) return;
@@ -71,7 +72,8 @@ class RandomEditor {
  private:
   bool is_one_in(std::uint64_t cases) { return random_.below(cases) == 0; }
 
-  // These bytes would confuse a search that loses track of strings between two blocks.
+  // Returns random JSON punctuation for use inside a string. It would confuse a scanner that
+  // forgets at a block boundary that it is inside a string.
   std::string punctuation() {
     constexpr std::string_view kBytes = "\"\"\\\\[]{},,:u\n\1";
     std::string bytes(random_.below(is_one_in(200) ? 4000 : 8), ' ');

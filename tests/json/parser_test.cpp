@@ -42,7 +42,7 @@ TEST(JsonParser, RepeatedName_KeepsItsFirstPlaceAndLastValue) {
   EXPECT_EQ(compact_or_error(R"({"a":1)" + others + R"(,"a":2})"), R"({"a":2)" + others + "}");
 }
 
-// Scripts see these texts, so they must be the same with each version of Boost.
+// Replicated scripts see these error messages, so they must not depend on the version of Boost.
 TEST(JsonParser, BadText_GetsAnErrorThatSaysWhere) {
   expect_parsed({
       {"", "invalid JSON: unexpected end at line 1 column 1"},

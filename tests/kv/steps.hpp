@@ -10,7 +10,7 @@
 #include "kv/machine.hpp"
 #include "kv/request/transaction.hpp"
 
-// For tests of transactions and scripts that meet limits.
+// Helpers for tests of transactions and scripts that hit limits.
 
 namespace holdfast::kv {
 
@@ -20,7 +20,7 @@ inline Words transaction_of(const std::vector<Words>& commands) {
   return words.words();
 }
 
-// Puts the newest rules in force, and changes one of the RequestLimits.
+// Activates the newest rules version (kv::kRules), and changes one of the RequestLimits.
 inline void limit(Machine& machine, std::string_view setting, std::uint64_t value) {
   machine.raise_rules();
   EXPECT_EQ(machine.run({std::string(kConfigure), std::string(setting), std::to_string(value)}),

@@ -16,7 +16,8 @@ struct TextMessage {
   static auto fields(auto& m) { return std::tie(m.text); }
 };
 
-// A process with a channel to one peer of another shard. It records the texts and the resets.
+// A node with a channel to one peer in another shard. It records received messages and channel
+// resets.
 struct ChannelProcess {
   static constexpr NodeId kPeer = far_node(ShardId(2), NodeId(1));
 
@@ -40,7 +41,7 @@ struct ChannelProcess {
   void receive(const std::vector<replica::Outgoing>& frames) {
     for (const replica::Outgoing& frame : frames) channels.receive(kPeer, frame.message);
   }
-  // Ends a turn after this time, and returns what it has sent.
+  // Advances the clock by `after`, ends an event-loop turn, and returns the frames that were sent.
   std::vector<replica::Outgoing> turn(Duration after = std::chrono::milliseconds(1)) {
     node.environment.time += after;
     questions.end_turn(node.environment.time);
@@ -56,7 +57,7 @@ struct ChannelProcess {
   std::vector<std::string> events;
 };
 
-// Lets two processes talk over a sound link. Returns the number of frames.
+// Lets two processes talk over a reliable link. Returns the number of frames.
 inline std::size_t exchange_frames(ChannelProcess& a, ChannelProcess& b, int turns = 10,
                                    Duration each = std::chrono::milliseconds(1)) {
   std::size_t count = 0;
@@ -68,8 +69,8 @@ inline std::size_t exchange_frames(ChannelProcess& a, ChannelProcess& b, int tur
   return count;
 }
 
-// Two processes whose frames are lost, repeated and reordered as a script says. Each message has
-// the number of its sender's session and its place in it, and CHECK fails at a broken promise.
+// Two processes whose frames are lost, duplicated and reordered as step() directs. Each message
+// carries its sender's session number and a sequence number, so a CHECK can catch a wrong delivery.
 class UnreliableChannel {
  public:
   UnreliableChannel() {
@@ -93,7 +94,8 @@ class UnreliableChannel {
     }
   }
 
-  // Each message since its sender's last reset must arrive now, and so must a further one.
+  // Makes the link reliable. All messages since their sender's last reset must now arrive, and so
+  // must a new message.
   void heal() {
     for (int round = 0; round < 2; ++round) {
       exchange_frames(*sides_[0].process, *sides_[1].process, 40, std::chrono::milliseconds(50));
@@ -111,8 +113,8 @@ class UnreliableChannel {
     std::vector<replica::Outgoing> arriving;
     std::uint64_t session = 0;
     std::uint64_t sent = 0;
-    std::uint64_t peer_session = 0;  // of the last message that has arrived
-    bool was_reset = false;          // since then
+    std::uint64_t peer_session = 0;  // the session number in the last received message
+    bool was_reset = false;          // the channel was reset since the last received message
   };
 
   void start(Side& side) {

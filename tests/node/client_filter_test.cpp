@@ -6,7 +6,8 @@
 namespace holdfast::node {
 namespace {
 
-// CLIENT KILL with SKIPME NO closes the client's own connection if that matches.
+// Tests whether `filter` matches the calling client: with SKIPME NO, CLIENT KILL then closes its
+// own connection.
 std::string kill_myself(const std::string& filter) {
   frontend::Client client;
   client.connection->set_local_address("node:1");

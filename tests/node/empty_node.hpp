@@ -10,7 +10,8 @@
 
 namespace holdfast::node {
 
-// A machine whose clock the test sets. It records the log and the messages, and writes nothing.
+// An Environment whose clock the test sets. It records log lines and sent messages, and does no
+// I/O.
 class FakeEnvironment final : public Environment {
  public:
   Instant now() const override { return time; }
@@ -43,9 +44,9 @@ class FakeEnvironment final : public Environment {
   std::vector<replica::Outgoing> sent;
 };
 
-// This fixture gives the parts of a node their context, with an empty data folder.
+// Provides the context that a node's components need, as for a node with an empty data directory.
 struct EmptyNode {
-  // The node is one of `size` first nodes.
+  // The node is one of the `size` initial members of its cluster.
   explicit EmptyNode(std::uint64_t id = 1, std::uint64_t size = 1) : options(options_of(id, size)) {
     context.peers.set_members({}, Index());
   }

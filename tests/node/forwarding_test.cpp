@@ -8,7 +8,8 @@
 namespace holdfast::node {
 namespace {
 
-// One node's requests, and the replicated state of the shard that gets them.
+// Holds the requests that one node forwards, and the replicated state of the shard that receives
+// them.
 class ForwardedWrites : public testing::Test {
  protected:
   void open() {

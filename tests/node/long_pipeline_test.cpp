@@ -1,4 +1,4 @@
-// Clients that send more than their connection can take.
+// Tests clients whose pipelines are larger than the connection's buffers.
 #include <gtest/gtest.h>
 
 #include <utility>
@@ -9,7 +9,8 @@
 namespace holdfast::node {
 namespace {
 
-// A client whose socket takes no replies until the test says so. The test plays the node's turns.
+// A client whose socket accepts no replies until the test allows it. The test drives the event
+// loop.
 class LongPipeline : public testing::Test, private ClientStream {
  protected:
   static constexpr std::size_t kChunkBytes = 64 << 10;

@@ -11,8 +11,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Sends chunks for ten seconds to a target that stores one after the other, while a client sends
-// requests with these pauses. Returns the percentage of the time in which the target stores chunks.
+// Simulates ten seconds of a slot move whose target stores one chunk at a time, while a client
+// sends a request every `client_pause`. Returns the percentage of the time that the target spends
+// on chunks.
 std::int64_t busy_percent(Duration distance, Duration per_chunk, Duration client_pause) {
   MovePace pace;
   std::deque<MovePace::Chunk> under_way;

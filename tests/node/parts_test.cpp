@@ -1,4 +1,5 @@
-// Each part of a node by itself. The simulator and tests/scenarios test them together.
+// Tests each component of a node in isolation. The simulator and tests/scenarios test them
+// together.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -41,7 +41,8 @@ class ReadsInZones : public testing::Test {
   bool has_lease(std::uint64_t node) { return cluster.at(node).status().has_lease; }
   bool all_have_leases() { return has_lease(1) && has_lease(2) && has_lease(3); }
 
-  // These return the milliseconds until the reply, without the one that the turn itself takes.
+  // await(), write() and read() return the latency in ms, not counting the 1 ms of the step that
+  // handles the request.
   int await(std::uint64_t request) {
     int ms = -1;
     for (; !cluster.answer(request) && ms < 20'000; ++ms) cluster.step();
@@ -94,7 +95,8 @@ class LocalReadsInZones : public ReadsInZones {
     EXPECT_TRUE(cluster.run_until([this] { return all_have_leases(); }, 1000));
   }
 
-  // The longest time of some writes, and how many of them took clearly more than a round trip.
+  // Writes for `ms`. Returns the highest latency, and how many writes took more than two round
+  // trips.
   std::pair<int, int> write_for(int ms) {
     int longest = 0, late = 0;
     for (int passed = 0; passed < ms;) {
@@ -238,7 +240,7 @@ struct Stutter {
 };
 class StutteringHolder : public LocalReadsInZones, public testing::WithParamInterface<Stutter> {};
 
-// docs/reads.md states this limit.
+// docs/reads.md documents the limit on the write delay that this test checks.
 TEST_P(StutteringHolder, LosesItsLeaseAndDelaysWritesWithinTheLimit) {
   const auto [stall_ms, period_ms] = GetParam();
   EXPECT_LT(delay_by_stalls(stall_ms, period_ms, 10'000), 800);
@@ -273,7 +275,7 @@ TEST_F(LocalReadsInZones, AcknowledgementsOfAHolderAreLost_TheLeaderAsksAgain) {
   cluster.run_for(500);
   cluster.disk_ms[follower] = 30;
   const std::uint64_t request = cluster.write(leader, {"INCR", "n"});
-  cluster.run_for(kTripMs);  // the receipt has arrived
+  cluster.run_for(kTripMs);  // the follower has confirmed receiving the entry, but not synced it
   cluster.cut(follower);
   cluster.run_for(40);
   cluster.heal();

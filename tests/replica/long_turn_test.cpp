@@ -9,7 +9,8 @@
 namespace holdfast::replica {
 namespace {
 
-// Returns the most of five small writes, each with its own entry, that one turn answers.
+// Submits five small writes, one log entry each. Returns the largest number that a single
+// event-loop turn answers.
 std::size_t most_writes_in_a_turn(Duration between_readings) {
   Config config;
   config.raft.id = NodeId(1);

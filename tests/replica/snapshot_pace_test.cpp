@@ -1,4 +1,4 @@
-// A snapshot gives way when the log's syncs get slow.
+// Tests that a snapshot is throttled when the log's syncs get slow.
 #include <gtest/gtest.h>
 
 #include "replica/log_delay.hpp"
@@ -46,7 +46,7 @@ TEST_F(LogDelayTest, TimedEntryIsTruncated_IsNotHigh) {
   EXPECT_FALSE(delay_.is_high(now_ + 1s));
 }
 
-// The node has a state of 2 MB, whose copy takes about 30 ms at the usual rate.
+// The node has 2 MB of data, so an unthrottled snapshot takes about 30 ms.
 class SnapshotPace : public SnapshotSent {
  protected:
   static constexpr std::size_t kLogBytes = 4'000'000;
@@ -100,7 +100,8 @@ TEST_F(SnapshotPace, LogIsSlow_GivesWayAndStillEnds) {
   EXPECT_LT(time, 400ms);
 }
 
-// Kills: a snapshot gives way until it is so late that it must take the whole disk.
+// Catches a snapshot that stays throttled until it is so overdue that it needs the disk's whole
+// bandwidth.
 TEST_F(SnapshotPace, LogIsSlowButHasGrown_CopiesAtTheUsualRate) {
   stall_log();
   begin_snapshot();

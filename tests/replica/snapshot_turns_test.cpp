@@ -142,7 +142,8 @@ TEST_F(SnapshotInTurn, IsRequested_Begins) {
   EXPECT_TRUE(has_begun());
 }
 
-// Kills: the log is compared with the present state, which it never exceeds if all keys are new.
+// Catches a snapshot trigger that compares the log's size with the current data size. If all keys
+// are new, the log never exceeds that size.
 TEST_F(SnapshotInTurn, StoreOnlyGrows_GetsSnapshotsAtGrowingIntervals) {
   int snapshots = 0;
   for (int i = 0; i < 60; ++i) {

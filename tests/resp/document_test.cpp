@@ -11,7 +11,7 @@
 namespace holdfast::resp {
 namespace {
 
-// Maps each code in the tables of docs/errors.md to "no" or "perhaps".
+// Maps each error code in docs/errors.md to whether the command was executed: "no" or "perhaps".
 std::map<std::string, std::string> documented_outcomes() {
   const std::regex row(R"(^\| `([A-Z]+)` \| \**(no|perhaps)\b)");
   std::map<std::string, std::string> outcomes;
@@ -25,7 +25,7 @@ std::map<std::string, std::string> documented_outcomes() {
 TEST(ErrorsDocument, EachCode_HasARowWithItsOutcome) {
   const std::regex code("^([A-Z]+) ");
   std::map<std::string, std::string> expected;
-  // The last row with a code is its general case.
+  // If several rows share an error code, the last one wins, because it is the general case.
   for (const ErrorRow& row : error_rows()) {
     const std::string text(row.text);
     if (std::smatch found; std::regex_search(text, found, code))

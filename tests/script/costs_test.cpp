@@ -8,8 +8,8 @@
 
 #include "database.hpp"
 
-// What scripts are charged, and how a run tells that a limit has ended it. No test here measures
-// time; bench/work compares steps with it.
+// Tests how many steps scripts are charged, and how a run reports that it hit a limit. bench/work
+// compares the steps with real CPU time.
 
 namespace holdfast::script {
 namespace {
@@ -19,7 +19,7 @@ Outcome outcome_of(const std::string& source, Database& database, const Limits& 
   return Script::compile(source).value().run({}, limits, database, result);
 }
 
-// The steps of one of a thousand rounds of a loop.
+// Returns the steps charged for one execution of `body`, averaged over 1,000 iterations.
 std::int64_t steps_of_round(const std::string& setup, const std::string& body) {
   Database database;
   const Outcome loop = outcome_of(setup + " for i = 1, 1000 do " + body + " end", database);
@@ -72,8 +72,8 @@ TEST(Costs, CountedSearch_FindsKeysOfEveryTypeAsLuaDoes) {
   EXPECT_EQ(result_under(Rules::kSearches), result_under(Rules::kRedis74));
 }
 
-// A loop that is charged less than `least` runs far longer than the limit promises. If it is
-// charged more than five times as much, scripts are stopped that Redis finishes.
+// Each case must be charged between `least` and 5 * `least` steps. A lower charge lets a loop run
+// far longer than the limit promises, and a higher one aborts scripts that Redis finishes.
 TEST(Costs, WorkInsideOneInstruction_IsCharged) {
   struct Case {
     const char* setup;
@@ -108,7 +108,7 @@ TEST(Costs, WorkInsideOneInstruction_IsCharged) {
   }
 }
 
-// Kills a hash that skips bytes: each string would be compared with all earlier ones.
+// Catches a string hash that skips bytes, with which all of these similar strings would collide.
 TEST(Costs, SimilarLongStrings_CostTheSameAsDifferentOnes) {
   for (const std::string half : {"40", "500"}) {
     const std::string setup = "local s, t = ('x'):rep(" + half + "), {}";
@@ -155,7 +155,7 @@ TEST(Costs, ResultThatRepeatsItsTables_ReachesTheLimitOfSteps) {
   EXPECT_EQ(outcome_of(source, database, {.steps_max = 1'000'000}).limit, LimitReached::kSteps);
 }
 
-// Sanitizers need far more address space themselves.
+// This test is left out under sanitizers, which need far more address space than it allows.
 #ifndef HOLDFAST_HAS_SANITIZER
 int run_with_little_address_space() {
   rlim_t pages = 0;
@@ -171,7 +171,8 @@ int run_with_little_address_space() {
   return 2;
 }
 
-// The refusal must not become the script's result, because other replicas may have the memory.
+// A failed allocation must throw instead of becoming the script's result, because it may succeed on
+// other replicas.
 TEST(Memory, WithLittleAddressSpace_SmallScriptsRunAndLargeOnesThrow) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, which has run no script
   EXPECT_EXIT(std::_Exit(run_with_little_address_space()), testing::ExitedWithCode(0), "");

@@ -19,7 +19,7 @@
 
 namespace holdfast::search {
 
-// The arguments of an inline command. One such as `<1,0.5>` becomes a vector of FLOAT32.
+// Splits an inline command into arguments. An argument such as `<1,0.5>` becomes a FLOAT32 vector.
 class Line {
  public:
   explicit Line(std::string_view text) {
@@ -68,7 +68,7 @@ inline std::string shown(const resp::Value& reply) {
       reply.value);
 }
 
-// Has the same documents twice: in one index, and spread over those of three shards.
+// Holds the same documents twice: in a single index, and spread over the indexes of three shards.
 struct SampleIndex {
   // Takes the arguments of FT.CREATE after the name.
   explicit SampleIndex(const std::string& options)
@@ -96,7 +96,7 @@ struct SampleIndex {
     shard_of(key).put(key, {}, 0);
   }
 
-  // Both return the reply as text, or the error.
+  // ask_whole() and ask_shards() return the reply as text, or the error message.
   std::string ask_whole(Verb verb, Words words) const {
     return reply_of([&](resp::ReplyWriter& out) { return answer(whole, verb, words, scope, out); });
   }
@@ -110,7 +110,8 @@ struct SampleIndex {
     const std::vector<std::string_view> views(parts.begin(), parts.end());
     return reply_of([&](resp::ReplyWriter& out) { return merge(views, verb, words, scope, out); });
   }
-  // Takes the arguments after the name. Returns both replies if they differ.
+  // Queries both the single and the sharded index, and returns both replies if they differ.
+  // `arguments` are those after the index name.
   std::string ask(const std::string& arguments, Verb verb = Verb::kSearch) const {
     const Line line("i " + arguments);
     const std::string alone = ask_whole(verb, line.words());
@@ -118,7 +119,8 @@ struct SampleIndex {
     return alone == merged ? alone : alone + ", but with shards " + merged;
   }
 
-  // Returns the bytes of an unfinished result instead of a reply.
+  // Returns the reply that `write` produces, as text. If the query needs another round, returns its
+  // encoded intermediate result instead.
   template <class Write>
   std::string reply_of(const Write& write) const {
     std::string bytes;
@@ -143,7 +145,7 @@ struct SampleIndex {
   resp::Protocol protocol = resp::Protocol::kResp2;
 };
 
-// Returns four trails, with a field of each type.
+// Returns an index of four documents about trails, with a field of each type.
 inline SampleIndex trails() {
   SampleIndex index(
       "SCHEMA name TEXT WEIGHT 3 SORTABLE note TEXT INDEXEMPTY kind TAG INDEXEMPTY INDEXMISSING "

@@ -21,7 +21,7 @@ double distance_between(const std::vector<Element>& a, const std::vector<Element
       .to({reinterpret_cast<const char*>(b.data()), format.bytes()});
 }
 
-// Adds single numbers in the order that all processors must use.
+// A scalar reference for the dot product. It adds in the order that all processors must use.
 template <class Element>
 Element plain_product(const std::vector<Element>& a, const std::vector<Element>& b) {
   std::array<Element, 16> lanes{};

@@ -9,7 +9,7 @@
 namespace holdfast::server {
 namespace {
 
-// Node 1 of a healthy cluster of two, whose sample the tests change.
+// The history of node 1 in a healthy cluster of two. Tests change `sample_`, and then call after().
 class PageHistory : public ::testing::Test {
  protected:
   using Texts = std::vector<std::string>;
@@ -26,7 +26,7 @@ class PageHistory : public ::testing::Test {
   std::vector<health::Member>& members() { return sample_.view.members; }
   health::Facts& facts(std::size_t node) { return *members()[node - 1].facts; }
 
-  // Adds the sample after this pause, and returns the new events.
+  // Advances the time by `pause`, adds `sample_` to the history, and returns the new events.
   Texts after(Duration pause = std::chrono::seconds(1)) {
     history_.add(now_ += pause, 0, sample_);
     Texts texts;
@@ -111,7 +111,7 @@ TEST_F(PageHistory, RestoreRuns_NotesItsBeginAndEnd) {
   EXPECT_EQ(after(), Texts{"A restore has begun, so clients get LOADING."});
   facts(1).obstacles.import_source = "";
   EXPECT_EQ(after(), Texts{"The restore was aborted."});
-  sample_.is_restored = true;  // the next attempt took less than a second
+  sample_.is_restored = true;  // a second restore began and ended between two samples
   EXPECT_EQ(after(), Texts{"A backup was restored."});
   EXPECT_EQ(after(), Texts());
 }

@@ -1,4 +1,5 @@
-// A disk that is put back makes a cluster lose a write, of which a stopped node has the last copy.
+// Rolling one node's disk back makes a cluster lose committed writes, which then exist only on a
+// stopped node (the `witness`).
 #include <gtest/gtest.h>
 
 #include "sim/conversation.hpp"
@@ -10,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The parameter is the seed. Its lowest bits also choose what happens.
+// The parameter is the seed. Its lowest four bits also select the variant of the scenario.
 class LostWrites : public testing::TestWithParam<std::uint64_t> {
  protected:
   static replica::Config without_log_tail() {
@@ -53,8 +54,8 @@ TEST_P(LostWrites, NodeThatStoppedInOrder_SetsThemAside) {
   cluster.monitor().give_up();
   cluster.crash(others[0], true);
   cluster.process(others[0]).replace_disk(std::move(*earlier));
-  cluster.crash(others[0], false);  // frees the lock of the copy
-  start({witness});                 // a later crash must not make it forget
+  cluster.crash(others[0], false);  // releases the file lock in the cloned disk
+  start({witness});                 // its commit index must survive a restart and a crash
   cluster.crash(witness, true);
   start(others);
   for (int n = 0; n < (has_bit(2) ? 20 : 1); ++n) must(others[0], {"INCR", "later"});

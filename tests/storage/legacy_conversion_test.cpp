@@ -39,7 +39,8 @@ std::unique_ptr<sim::VirtualDisk> stored_folder(int node) {
   return disk.clone();
 }
 
-// The checksums keep the message of a failure short.
+// Returns a checksum for each file. Comparing these instead of the contents keeps failure messages
+// short.
 std::map<std::string, std::uint64_t> checksums_of(const sim::VirtualDisk& disk) {
   std::map<std::string, std::uint64_t> sums;
   for (const std::string& path : disk.paths()) {
@@ -87,8 +88,8 @@ class InterruptedConversion : public testing::Test {
     converted_ = checksums_of(*disk);
   }
 
-  // Either the first release can still use the folder, or it refuses it. This version completes the
-  // conversion in both cases, durably.
+  // Checks a folder after an interrupted conversion. If it still has the old version number, all
+  // old files must be intact. In any case, opening it must complete the conversion durably.
   void expect_recovery(sim::VirtualDisk& disk) {
     if (read_identity(disk, kDir).value()->version == legacy::kOldFolderVersion) {
       EXPECT_THAT(checksums_of(disk), testing::IsSupersetOf(before_));

@@ -36,7 +36,8 @@ class OwnCertificate : public testing::Test {
   bool uses(const CustomCertificate& own) const {
     return watch_->context().shared()->contents.certificate.starts_with(own.pem());
   }
-  // Returns the faults of a certificate in these bytes, or why they can't be used.
+  // Returns why the certificate and key fail to load, or else the first finding of examine(), if
+  // any.
   std::string trouble_with(const std::string& certificate, const std::string& key) const {
     const auto context =
         Context::from_contents({files_, certificate, key, root_.der()}, Demand::kNone, false);

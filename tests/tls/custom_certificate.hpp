@@ -14,13 +14,13 @@ class CustomCertificate {
  public:
   struct Traits {
     std::string name = "node-1";
-    long first_day = -1;  // from now
+    long first_day = -1;  // start of the validity, in days from now
     long last_day = 100;
     std::string purposes = "serverAuth,clientAuth";
     bool is_authority = false;
   };
 
-  // Without an issuer, it signs itself.
+  // Without an issuer, the certificate is self-signed.
   explicit CustomCertificate(const Traits& traits, const CustomCertificate* issuer = nullptr) {
     if (issuer == nullptr) issuer = this;
     X509* own = certificate_.get();

@@ -10,15 +10,16 @@ struct WeaknessOfOldRules {
   const char* name;
   const char* workload;
   const char* complaint;
-  std::uint64_t first_seed = 1;  // spares the search if only few seeds show the weakness
+  std::uint64_t first_seed = 1;  // set close to a failing seed if those are rare, to save time
 };
 
 void PrintTo(const WeaknessOfOldRules& defect, std::ostream* out) {
   *out << defect.name;
 }
 
-// Under the rules of release 0.4.0, forwarded writes have no epochs and bring no scripts. These
-// weaknesses test the checkers; planted bugs test those of the other workloads.
+// Tests the workloads' checks against known weaknesses of release 0.4.0, where forwarded writes
+// carry neither an epoch nor their scripts. The other workloads are tested with deliberately
+// planted bugs.
 class CheckersOfPromises : public testing::TestWithParam<WeaknessOfOldRules> {};
 
 TEST_P(CheckersOfPromises, FindTheWeaknessOfOldRules) {

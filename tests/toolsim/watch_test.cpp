@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// No key of the watch changes, and its slot is in a store of two shards.
+// Runs `holdfast watch` in a store of two shards, on a prefix whose keys never change.
 class IdleWatch : public testing::Test {
  protected:
   static constexpr const char* kPrefix = "{key}:";
@@ -60,7 +60,8 @@ class IdleWatch : public testing::Test {
     for (const Instant end = world_.now() + time; world_.now() < end;) disturb();
   }
 
-  // A renewal is due every five seconds. It shows, because it creates a missing feed again.
+  // `watch` renews its feed every five seconds. The test drops the feed, and detects the renewal by
+  // the feed being recreated.
   void expect_renewal_despite(const std::function<void()>& disturb) {
     world_.insist({"FEED", "DROP", feed_});
     repeat(1s, disturb);

@@ -11,7 +11,7 @@
 namespace holdfast::sim {
 namespace {
 
-// Fails the test for each seed that breaks a promise, and returns the counters.
+// Runs the seeds, reports each violation as a test failure, and returns the counters.
 Counters run_seeds(std::uint64_t first, std::uint64_t count,
                    const std::function<Plan(std::uint64_t)>& plan_of) {
   const auto report = [&](std::uint64_t seed, const std::string& violation) {
@@ -73,11 +73,15 @@ INSTANTIATE_TEST_SUITE_P(Of, EachWorkload, testing::ValuesIn(names_of_workloads(
                            return name;
                          });
 
-// A joining node called a new user's password wrong, a clerk opened sessions that did not move
-// with its slot, a read was repeated after later writes whose outcome was unknown, and the log
-// kept overtaking the snapshot of a slow follower. An archiver logged in at a foreign cluster,
-// stopped without a base backup after a gap, and gave up on a store that was silent for seconds.
-// A clerk kept asking the removed members of a shard.
+// These seeds found the following bugs:
+// - A joining node rejected a new user's password.
+// - A Clerk opened sessions that did not move with its slot.
+// - A Clerk kept asking the removed members of a shard.
+// - A read was retried after later writes whose outcome was unknown.
+// - The log kept overtaking the snapshot of a slow follower.
+// - An archiver logged in at a foreign cluster.
+// - An archiver stopped without a base backup after a gap.
+// - An archiver gave up on a store that was silent for seconds.
 TEST(SeedsWithTools, ThoseThatFoundBugs_BreakNothing) {
   for (const std::uint64_t seed :
        {257, 782, 954, 1012, 1442, 1716, 2552, 2662, 4522, 4538, 5864, 5904, 7664})

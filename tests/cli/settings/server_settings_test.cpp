@@ -17,7 +17,7 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-// Each test runs in a folder of its own, which is also its home, and has no HOLDFAST_… variables.
+// Each test runs in its own directory, which is also $HOME, and without HOLDFAST_… variables.
 class ServerSettingsTest : public testing::Test {
  protected:
   ServerSettingsTest() {
@@ -48,7 +48,7 @@ class ServerSettingsTest : public testing::Test {
     set("HOLDFAST_CONFIG", name);
   }
 
-  // Sets `said_` to the notes, or to the error.
+  // Parses the settings, and stores the resulting notes or the error message in `said_`.
   std::optional<node::Options> read(const std::string& flags = "") {
     CLI::App command;
     ServerSettings settings(command);
@@ -98,7 +98,7 @@ TEST_F(ServerSettingsTest, SecretInTwoForms_TheSourceDecides) {
   EXPECT_EQ(read("--cluster-secret-file pw").value().cluster_secret, "of a file");
 }
 
-// Other nodes may have the same file and an earlier version.
+// The byte order mark must stay in the secret, because older nodes with the same file also keep it.
 TEST_F(ServerSettingsTest, SecretFileWithAByteOrderMark_KeepsItsBytesAndSaysSo) {
   write("secret", "\xEF\xBB\xBFhunter2\r\n");
   EXPECT_EQ(read("--cluster-secret-file secret").value().cluster_secret, "\xEF\xBB\xBFhunter2");

@@ -1,4 +1,4 @@
-// The users always include somebody who can change them.
+// Tests that there is always at least one user who is allowed to change the ACL.
 
 #include <gtest/gtest.h>
 
@@ -18,7 +18,7 @@ class Administrators : public testing::Test {
  protected:
   Administrators() {
     machine.memory = MemoryBudget();
-  }  // only such batches have their rights checked
+  }  // ACLs are checked only in batches that carry a MemoryBudget
 
   Reply change(const std::string& name, const Words& rules) {
     Words words{std::string(kSetUser), name, kOwnPassword};

@@ -16,7 +16,7 @@ class BloomCommands : public testing::Test {
  protected:
   BloomCommands() { machine_.raise_rules(); }
 
-  // The words of a text are followed by the numbers below `items`.
+  // Splits `text` into words, and appends the numbers from 0 to `items` - 1.
   static Words command(const std::string& text, int items = 0) {
     Words words;
     std::istringstream in(text);

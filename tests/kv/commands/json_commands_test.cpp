@@ -1,4 +1,5 @@
-// The JSON commands under old and new rules. tests/clients/json_test.py has their other replies.
+// Tests how the JSON commands depend on the rules version (see kv::kRules).
+// tests/clients/json_test.py tests their other behavior.
 
 #include <gmock/gmock.h>
 

@@ -23,7 +23,8 @@ class NewerRedis : public testing::Test {
     EXPECT_FALSE(machine.run(words).is_error()) << words[0];
     EXPECT_FALSE(older.run(words).is_error()) << words[0];
   }
-  // Makes the stream s with the ids 1-0 to `count`-0, and the group g, which has got `delivered`.
+  // Creates the stream s with the ids 1-0 to `count`-0, and the group g, which reads `delivered`
+  // entries.
   void make_stream(int count, int delivered) {
     for (int id = 1; id <= count; ++id) run_in_both({"XADD", "s", std::to_string(id), "f", "v"});
     run_in_both({"XGROUP", "CREATE", "s", "g", "0"});

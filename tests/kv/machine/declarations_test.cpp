@@ -24,7 +24,7 @@ class Declared : public testing::Test {
     Declarations::Lines lines;
     if (!value.empty()) lines.emplace(setting, value);
     declared_.declare(NodeId(node), true, lines, {NodeId(1), NodeId(2), NodeId(3)}, state_);
-    // Each step must also work for a node that has loaded a snapshot.
+    // Encode and restore the state after each step, as on a node that loads a snapshot.
     const std::string bytes = declared_.encoded();
     ASSERT_TRUE(declared_.restore(bytes));
     ASSERT_EQ(declared_.encoded(), bytes);
@@ -44,7 +44,7 @@ class Declared : public testing::Test {
     if (users_.find(kDefaultUser) == nullptr) declared_.inherit_password(hash('a'));
     ASSERT_EQ(users_.set(Index(1), kDefaultUser, hash('a'), rules), kOk);
   }
-  // The first digit of each.
+  // Returns the first digit of each password hash of the default user.
   std::string passwords() const {
     std::string digits;
     for (const std::string& one : users_.find(kDefaultUser)->password_hashes()) digits += one[0];

@@ -36,7 +36,7 @@ class FeedTest : public testing::Test {
     }
     return entries;
   }
-  // Runs a request, and describes its entries, for example "set p=1, del p".
+  // Runs a request, and describes the feed entries that it adds, for example "set p=1, del p".
   std::string events_of(const Words& request) {
     machine.run(request);
     std::string text;
@@ -144,7 +144,7 @@ TEST_F(FeedTest, StreamIsDeletedTrimmedOrSwapped_NumbersGoOn) {
   EXPECT_EQ(machine.read({"XLEN", "feed"}), n(4));  // SWAPDB has left the stream in its place
   EXPECT_EQ(machine.read({"|db", "1", "EXISTS", "feed"}), n(0));
   EXPECT_EQ(machine.run({"FEED", "DROP", "feed"}), n(1));
-  EXPECT_EQ(machine.run({"FEED", "CREATE", "feed", "p"}), n(number + 1));  // a gap
+  EXPECT_EQ(machine.run({"FEED", "CREATE", "feed", "p"}), n(number + 1));  // skips a number
 }
 
 TEST_F(FeedTest, CommandWouldSpoilTheStream_IsRefused) {
@@ -173,7 +173,7 @@ TEST_F(FeedTest, FeedOfAllKeys_HasNoStreamOfAFeed) {
 }
 
 TEST_F(FeedTest, StepHasMoreEntriesThanFit_KeepsTheNewestAfterAGap) {
-  limit(machine, "max-reply-bytes", 16 << 10);  // less than all its entries
+  limit(machine, "max-reply-bytes", 16 << 10);  // less than the script's feed entries take
   EXPECT_EQ(number_of_next_change(), "1-0");
   EXPECT_EQ(machine.run({"EVAL", "for i = 2, 3000 do redis.call('set', 'p'..i, i) end", "0"}),
             kNull);

@@ -3,7 +3,8 @@
 
 #include "kv/steps.hpp"
 
-// See resp::ErrorRow::is_fixed_limit. The log of release 0.3.0 must give the same results.
+// Tests the errors that undo a whole transaction or script; see resp::ErrorRow::is_fixed_limit. A
+// log written by release 0.3.0 must still replay with its original results.
 
 namespace holdfast::kv {
 namespace {
@@ -32,7 +33,8 @@ TEST_F(FixedLimits, CommandMeetsOne_TransactionIsUndone) {
                 "ERR the name of a consumer can have at most 1024 bytes");
 }
 
-// The log has only the text of a reply that a node has made by itself.
+// For a command that a node answers locally, the log has only the reply, so the limit must be
+// recognized from the error text.
 TEST_F(FixedLimits, LocalCommandMeetsOne_TransactionIsUndone) {
   TransactionWords words(0);
   words.command(views(set));

@@ -22,7 +22,8 @@ class Importing : public testing::Test {
     for (const Words& command : commands) words.command(views(command));
     return machine_.run(words.words());
   }
-  // Write number n ends at the offset 100 n.
+  // Applies `commands` as import step `number`, which ends at the replication offset 100 *
+  // `number`.
   Reply step(int number, std::vector<Words> commands) {
     const std::string text = std::to_string(number);
     commands.insert(commands.begin(),
@@ -124,7 +125,8 @@ TEST_F(Importing, StepOfACopy_NamesItsSnapshotButNoPositionToResumeAt) {
   EXPECT_EQ(offset, 70u);
   EXPECT_EQ(only_database, 0u);
   EXPECT_FALSE(into_database);
-  // The tool of 0.3.0 names no snapshot, so the old name must not stay for its copy.
+  // The import tool of 0.3.0 does not identify the source snapshot that it copies, so the
+  // replication id of the previous snapshot must be cleared.
   ASSERT_FALSE(transaction({{"IMPORT", "STEP", owner, "3", "3", "", "0", "0"}}).is_error());
   EXPECT_EQ(machine_.state().import_state().snapshot.replication_id, "");
 }
@@ -138,7 +140,7 @@ class ImportingMasters : public Importing {
     owner_ = state().owner;
     return reply;
   }
-  // The stream of master m has the id "m", and its write number n ends at the offset 100 n.
+  // Like step(), for one of several source masters. `master` also serves as its replication id.
   Reply step_of(const std::string& master, int number, std::vector<Words> commands = {}) {
     const std::string text = std::to_string(number);
     commands.insert(commands.begin(), {"IMPORT", "STEP", std::to_string(owner_), text, text, master,

@@ -49,7 +49,7 @@ TEST_F(IndexerTest, WritesDuringTinySteps_AnswerIsRightOrLoading) {
       if (is_one) ones.insert(key);
     }
     if (turn == 500) create("i");
-    if (turn == 510) create("late");  // the scan is inside a slot
+    if (turn == 510) create("late");  // while the indexer's scan is partway through a slot
     indexer().step(prng.below(2) == 0 ? 1 : 20'000);
     if (turn < 510) continue;
     for (const char* name : {"i", "late"}) {
@@ -63,7 +63,8 @@ TEST_F(IndexerTest, WritesDuringTinySteps_AnswerIsRightOrLoading) {
   EXPECT_GT(refusals, 100);
 }
 
-// Each turn adds as many long texts as short numbers, and does far too little for them.
+// Each turn writes equally many long texts and short numbers, and gives the indexer far too small a
+// budget to keep up.
 TEST_F(IndexerTest, WritesThatOutrunTheIndex_SearchSeesAMomentSinceItsStart) {
   machine.run({"FT.CREATE", "i", "SCHEMA", "n", "NUMERIC", "t", "TEXT"});
   settle();

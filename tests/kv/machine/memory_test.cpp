@@ -1,4 +1,4 @@
-// The account of memory, the limits that travel in the log, expiry, and compaction.
+// Tests memory accounting, the memory limits that log entries carry, expiry, and compaction.
 
 #include <gmock/gmock.h>
 
@@ -14,7 +14,7 @@ class Memory : public testing::Test {
   Memory() { machine_.raise_rules(); }
 
   Reply eval(const std::string& script) { return machine_.run({"EVAL", script, "0"}); }
-  // The node is full, and lets a request take 100 kB.
+  // Lets the data grow by only `room` more bytes, and limits the memory of one request to 100 kB.
   void limit_requests(std::uint64_t room) {
     machine_.memory = MemoryBudget{.maxmemory = 1 << 30,
                                    .footprint_max = machine_.state().footprint() + room,

@@ -60,7 +60,7 @@ class RandomDraws : public testing::Test {
 
   Reply read(const Words& words) { return machine.read(words, {.seed = seeds.next()}); }
 
-  // Returns the replies to kDraws such commands, for each path.
+  // Runs `command` kDraws times on each execution path, and returns the replies by the path's name.
   std::map<std::string, Replies> draw(const Words& command) {
     const auto items = [](Reply reply) { return std::get<Reply::Array>(std::move(reply.value)); };
     const std::vector<Words> all(kDraws, command);

@@ -3,7 +3,8 @@
 #include "kv/core/number_floor.hpp"
 #include "kv/snapshots.hpp"
 
-// See Renumber.
+// Tests kv::Renumber, which keeps a restored cluster from reusing revisions, feed numbers and
+// session ids.
 
 namespace holdfast::kv {
 namespace {

@@ -7,7 +7,7 @@
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
 
-// The limits of requests: their settings, maxmemory, rights, and pauses within a log entry.
+// Tests the limits on requests: their settings, maxmemory, ACLs, and pauses within a log entry.
 
 namespace holdfast::kv {
 namespace {
@@ -30,7 +30,7 @@ TEST(LimitSettings, WithOneWrongValue_ChangeNothing) {
   EXPECT_EQ(machine.state().request_limits(), RequestLimits());
 }
 
-// The budget is a fiftieth of the default, and so are the sizes.
+// Both the default work limit and the request sizes are scaled down by a factor of 50.
 TEST(DefaultLimits, LieAboveLargeScriptsAndTransactions) {
   Machine machine;
   limit(machine, kWorkSetting, RequestLimits().work_ms / 50);
@@ -182,7 +182,8 @@ TEST_F(Maxmemory, RefusalInOnce_IsNotRecorded) {
   EXPECT_EQ(machine.run(once), n(1));
 }
 
-// The session had recorded the error, so that the client got it for ever.
+// Regression test: the session cached the OOM error, so that every retry got it again. The prefix
+// `|full` marks a request from a node that is out of memory.
 TEST_F(Maxmemory, ScriptThatItsNodeMarked_MayBeRepeatedInItsSession) {
   const Words once{"ONCE", std::to_string(machine.open_session()), "1",
                    "EVAL", "return redis.call('incr', 'n')",       "0"};
@@ -236,7 +237,7 @@ TEST_F(RightsInTheLog, UserThatLostARight_CannotUseItInAnyWay) {
 TEST_F(RightsInTheLog, DefaultUser_IsCheckedToo) {
   machine.run({"|set-user", "default", "nopass", "-set"});
   EXPECT_THAT(error_of(machine.run({"SET", "k", "1"})), StartsWith("NOPERM "));
-  machine.memory.reset();  // this batch does not name its users
+  machine.memory.reset();  // without a MemoryBudget, a batch carries no users to check
   EXPECT_EQ(machine.run({"SET", "k", "1"}), kOk);
 }
 

@@ -15,7 +15,8 @@ class RunawayScripts : public testing::Test {
  protected:
   RunawayScripts() { limit(machine, kWorkSetting, 5); }
 
-  // The clock of a script counts work. So this one takes that many milliseconds of it.
+  // Returns a script that uses `ms` milliseconds of its work budget. In scripts, os.clock()
+  // measures charged work, not real time.
   static Words eval(const std::string& ms, const std::string& comment = "") {
     return {"EVAL", "while os.clock() * 1e3 < ARGV[1] + 0 do end return 1 --" + comment, "0", ms};
   }
@@ -24,7 +25,8 @@ class RunawayScripts : public testing::Test {
     first.insert(first.end(), rest.begin(), rest.end());
     return first;
   }
-  // Returns how many of twelve failing calls are not throttled. `call` gets their numbers.
+  // Makes twelve failing calls, and returns how many were not throttled. `call` gets the call's
+  // number.
   static int full_runs_of(const std::function<Reply(const std::string&)>& call) {
     int full = 0;
     for (int i = 1; i <= 12; ++i) {
@@ -41,7 +43,7 @@ class RunawayScripts : public testing::Test {
     return machine.run({std::string(kConfigure), std::string(kGuardSetting), value});
   }
 
-  // Writes the entry with which the leader tells how long the last stopped run has taken.
+  // Applies the log entry in which the leader reports how long the last aborted script ran.
   void measure(std::uint64_t ms) {
     const std::uint64_t stop = machine.state().script_guard().logged().unmeasured_stop();
     EXPECT_EQ(machine.run({std::string(kSetRunDuration), std::to_string(stop), std::to_string(ms)}),

@@ -12,7 +12,8 @@ TEST(SelfTest, ThisBuild_HasTheKnownResults) {
 }
 
 TEST(SelfTest, ProcessorRoundsOtherwise_IsNoticed) {
-  // This also makes the interpreters and tables that later tests share, with the usual rounding.
+  // Run with normal rounding first, because the first call creates interpreters and tables that
+  // later tests share.
   ASSERT_EQ(self_test(), std::nullopt);
   std::fesetround(FE_UPWARD);
   const auto failed = self_test();

@@ -1,4 +1,5 @@
-// The limits of memory for the state beside the keys, and for commands that maxmemory lets pass.
+// Tests the memory limits for replicated state other than keys, and for commands exempt from
+// maxmemory.
 
 #include <gmock/gmock.h>
 

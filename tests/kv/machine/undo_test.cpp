@@ -7,7 +7,7 @@
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
 
-// A transaction or script that reaches a limit leaves nothing; see kv/state/journal.hpp.
+// Tests that a transaction or script which hits a limit is rolled back; see kv/state/journal.hpp.
 
 namespace holdfast::kv {
 namespace {
@@ -17,7 +17,7 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::StartsWith;
 
-// Changes keys of all types and sizes, in two databases, in all ways that a keyspace has.
+// Generates random writes of every kind, on keys of all types and sizes in two databases.
 class RandomChanges {
  public:
   explicit RandomChanges(std::uint64_t seed) : prng_(seed) {}
@@ -82,8 +82,8 @@ class RandomChanges {
   Prng prng_;
 };
 
-// Two states get the same transactions, but only one of them gets those that are undone. That one
-// also takes snapshots meanwhile.
+// Both machines get the same successful transactions. `with` also gets transactions that are
+// undone, and takes snapshots meanwhile.
 TEST(Undo, OfRandomChanges_IsAsIfTheyWereNeverSent) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -117,7 +117,7 @@ TEST(Undo, OfRandomChanges_IsAsIfTheyWereNeverSent) {
       if (with.state().is_taking_snapshot()) continue;
       ASSERT_EQ(digest_of(std::exchange(chunks, {})), digest_of_snapshot) << round;
     }
-    // The sums that the digest keeps must also match the keys themselves.
+    // The incrementally maintained digest must also match one that is recomputed from a snapshot.
     with.state().abandon_snapshot();
     EXPECT_EQ(digest_of(snapshot_of(with.state())), with.state().digest());
   }
@@ -242,7 +242,8 @@ TEST(Undo, InOnce_TheRefusalIsTheRecordedReply) {
   EXPECT_EQ(machine.read({"EXISTS", "n"}), n(0));
 }
 
-// Kills: an undo that shortens a string while an entry of another database still counts its length.
+// Catches an undo that shortens a string while another database still accounts for the longer
+// value.
 TEST(Undo, StringThatWasExtendedAndMoved_LeavesTheFootprintAsItWas) {
   Machine machine;
   limit(machine, kWorkSetting, 1);
@@ -254,7 +255,7 @@ TEST(Undo, StringThatWasExtendedAndMoved_LeavesTheFootprintAsItWas) {
   EXPECT_EQ(machine.state().footprint(), before);
 }
 
-// Kills: a journal that copies a large bitmap for each script that sets one of its bits.
+// Catches an undo journal that copies a large bitmap for each script that sets one of its bits.
 TEST(Undo, LongStringThatAScriptChanges_IsNotCopied) {
   Machine machine;
   machine.raise_rules();

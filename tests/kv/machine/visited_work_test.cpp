@@ -9,13 +9,14 @@
 #include "paths.hpp"
 #include "work/subject.hpp"
 
-// No test here measures time; bench/work compares the charges with it.
+// Tests the work that commands are charged. bench/work compares these charges with real CPU time.
 
 namespace holdfast::kv {
 namespace {
 
-// The second replica has other trees and tables, shares no memory between keys, and has not indexed
-// its caches. It is writing a snapshot, and its clients listen to everything.
+// Checks that each case of bench/work is charged equally on two very different replicas. The second
+// was loaded from a snapshot, so it has a different memory layout, no sharing between keys, and no
+// eviction index. It is also writing a snapshot, and has all notifications enabled.
 void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
   const std::string folder = tests_folder() + "/../bench/work";
   std::set<std::string_view> looped;
@@ -43,13 +44,14 @@ void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
       << "Only a change of the cases may change this sum. If the code charges "
          "differently, even by one look-up, it needs new rules for log entries.";
   for (const Command& row : all_commands()) {
-    if (row.has(flag::kAlone) && row.has(flag::kNoScript)) continue;  // no request can repeat it
+    if (row.has(flag::kAlone) && row.has(flag::kNoScript)) continue;  // can't be run in a loop
     EXPECT_TRUE(looped.contains(row.name))
         << row.name << " needs a case in bench/work/commands.txt";
   }
 }
 
-// The second sum is that of release 0.6.0, whose random draws differ.
+// The second call checks the behavior of release 0.6.0. Its total differs because its random draws
+// do.
 TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
   expect_work_of_cases(kRules, 60'576'000);
   expect_work_of_cases(feature::kReadTransactions.since, 60'113'341);
@@ -118,7 +120,8 @@ TEST_F(VisitedWork, OneDeletionOfManyIdsInManyGroups_IsRefusedBeforeItBegins) {
   EXPECT_EQ(machine.read({"XLEN", "x"}), n(1000));
 }
 
-// A snapshot has neither the index of a set that has become small, nor its erased members.
+// A trimmed sorted set may keep its lookup index and erased members in memory. A snapshot has
+// neither, so the charged work must not depend on them.
 TEST_F(VisitedWork, TrimmedSortedSet_CostsTheSameAfterASnapshot) {
   machine.raise_rules();
   for (const char* kept : {"100", "500"}) {

@@ -79,7 +79,8 @@ TEST_F(WatchOfMissingKey, UndoneRequest_LeavesNoTrace) {
   EXPECT_TRUE(is_executed());
 }
 
-// One replica has seen a removal under older rules. The other one has only a snapshot without it.
+// One replica applies a DEL before kWatchOfMissingKeys is active. The other loads a snapshot, which
+// has no record of that DEL.
 TEST(RemovedKeysOfReplicas, SnapshotsUnderOldAndNewRules_GiveOneDigest) {
   Machine machine;
   machine.raise_rules(feature::kWatchOfMissingKeys.since - 1);

@@ -1,4 +1,5 @@
-// Large keys that move by their changes.
+// Tests slot moves of large keys that are written meanwhile, of which only the changes are sent
+// again.
 
 #include <sstream>
 
@@ -106,7 +107,8 @@ class BusyKey : public TwoShards {
     fill();
   }
 
-  // Returns false at the end of the round.
+  // Sends one chunk to the target. Returns false if the current copy round has nothing left to
+  // send.
   bool send_chunk(std::size_t bytes) {
     const Words chunk = next_chunk(bytes);
     if (chunk.empty()) return false;
@@ -123,7 +125,8 @@ class BusyKey : public TwoShards {
   Prng random;
 
  private:
-  // The pieces of a snapshot have all elements in their order, whatever the digests say.
+  // Returns the key's digest and its snapshot encoding, so that a comparison covers all elements
+  // and their order without relying on the digest.
   static std::string describe(Machine& shard, std::string_view key) {
     const Entry* entry = shard.state().keyspace(0).tables().find(key);
     if (entry == nullptr) return {};
@@ -165,7 +168,7 @@ class BusyKey : public TwoShards {
 
   void run(const std::string& pattern) { source.run_all(commands(pattern)); }
 
-  // A key of another slot undoes a script.
+  // Runs the command in a script that is then undone, because it accesses a key of another slot.
   void undo(const std::string& pattern) {
     Words words = commands(pattern).front();
     words.insert(words.begin(),
@@ -260,7 +263,8 @@ TEST_P(MovedChanges, DamagedChunk_LeavesAValidState) {
 INSTANTIATE_TEST_SUITE_P(Types, MovedChanges, testing::ValuesIn(kBusyTypes),
                          [](const auto& type) { return type.param.name; });
 
-// The kept version would otherwise hold an old copy of each leaf that was written.
+// A move keeps a copy-on-write version of the key to find later changes. That version must be
+// refreshed during a long copy round, or it would pin an old copy of each modified leaf.
 TEST(KeptVersion, InALongRound_FollowsTheKey) {
   BusyKey move(kBusyTypes[1], 4, 5000, 100);
   const auto is_kept = [&] {

@@ -45,13 +45,14 @@ class TwoShards {
     return move_words(
         BeginMove{{kHomeShard, step, 0}, 1, span, source.state().rules(), source.now_ms});
   }
-  // Returns nothing at the end of the round.
+  // Returns the command that carries the next chunk, or no words if the current copy round is
+  // complete.
   Words next_chunk(std::size_t bytes) {
     const std::string records = copier->next_chunk(keys(), source.state().kept_scripts(), bytes);
     sent_bytes += records.size();
     return records.empty() ? Words() : move_words(StageMove{next_id(), revisions(), records});
   }
-  // Sends all that the target lacks, and returns its first error.
+  // Sends all data that the target still lacks. Returns the target's first error, or OK.
   Reply copy(std::size_t bytes = 1 << 16) {
     for (int round = 0; round < 2; ++round) {
       for (Words chunk = next_chunk(bytes); !chunk.empty(); chunk = next_chunk(bytes)) {

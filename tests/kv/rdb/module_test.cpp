@@ -15,7 +15,7 @@ class ModuleValue : public testing::Test {
  protected:
   ModuleValue() { machine_.raise_rules(); }
 
-  // Each byte has two hexadecimal digits and a blank.
+  // Decodes a hex dump such as "07 81 45".
   static std::string bytes(const std::string& digits) {
     std::string result;
     for (std::size_t at = 0; at < digits.size(); at += 3)

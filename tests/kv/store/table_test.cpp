@@ -17,7 +17,7 @@ std::set<std::string> keys_in(const Table& table) {
   return keys;
 }
 
-// With few different hash positions, searches pass many buckets and wrap around the table's end.
+// Few distinct hash positions force collisions, so lookups probe many buckets and wrap around.
 TEST(Table, RandomInsertionsAndErasures_HasTheKeysOfASet) {
   for (const std::uint64_t positions : {1U, 7U, 1U << 20}) {
     Prng prng(positions);
@@ -55,7 +55,7 @@ TEST(Table, FilledToItsCapacity_MovesNoHandle) {
   EXPECT_EQ(table.capacity(), capacity);
 }
 
-// The lengths are on both sides of size classes, and of the limit for short strings.
+// The lengths lie on both sides of the size-class boundaries and of the limit for short strings.
 TEST(Entry, RandomChangesOfValueAndExpiry_KeepEverythingElse) {
   Prng prng(1);
   for (const std::size_t key_bytes : {0U, 3U, 16U, 254U, 255U}) {

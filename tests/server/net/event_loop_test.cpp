@@ -19,7 +19,7 @@ Instant in_half_a_minute() {
   return now() + std::chrono::seconds(30);
 }
 
-// Stands for a socket that has input from the start, or never.
+// An eventfd that stands in for a socket. It is readable either from the start or never.
 struct WatchedSource final : Poller::Events {
   WatchedSource(EventLoop& loop, bool has_input, Poller::Urgency urgency = Poller::Urgency::kNormal)
       : event(::eventfd(has_input ? 1 : 0, EFD_CLOEXEC)),
@@ -86,7 +86,8 @@ int open_event_files() {
   return count;
 }
 
-// The test sets no limit for files, because UBSan may need a pipe on the loop's thread meanwhile.
+// The test counts file descriptors instead of limiting them, because UBSan may need to open a pipe
+// on the loop's thread.
 TEST(EventLoop, Timer_NeedsNoFurtherFiles) {
   EventLoop loop;
   const int before = open_event_files();

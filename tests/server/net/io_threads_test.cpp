@@ -50,7 +50,7 @@ std::string read_to_end(tcp::socket& socket) {
   return text;
 }
 
-// The test's own thread plays the node.
+// The test's thread acts as the node's main thread.
 class IoThreadsTest : public testing::Test {
  protected:
   // The kernel's buffers are small, so that a few bytes fill them.
@@ -69,7 +69,8 @@ class IoThreadsTest : public testing::Test {
     return visitor;
   }
 
-  // A turn begins only after a wake-up, so a lost one fails the test.
+  // Runs the event loop until `condition` holds. It blocks between turns, so a lost wake-up fails
+  // the test.
   template <class Condition>
   [[nodiscard]] bool reaches(Condition condition) {
     while (!condition()) {
@@ -128,7 +129,8 @@ TEST_F(IoThreadsTest, ClientDoesNotRead_SendingStopsAfterAWindow) {
   while (visitor.stream->send(std::string(1000, 'x'))) sent += 1000;
   EXPECT_LE(sent, IoThread::kWindowBytes + 1000);
   visitor.is_sending = true;
-  // The input arrives after the thread has tried to send.
+  // Use an input byte as a barrier: once it is delivered, the I/O thread has tried to send the
+  // replies.
   threads_->hand_over();
   asio::write(visitor.socket, asio::buffer("a", 1));
   ASSERT_TRUE(reaches([&] { return visitor.input == "a"; }));
@@ -160,7 +162,8 @@ TEST_F(IoThreadsTest, ReadArrived_DeliversThatClientsInputAtOnce) {
   Visitor& second = connect();
   asio::write(first.socket, asio::buffer("one", 3));
   asio::write(second.socket, asio::buffer("two", 3));
-  // The bytes have arrived when the other side has acknowledged them.
+  // Wait until TCP has acknowledged the bytes, which means that they have reached the node's
+  // socket.
   for (int unacknowledged = 1; unacknowledged > 0;) {
     ASSERT_EQ(::ioctl(first.socket.native_handle(), TIOCOUTQ, &unacknowledged), 0);
   }

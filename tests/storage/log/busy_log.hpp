@@ -6,7 +6,7 @@
 
 namespace holdfast::storage {
 
-// A log under a steady load of small groups, of which about 30 fill a segment.
+// A write-ahead log under a steady load of small group commits, of which about 30 fill a segment.
 class BusyLog {
  public:
   static constexpr std::uint64_t kFileBytes = 16 << 10;
@@ -28,7 +28,7 @@ class BusyLog {
     return opened.has_value();
   }
   Wal& wal() { return opened.value().wal; }
-  // Makes the next entry durable. Every hundredth group compacts the log.
+  // Appends and syncs the next entry. Every hundredth call also compacts the log.
   bool commit() {
     raft::Persist batch = entries(last + 1, {entry_at(last + 1)});
     if (last % 100 == 0) batch.first_needed = Index(last);
@@ -39,7 +39,7 @@ class BusyLog {
   void commit_until(std::uint64_t index) {
     while (last < index) ASSERT_TRUE(commit());
   }
-  // Starts again, and checks that the log has all acknowledged entries and no wrong one.
+  // Reopens the log, and checks that it has all acknowledged entries and no wrong one.
   testing::AssertionResult recovers() {
     if (!open()) return testing::AssertionFailure() << "the log is refused";
     std::uint64_t index = opened->restored.base.index.value();

@@ -1,4 +1,5 @@
-// New segments and removals delay a group by at most one sync, and not on all nodes at once.
+// Tests that creating and removing segments delays a group commit by at most one sync, and not on
+// all nodes at once.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -35,7 +36,7 @@ std::uint64_t commit_until_new_segment(BusyLog& log, const sim::VirtualDisk& dis
   return log.last;
 }
 
-// The log on the plain disk shows which group of its twin creates a segment.
+// `twin` gets the same writes just before `log`, to predict which commit will create a segment.
 TEST(LogChores, SegmentsBeginAndRetire_AtMostTwoSyncsInARowBetweenTwoCommits) {
   for (const bool reuses : {true, false}) {
     sim::VirtualDisk plain;
@@ -133,8 +134,8 @@ TEST(LogChores, GroupDoesNotFitTheSegmentThatHasJustBegun_GetsItsOwn) {
   EXPECT_EQ(log.opened->restored.entries.back(), large);
 }
 
-// Calls `check` with a log whose next group ends a segment, once for each disk operation of that
-// group and of the following ones. The next segment is a new file, and then a reused one.
+// Calls `check` with a log whose next commit starts a new segment, once for each disk operation of
+// that commit and the following ones. It covers both a newly created and a reused segment file.
 template <class Check>
 void at_each_step_of_a_new_segment(const Check& check) {
   for (const std::uint64_t from : {0U, 105U}) {
@@ -169,12 +170,13 @@ TEST(LogChoresCrash, PowerFailsAtEachStepOfANewSegment_NoAcknowledgedEntryIsLost
   }
 }
 
-// Kills: the old segment takes another group, although the new one already has its name.
+// Catches a log that appends to the old segment after the new segment's file already has its final
+// name.
 TEST(LogChoresCrash, DiskIsFullAtEachStepOfANewSegment_NoAcknowledgedEntryIsLost) {
   at_each_step_of_a_new_segment([](BusyLog& log, sim::VirtualDisk& disk, std::uint64_t step) {
     disk.fail_operation(step, IoError::Kind::kNoSpace);
     if (!log.commit() && log.wal().sync()) ++log.last;
-    // This group is small enough for the old segment.
+    // The vote is small enough to fit into the old segment.
     const bool has_voted = log.wal().append(vote(2, 1)) && (log.wal().sync() || log.wal().sync());
     EXPECT_NE(has_voted, log.wal().failed());
     disk.kill_process();

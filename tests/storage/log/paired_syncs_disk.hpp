@@ -8,10 +8,10 @@
 
 namespace holdfast::storage {
 
-// A virtual disk that threads may share. It counts how many syncs run one after the other.
+// A thread-safe virtual disk that counts sequential syncs. Two concurrent syncs can count as one.
 class PairedSyncsDisk final : public Disk {
  public:
-  // The next two syncs of files wait for each other. If they meet, they count as one.
+  // Makes the next two file syncs wait for each other. If they overlap, they count as one.
   void expect_pair() { unpaired_ = 2; }
   std::uint64_t syncs_in_a_row() const {
     return disk_.count("fdatasync") + disk_.count("sync directory") - pairs_;
@@ -65,7 +65,8 @@ class PairedSyncsDisk final : public Disk {
     std::unique_ptr<File> file;
   };
 
-  // The time limit only lets a failing test end.
+  // Waits for the other sync of an expected pair. The timeout only keeps a failing test from
+  // hanging.
   void meet() {
     std::unique_lock guard(mutex_);
     if (unpaired_ == 0) return;

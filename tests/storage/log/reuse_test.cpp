@@ -1,4 +1,4 @@
-// The log overwrites the files that it has dropped.
+// Tests that the log reuses the files of dropped segments.
 #include <gtest/gtest.h>
 
 #include "storage/log/log_reader.hpp"
@@ -67,7 +67,7 @@ TEST(SegmentReuseCrash, PowerFailsAtEachStep_NoAcknowledgedEntryIsLostAndNoOldOn
 }
 
 TEST_F(SegmentReuse, LogIsIdle_SparesGo) {
-  rest(15);  // node 3 waits for 20 checks
+  rest(15);  // this node (id 3) deletes its spare segments after 20 idle checks
   EXPECT_EQ(spares(), 4);
   rest(5);
   EXPECT_EQ(spares(), 0);

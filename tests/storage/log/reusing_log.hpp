@@ -6,8 +6,8 @@
 
 namespace holdfast::storage {
 
-// Each segment from the second on holds three entries. The log has dropped four such files, and its
-// last segment is full.
+// A log that has dropped four segments, whose files it can reuse, and whose last segment is full.
+// Each segment after the first holds three entries.
 class ReusingLog {
  public:
   static constexpr std::uint64_t kFileBytes = 16 << 10;

@@ -9,7 +9,7 @@ namespace {
 
 class ShardShares : public testing::Test {
  protected:
-  // The shards get so many slots, in their order.
+  // Creates one shard for each element of `counts`, with that many consecutive slots.
   void begin_with(std::initializer_list<int> counts) {
     int first = 0;
     for (const int count : counts) {
@@ -22,7 +22,7 @@ class ShardShares : public testing::Test {
     }
   }
 
-  // Returns the ranges of all shards afterwards.
+  // Applies `shares`, and returns the slot ranges of all shards as text.
   std::string carry_out(Shares shares) {
     std::string text;
     for (client::ShardMap::Shard& shard : map_.shards) {

@@ -17,8 +17,8 @@ std::string archived_payload(Index index) {
   return payload;
 }
 
-// Continues the archive /a: with a base backup after each third entry, a gap from entry 8 to 10,
-// and four seconds to keep. `durable` follows its last entry.
+// Extends the archive /a up to kLastArchived, with a base backup after every third entry, a gap
+// from entry 8 to 10, and a retention of four seconds. `durable` tracks the last durable entry.
 void continue_archive(storage::Disk& disk, Index& durable) {
   ArchiveWriter writer(store_in_folder(disk, "/a"), "/a", std::chrono::seconds(4));
   if (!writer.head().log) writer.skip_to(Index(2), kArchivedCluster);
@@ -108,7 +108,8 @@ TEST(Archive, AnyByteOfTheLogOrTheHeadChanges_IsNoticed) {
   }
 }
 
-// 0.3.0 has taken such ends from the wall clocks of the nodes.
+// Release 0.3.0 took an archive's end time from the nodes' wall clocks, so it may be far in the
+// future.
 TEST(Archive, EndsThatAWrongClockHasGiven_AreNotBelievedAndAreMended) {
   constexpr std::uint64_t kWrongMs = 1'000'000'000;
   sim::VirtualDisk disk;

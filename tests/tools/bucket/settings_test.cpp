@@ -1,4 +1,4 @@
-// Nothing here connects: these tests only read settings, and sign.
+// These tests open no connections. They only read the S3 settings and sign requests.
 
 #include "tools/bucket/settings.hpp"
 
