@@ -1,11 +1,12 @@
-// Gives a process that has this library in LD_PRELOAD a disk of its own, with a limited rate.
+// An LD_PRELOAD library that simulates a dedicated disk with limited throughput for a process.
 //
-// The disk has one queue. A sync puts the pages that were written to its file since the last sync
-// at the end of the queue, and returns a fixed time after they have passed. So the bytes of one file
-// delay the sync of another. Meanwhile the real disk is synced too, so that the kernel never has many
-// dirty pages, which it would write at once while it blocks all nodes. Reads come from the page cache.
+// The disk has one queue. A sync enqueues its file's dirty pages, and returns a fixed time after
+// they have left the queue. So the bytes of one file delay the sync of another. The real disk is
+// synced too, because otherwise the kernel would collect many dirty pages and block all nodes while
+// it flushes them. Reads come from the page cache.
 //
-// CLOUD_DISK names a file with a `struct Disk`, through which a benchmark sets and reads it.
+// $CLOUD_DISK names a file with a `struct Disk`, in which a benchmark sets the limits and
+// reads the counters.
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -24,15 +25,15 @@ static struct Disk {
   _Atomic int64_t bytes_per_second;  // zero: only the real disk limits the rate
   _Atomic int64_t sync_ns;
   _Atomic int64_t written_bytes;
-  _Atomic int64_t syncs;       // while there is a rate
-  _Atomic int64_t late_syncs;  // of those; the real disk took longer than this one should
+  _Atomic int64_t syncs;  // counted only while bytes_per_second is set
+  _Atomic int64_t late_syncs;  // syncs in which the real disk was slower than the simulated one
 } * disk;
 static _Atomic int64_t busy_until_ns;
 
-// One thread at a time writes a file.
+// Indexed by file descriptor. It needs no lock, because only one thread at a time writes a file.
 static struct {
   int64_t pages;      // written since the last sync
-  int64_t last_page;  // of the last write
+  int64_t last_page;  // the page in which the last write ended
 } files[kFilesMax];
 
 __attribute__((constructor)) static void attach(void) {

@@ -1,4 +1,4 @@
-"""The rows of bench/memory-limit: what a client can make grow, and the ways to remove most of a value."""
+"""The cases of bench/memory-limit: ways for a client to use up memory, and ways to remove most of a value."""
 
 import dataclasses
 from collections.abc import Callable, Sequence
@@ -14,14 +14,14 @@ KEPT = 1000
 
 @dataclasses.dataclass
 class Growth:
-    """The steps ask for more and more memory, until they are refused. Each gets a client and its number."""
+    """A way to use up memory: `step(client, number)` runs `steps` times, or until the node keeps rejecting it."""
 
     step: Step
     steps: int
     setup: Sequence[Command] = ()
     at_full_store: bool = True
     has_own_clients: bool = False  # each step gets a new client, which stays connected
-    remedy: Sequence[Command] = ()  # lets an application load its scripts again
+    remedy: Sequence[Command] = ()  # commands that free enough memory for an application to load its scripts
 
     def run(self, nodes: list[Node]) -> None:
         clients: dict[Node, Client] = {}
@@ -32,7 +32,7 @@ class Growth:
                 clients[node] = node.connect(binary=True)
             try:
                 reply = self.step(clients[node], number)
-            except ConnectionError:  # the node may close a client for its memory
+            except ConnectionError:  # the node may disconnect a client that uses too much memory
                 del clients[node]
                 continue
             if isinstance(reply, Error) and "memory" not in reply and not reply.startswith("NOSESSION"):

@@ -17,7 +17,8 @@ from harness import Process, Server, wait_until
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    commands: str = ""  # of one operation, quoted as in a shell; without any, bench_load sends SET or GET
+    # The commands of one operation, quoted as in a shell. If empty, bench_load sends SET or GET.
+    commands: str = ""
     keys: int = 1
     clients: int = 16
     pipeline: int = 16
@@ -28,8 +29,8 @@ class Load:
 class Workload:
     load: Load
     trained: int = 0  # the number of operations in bench/train
-    before: tuple[Load, ...] = ()  # each runs once for each of its keys
-    beside: Load | None = None  # further clients, whose operations are not counted
+    before: tuple[Load, ...] = ()  # setup loads, each of which runs once per key
+    beside: Load | None = None  # background clients, whose operations are not counted
     has_large_values: bool = False
 
 
@@ -63,7 +64,7 @@ class Generator:
 
     @contextlib.contextmanager
     def beside(self, server: Server, load: Load | None) -> Iterator[None]:
-        """Keeps these clients connected. They have sent their command when the block begins."""
+        """Runs `load` in the background. Its clients have sent their command by the time the `with` block begins."""
         if load is None:
             yield
             return
@@ -176,7 +177,7 @@ WORKLOADS = {
         beside=Load("BRPOP queue:urgent queue:mail 2", clients=25, pipeline=1)),
 }
 
-# The shapes whose memory is measured: a load that adds data, and the elements that each of its operations adds.
+# The kinds of data whose memory is measured. Each has a load that creates it, and the elements added per operation.
 SHAPES = {
     "string of 40 bytes, with an expiry": (Load("SET session:<key> <text:40> EX 3600", 250_000), 1),
     "counter": (Load("INCR views:<key>", 500_000), 1),

@@ -7,7 +7,7 @@ const { createInterface } = require("node:readline");
 const { Queue, Worker } = require("bullmq");
 
 const CONCURRENCY = 50;
-// Twice as many jobs as the worker takes are under way, so that it always finds the next one.
+// Keep twice the worker's concurrency in flight, so that the worker never runs out of jobs.
 const JOBS = 2 * CONCURRENCY;
 const connection = { host: "127.0.0.1", port: Number(process.argv[2]) };
 
@@ -42,7 +42,7 @@ async function run(seconds, jobsMin) {
 }
 
 async function main() {
-  let jobsMin = 3000; // Node.js compiles the library during the first turn.
+  let jobsMin = 3000; // The first run must be long enough to warm up the JIT compiler.
   for await (const line of createInterface({ input: process.stdin })) {
     console.log(JSON.stringify(await run(Number(line), jobsMin)));
     jobsMin = 0;

@@ -9,10 +9,10 @@ import shlex
 from harness import ROOT
 from measuring import ALONE, BOTH, BULLMQ, CASES, FIXED_RATES, IN_ZONES, PARTS, PRIMARY, STRETCH_MAX
 
-# The rows that each word of --parts chooses.
+# Maps each value of --parts to the benchmark cases that it selects.
 ROWS = PARTS | {"compare": [name for name, case in CASES.items() if not case.delay_us],
                 "delay": [name for name, case in CASES.items() if case.delay_us], "bullmq": [BULLMQ]}
-# The systems that each word of --systems chooses.
+# Maps each value of --systems to the systems that it selects.
 SYSTEMS = {"holdfast-3": ["holdfast", "lease", "local"], "holdfast-1": [ALONE], "other-3": ["peer"],
            "etcd-3": ["etcd"],
            "valkey-sync": ["peer"], "redis-sync": ["peer"], "valkey-waitaof": ["waitaof"], "redis-waitaof": ["waitaof"],
@@ -55,7 +55,7 @@ def new_parser(description: str) -> argparse.ArgumentParser:
 
 
 def parse(arguments: list[str], description: str = "") -> argparse.Namespace:
-    """Adds `loads`, which has the names of the chosen rows by part."""
+    """Parses the arguments. The extra attribute `loads` maps each part to the names of its selected cases."""
     parser = new_parser(description)
     options = parser.parse_args(arguments)
     rounds, seconds = options.size or (3, None)
@@ -92,7 +92,7 @@ def parse(arguments: list[str], description: str = "") -> argparse.Namespace:
 
 
 def command_line() -> str:
-    """Leaves out the note, and the options that only name places on this machine."""
+    """Returns the command line of this run, without --note and the options that only name local paths."""
     places = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     for name in ("--binary", "--valkey", "--tools", "--data", "--out", "--note"):
         places.add_argument(name)

@@ -38,13 +38,13 @@ At the end, every acknowledged key is looked up. This is a single run.
 @dataclasses.dataclass
 class Side:
     servers: Sequence[Server]  # the leader first
-    sentinel_ports: list[int]  # of the machines that survive
+    sentinel_ports: list[int]  # the sentinels that are not killed
     victims: Sequence[Server]  # the processes on the leader's machine
     add_follower: Callable[[Server], None]  # takes the new leader, and returns when the follower has caught up
 
 
 def poll(what: str, condition: Callable[[], object]) -> None:
-    """Asks at equal intervals, because the time of the success is measured."""
+    """Polls at a short, fixed interval, because the caller measures when the condition becomes true."""
     deadline = time.monotonic() + SECONDS
     while not condition():
         if time.monotonic() > deadline:
@@ -99,7 +99,7 @@ def leader_port(sentinel_port: int) -> int | None:
 
 
 def write_until_error(link: socket.socket, begin: float, count: int, latencies: list[float]) -> None:
-    """Continues with the first write that has no latency yet."""
+    """Sends writes at RATE and appends their latencies, starting with the first unacknowledged write."""
     template, sent, replies = set_template(KEY, len(VALUE)), len(latencies), b""
     while len(latencies) < count:
         due = max(sent, min(count, int((time.monotonic() - begin) * RATE + 1)))
@@ -176,7 +176,7 @@ def slices_of(latencies: list[float]) -> list[Figures]:
 
 
 def slowest_ms(slices: list[Figures], chore: Figures) -> float:
-    """Includes the writes that were under way when the chore began, and those of the second after it."""
+    """Returns the highest write latency from just before an event of CHORES until one second after it."""
     return float(max(one["most"] for one in slices if chore["begin"] - 0.15 < one["at"] < chore["end"] + 1))
 
 
@@ -186,7 +186,7 @@ def measure(programs: Programs, generator: Generator) -> dict[str, Rounds]:
         with multiprocessing.Pool(1) as writer, contextlib.ExitStack() as stack:
             side = start(stack, programs)
             generator.run(side.servers[0], Load("SET page:<key> <text:1000>", DATA_MB * 1000, clients=4), "--fill")
-            for _ in side.servers:  # Nodes take turns, with short pauses.
+            for _ in side.servers:  # Nodes write their snapshots one at a time, with short pauses in between.
                 time.sleep(1)
                 poll("the end of the snapshots", lambda: all(map(is_at_rest, side.servers)))
             os.sync()

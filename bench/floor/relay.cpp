@@ -1,5 +1,5 @@
-// Passes TCP connections on to another port, and delays the bytes in both directions, as a long
-// cable does. It needs no privileges, unlike netem, which some kernels also lack.
+// A TCP proxy that adds a fixed delay in both directions. It needs no privileges, unlike netem,
+// which some kernels also lack.
 //
 // usage: bench_relay MICROSECONDS PORT TARGET_PORT
 #include <poll.h>
@@ -24,7 +24,7 @@ struct Chunk {
   std::string bytes;
 };
 
-// Returns false if nothing has arrived when the chunk is due.
+// Waits until `fd` is readable. Returns false if `next` becomes due for sending first.
 bool wait_to_read(int fd, const Chunk& next) {
   const auto left = std::max(std::chrono::nanoseconds(next.due - Clock::now()), {}).count();
   const timespec timeout{left / 1'000'000'000, left % 1'000'000'000};

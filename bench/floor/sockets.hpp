@@ -38,7 +38,7 @@ inline int make_socket() {
   return fd;
 }
 
-// Prints "listening", for which the program that has started this one waits.
+// Prints "listening" to stderr once the port is open. The parent process waits for that line.
 inline int listen_at(const std::string& port) {
   const int fd = make_socket();
   const sockaddr_in address = loopback(port);

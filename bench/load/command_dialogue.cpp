@@ -34,7 +34,7 @@ Piece piece_with_range(Piece::Kind kind, std::string_view range) {
   return {.kind = kind, .least = *least, .most = *most};
 }
 
-// Any other text in angle brackets is literal, because scripts have such text.
+// Unknown text in angle brackets is taken literally, because Lua scripts may contain < and >.
 Piece parse_piece(std::string_view text) {
   if (text == "<key>") return {.kind = Piece::Kind::kKey};
   if (text == "<now>") return {.kind = Piece::Kind::kNow};
@@ -167,10 +167,10 @@ class CommandDialogue : public Dialogue {
   Prng& prng_;
   bool only_listens_;
   std::string word_;
-  std::vector<std::string> ids_{"0-1"};  // XACK needs an id before the first entries were read, too
+  std::vector<std::string> ids_{"0-1"};  // a dummy id for XACK until entries have been read
   resp::ReplyParser parser_;
   std::deque<Answer> unanswered_;
-  std::size_t replies_ = 0;  // of the first unanswered operation
+  std::size_t replies_ = 0;  // replies received so far for unanswered_.front()
 };
 
 }  // namespace

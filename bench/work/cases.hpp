@@ -17,7 +17,7 @@ struct Case {
   bool is_transaction = false;
 };
 
-// The cases that share their data.
+// A group of cases that run on the same data, which the Lua code in `fillers` creates.
 struct Section {
   std::string name;
   std::vector<std::string> fillers = {};

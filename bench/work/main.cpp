@@ -56,7 +56,8 @@ class Benchmark {
     constexpr std::uint64_t kTransactionRounds = 200;
     const std::uint64_t rounds = one.is_transaction ? kTransactionRounds : UINT32_MAX;
     Measurement best = subject_->run(one, rounds, work_);
-    // Other processes can only make a run slower.
+    // Retry a slow case and keep its fastest run, because noise from other processes only adds
+    // time.
     for (int retry = 0; retry < 4 && best.ratio() > kRatioMax; ++retry)
       best = std::ranges::min(best, subject_->run(one, rounds, work_), {}, &Measurement::ratio);
     const bool is_under = best.ratio() > kRatioMax;
@@ -70,14 +71,15 @@ class Benchmark {
                 one.name.c_str());
   }
 
-  // Whether the case is charged clearly more than by the rules that have only estimates.
+  // Returns whether the case is charged over 10 % more than under the older rules version of
+  // feature::kShards, which only estimated the work.
   bool exceeds_estimate(const Section& section, const Case& one, const Measurement& measured) {
     if (one.body.ends_with("-- pays ahead")) return false;
     try {
       if (!estimating_) estimating_.emplace(kFolder, section, size_, kv::feature::kShards.since);
       return measured.work * 10 > estimating_->run(one, measured.rounds, UINT64_MAX).work * 11;
     } catch (const std::exception& error) {
-      // Those rules have no charge for a newer command.
+      // The older rules version lacks this command, so there is nothing to compare with.
       if (std::string_view(error.what()).contains("Unknown Redis command")) return false;
       throw;
     }

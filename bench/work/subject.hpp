@@ -17,16 +17,16 @@ namespace holdfast::work_bench {
 
 struct Measurement {
   std::uint64_t rounds = 0;
-  std::uint64_t work = 0;  // that was charged
+  std::uint64_t work = 0;  // the work that the state machine charged
   double processor_ns = 0;
 
   double ratio() const { return processor_ns / static_cast<double>(work); }
 };
 
-// A state machine with the data of a section, which runs its cases. It throws if one has an error.
+// A state machine that is filled with a Section's data and runs its cases. An error reply throws.
 class Subject : public kv::ApplyEvents {
  public:
-  // `size` is the N of the cases. `folder` has prelude.lua.
+  // `size` becomes the Lua variable N in the cases. `folder` is the directory of prelude.lua.
   Subject(const std::string& folder, const Section& section, std::uint64_t size,
           std::uint32_t rules)
       : prelude_("local N = " + std::to_string(size) + '\n' +
@@ -44,14 +44,16 @@ class Subject : public kv::ApplyEvents {
     interest.messages = true;
   }
 
-  // A script ends after `rounds`, or soon after `work`, and is undone. A transaction has `rounds`.
+  // A script case loops `rounds` times or until it has been charged about `work`, and is then
+  // undone. A transaction case always repeats its commands `rounds` times.
   Measurement run(const Case& one, std::uint64_t rounds, std::uint64_t work) {
     return one.is_transaction ? run_transaction(one, rounds) : run_script(one, rounds, work);
   }
 
   kv::StateMachine& state() { return state_; }
 
-  std::set<std::string_view>* looped = nullptr;  // gets the names of the commands in the loops
+  // If set, collects the names of the commands that the measured loops call.
+  std::set<std::string_view>* looped = nullptr;
 
  private:
   using Words = std::vector<std::string>;
@@ -124,7 +126,8 @@ class Subject : public kv::ApplyEvents {
   }
 
   void executing() override { start_ = std::clock(); }
-  // The script tells by PING that its loop begins, and then its rounds and its work.
+  // The script reports through PING arguments: first the start of its loop, then its iteration
+  // count and its charged work.
   void called(const kv::Origin& /*origin*/, std::uint32_t /*database*/, std::string_view name,
               kv::Args args) override {
     if (name == "ping" && args.size() == 2) {
@@ -145,7 +148,8 @@ class Subject : public kv::ApplyEvents {
   kv::StateMachine state_;
   std::uint64_t now_ms_ = 1'800'000'000'000;
   std::uint64_t seq_ = 0;
-  std::uint64_t sent_rounds_ = 0;  // transactions are not undone, so their counter goes on
+  // The loop counter continues across transactions, because their effects are not undone.
+  std::uint64_t sent_rounds_ = 0;
   kv::Reply reply_;
   Words notes_;
   std::clock_t start_ = 0;
