@@ -8,10 +8,10 @@ namespace holdfast::config {
 
 namespace {
 
-// The program, its threads, the log in memory, and the buffers for snapshots and peers.
+// Memory for the program, its threads, the in-memory log, and the buffers for snapshots and peers.
 constexpr std::uint64_t kFixedBytes = 64 << 20;
-// The resident memory of the data in percent of maxmemory, with fragmentation, the reserves above
-// the limit, and the old values that a snapshot keeps.
+// The data may take this percentage of maxmemory as resident memory. The excess covers
+// fragmentation, the reserves above maxmemory, and the old values that a snapshot keeps alive.
 constexpr std::uint64_t kDataPercent = 140;
 constexpr std::uint64_t kLeastMemoryLimit = 128 << 20;
 
@@ -19,7 +19,8 @@ std::uint64_t request_bytes_of(const Options& options) {
   return std::min<std::uint64_t>(options.memory_limit / 16, 1 << 30);
 }
 
-// A request may reach three of its limits at once. Writes and reads wait apart from each other.
+// The request limit counts three times, because one request may reach three memory limits at once.
+// `pending_bytes_max` counts twice, because writes and reads have separate queues.
 std::uint64_t bytes_besides_data(const Options& options) {
   const auto clients =
       static_cast<std::uint64_t>(std::max<std::int64_t>(options.maxmemory_clients, 0));
@@ -82,7 +83,8 @@ std::optional<std::string> check_memory_limit(const Options& options) {
       highest >> 20);
 }
 
-// Under maxmemory-policy the heap has no other limit, and a snapshot may keep all evicted keys.
+// `heap_bytes_max` is the only limit on the heap when maxmemory-policy is set. It is needed because
+// a running snapshot may keep all evicted keys in memory.
 replica::MemoryLimits memory_limits(const Options& options) {
   const std::uint64_t limit = options.memory_limit;
   const std::uint64_t request_bytes = request_bytes_of(options);

@@ -20,8 +20,8 @@ inline constexpr std::int64_t kNodeIdMax = 65'535;
 
 // Limits for the replies that a client has not read yet. Zero means no limit.
 struct OutputLimit {
-  std::uint64_t bytes_max = 0;   // above this, the client is disconnected
-  std::uint64_t bytes_slow = 0;  // also above this, if it lasts for `slow_seconds`
+  std::uint64_t bytes_max = 0;   // hard limit: the client is disconnected at once
+  std::uint64_t bytes_slow = 0;  // soft limit: the client is disconnected after `slow_seconds`
   std::uint64_t slow_seconds = 0;
 
   bool operator==(const OutputLimit&) const = default;
@@ -29,7 +29,7 @@ struct OutputLimit {
 
 struct OutputLimits {
   OutputLimit normal;
-  OutputLimit replica;  // has no effect, because replicas are no clients
+  OutputLimit replica;  // has no effect, because replicas do not connect as clients
   OutputLimit subscriber;
 
   bool operator==(const OutputLimits&) const = default;
@@ -53,8 +53,8 @@ struct Options {
   std::optional<Address> advertise;
   std::optional<Address> advertise_peer;
 
-  // If `cluster` is empty, this node joins the cluster of `join`. If that is empty too, it begins a
-  // cluster of one, unless `id_is_given`.
+  // If `cluster` is empty, this node joins through the addresses in `join`. If both are empty, it
+  // bootstraps a single-node cluster, unless `id_is_given` is set.
   std::map<NodeId, Address> cluster;
   std::string cluster_name;
   std::vector<Address> join;
@@ -106,8 +106,8 @@ struct Options {
   Duration backup_age_max{};
   Duration archive_lag_max{};
 
-  // The values that this node wants its cluster to have, in the form that CONFIG GET shows. Those
-  // in force are part of the replicated state.
+  // The values that this node requests for cluster-wide settings, formatted as in CONFIG GET. The
+  // effective values are part of the replicated state.
   std::optional<std::string> caches;
   std::optional<std::string> maxmemory_policy;
   std::optional<std::string> key_events;
@@ -116,7 +116,7 @@ struct Options {
   std::optional<std::string> script_bytes_max;
   std::optional<std::string> guards_scripts;
   std::optional<std::string> cross_slot_commands;
-  std::optional<std::string> read_mode;  // `lease` concerns only this node
+  std::optional<std::string> read_mode;  // the value "lease" applies only to this node
   bool allows_client_eviction{};
 
   bool has_leader_lease() const { return read_mode == "lease"; }
@@ -137,7 +137,7 @@ struct Options {
   std::map<std::string_view, std::string> without_effect;  // see Owner::kNobody
   std::string build;                                       // the program's version and commit
 
-  // The limit for all arguments of one command together, and their overhead.
+  // The maximum total size of one command's arguments, including their overhead.
   std::uint64_t argument_bytes_max() const { return value_bytes_max + value_bytes_max / 2; }
   // The memory that all clients together may take. Zero means no limit.
   std::uint64_t client_bytes_max() const {
@@ -146,15 +146,15 @@ struct Options {
   }
 };
 
-// Changes some settings of a running node. It must touch no other field, because other threads read
-// those.
+// A callback that changes some settings of a running node. It must write only the fields of these
+// settings, because other threads read the remaining fields.
 using Change = std::function<void(Options&)>;
 
 // How the nodes of a cluster prove to each other that they belong to it.
 enum class PeerProof : std::uint8_t {
-  kNone,         // not at all
-  kSecret,       // they know the same secret
-  kCertificate,  // they have certificates with the names that node::certificate_name() returns
+  kNone,         // no authentication
+  kSecret,       // a shared secret
+  kCertificate,  // certificates with the names that node::certificate_name() returns
 };
 PeerProof peer_proof(const Options& options);
 

@@ -19,9 +19,9 @@ Parsed<std::string> normalize_amount(std::string_view text) {
   return std::unexpected("argument couldn't be parsed into an integer");
 }
 
-// A setting that tells Redis how to do its work, for example how often to save the data. Nothing
-// that clients or operators can rely on depends on it. So every value of the same kind as the
-// initial one is accepted.
+// Makes the row for a Redis tuning setting that has no effect here, such as how often to save. No
+// guarantee to clients or operators depends on it, so any value of the same type as `initial` is
+// accepted.
 constexpr Setting accepted(std::string_view name, std::string_view initial,
                            std::string_view old_name = {}) {
   const bool is_number = initial.find_first_of("-0123456789") == 0;
@@ -34,7 +34,8 @@ constexpr Setting accepted(std::string_view name, std::string_view initial,
           .changes = Changes::kByReloadOrCommand};
 }
 
-// Clients or operators may rely on the value of these settings, so another one is refused.
+// derived() and constant() make read-only rows. Clients or operators may rely on the value shown,
+// so setting a different value is rejected.
 constexpr Setting derived(std::string_view name, std::string (*value)(const Situation&),
                           std::string_view old_name = {}) {
   return {.name = name, .redis_name = old_name, .owner = Owner::kDerived, .in_force = value};
@@ -176,7 +177,7 @@ constexpr Setting kRedisRows[] = {
 };
 
 struct Advice {
-  std::string_view names;  // between blanks
+  std::string_view names;  // each name has a space before and after it
   std::string_view text;
 };
 constexpr Advice kAdviceForRedisSettings[] = {

@@ -4,8 +4,8 @@
 
 namespace holdfast::config {
 
-// Says what takes the place of a directive of redis.conf that is no setting of Holdfast. Returns an
-// empty text if there is nothing to say.
+// Returns advice on what to use instead of a redis.conf directive that Holdfast does not support,
+// or an empty string if there is no advice.
 std::string_view advice_for_redis_setting(std::string_view name);
 
 }  // namespace holdfast::config

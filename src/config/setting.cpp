@@ -25,7 +25,8 @@ constexpr std::array<std::pair<std::string_view, OutputLimit OutputLimits::*>, 3
      {"slave", &OutputLimits::replica},
      {"pubsub", &OutputLimits::subscriber}}};
 
-// Reading a field needs no other accessor than writing it. Nothing is changed through the result.
+// The const_cast lets readers use the same accessor as writers. Callers never write through the
+// result.
 Field field_to_read(const Setting& setting, const Options& options) {
   return setting.in(const_cast<Options&>(options));
 }
@@ -36,7 +37,7 @@ std::optional<std::uint64_t> parse_count(std::string_view text) {
   return static_cast<std::uint64_t>(*number);
 }
 
-// The text has four words for each class of clients that changes: its name, and its limits.
+// The text has four words for each client class to change: CLASS HARD SOFT SECONDS.
 Parsed<void> parse_output_limits(std::string_view text, OutputLimits& limits) {
   std::vector<std::string_view> words;
   for (const auto part : std::views::split(text, ' ')) {
@@ -73,7 +74,7 @@ std::string output_limits_text(const OutputLimits& limits) {
   return fmt::to_string(fmt::join(classes, " "));
 }
 
-// Redis's log levels are understood, too.
+// Returns the index of `text` in the setting's choices. Also accepts Redis's names for log levels.
 Parsed<std::uint64_t> parse_choice(const Setting& setting, std::string_view text) {
   for (const auto& [theirs, ours] :
        {std::pair{"verbose", "debug"}, {"notice", "info"}, {"warning", "warn"}}) {

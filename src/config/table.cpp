@@ -455,7 +455,8 @@ std::vector<Setting> all_rows() {
                                       {"", redis_settings()}}) {
     for (Setting row : rows) {
       row.group = heading;
-      // The state machine checks these ranges, so they are part of the rules for log entries.
+      // These ranges come from kv, because the state machine checks them when it applies log
+      // entries.
       if (const kv::LimitSetting* limit = kv::find_limit_setting(row.name)) {
         row.min = static_cast<std::int64_t>(limit->min);
         row.max = limit->max;
