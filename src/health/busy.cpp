@@ -24,7 +24,7 @@ Problem busy_problem(NodeId node, const std::string& address, const std::string&
 }
 
 std::string script_text(std::string_view script, std::string_view user) {
-  // Only "any script" and "any user" have a space.
+  // A name with a space is the placeholder "any script" or "any user", which is not quoted.
   const auto named = [](const char* kind, std::string_view name) {
     return name.contains(' ') ? as_text(name) : fmt::format("the {} '{}'", kind, as_text(name));
   };

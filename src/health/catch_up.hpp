@@ -16,7 +16,7 @@ class CatchUp {
  public:
   // To be called about twice a second while the node follows a leader or is one.
   void update(Instant now, Index committed, Index applied);
-  // The node can't know how far it is behind, or has no usable data.
+  // Call this when the node can't know how far it is behind, or has no usable data.
   void reset();
 
   bool is_caught_up() const { return is_caught_up_; }
@@ -30,7 +30,7 @@ class CatchUp {
     Instant since;
   };
 
-  std::deque<Goal> goals_;      // not applied yet; the oldest first
+  std::deque<Goal> goals_;      // commit indexes that are not applied yet, oldest first
   std::optional<Index> proof_;  // the node has caught up again when it has applied this entry
   bool is_caught_up_ = false;
 };

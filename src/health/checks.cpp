@@ -24,7 +24,8 @@ constexpr std::uint64_t kSlowSyncUs = 50'000;
 constexpr std::uint64_t kHangingSyncMs = 5000;
 constexpr std::int64_t kWrongClockMs = 5000;
 constexpr std::int64_t kCertificateWarningSeconds = 28 * 86'400;
-// The other members may not have told yet that they hear a node that has only just started.
+// A node's links are checked only after this uptime. Before that, the other members may not have
+// reported yet that they hear the node.
 constexpr std::uint64_t kSettledSeconds = 5;
 
 bool is_near(std::uint64_t amount, std::uint64_t limit) {
@@ -84,8 +85,8 @@ class Examination {
     problems_.push_back({check, severity, node, std::move(text), std::move(advice)});
   }
 
-  // Returns a sentence for each different reason for which nodes can't connect to others. An id of
-  // zero stands for any member. A refused connection is no news about a node that is down.
+  // Returns a sentence for each distinct connection failure between `from` and `to`, where zero
+  // means any member. Omits refused or closed connections to a node that is known to be down.
   std::string link_failures(NodeId from, NodeId to) const {
     std::map<std::pair<NodeId, std::string>, std::vector<NodeId>> nodes;
     for (const Member& member : view_.members) {
@@ -107,7 +108,7 @@ class Examination {
     return text;
   }
 
-  // No key can be deleted while an import runs, or without a majority.
+  // Suggests deleting keys only if that is possible: with a majority, and while no import runs.
   std::string or_delete_keys(const Facts& facts) const {
     return has_majority(view_) && facts.obstacles.import_source.empty() ? ", or delete keys" : "";
   }
@@ -186,7 +187,7 @@ class Examination {
     }
   }
 
-  // A node that is cut off or behind has no lease either, but other checks name those causes.
+  // Reports a lost read lease, unless the node is cut off or behind, which other checks report.
   void lease(NodeId id, const RaftFacts& raft) {
     if (raft.lease_lost_ms == 0 || !raft.has_majority || !raft.is_caught_up) return;
     add("lease_lost", kWarning, id,
@@ -217,7 +218,8 @@ class Examination {
 
   void disk(NodeId id, const Facts& facts) {
     const DiskFacts& space = facts.disk;
-    // A tenth of a large disk is plenty for little data. The next snapshot must fit in any case.
+    // Space is low if the next snapshot would not fit. Less than 10 % free counts as low only if
+    // that is also little relative to the data, because 10 % of a large disk may be plenty.
     const bool is_low = space.free_bytes < facts.load.data_bytes ||
                         (space.free_bytes < space.size_bytes / 10 &&
                          space.free_bytes < (1 << 30) + 3 * facts.load.data_bytes);

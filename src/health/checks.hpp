@@ -9,14 +9,14 @@
 
 #include "health/serving.hpp"
 
-// The checks behind the page, RAFT HEALTH and `holdfast doctor`. The alerts in
-// packaging/monitoring have the same limits.
+// The health checks for the status page, RAFT HEALTH and `holdfast doctor`. The alerts in
+// packaging/monitoring use the same thresholds.
 namespace holdfast::health {
 
 // A node is caught up unless an entry has waited this long to be applied.
 inline constexpr std::uint64_t kBehindMsMax = 5000;
 
-// An import writes every second while it hears its source.
+// An import counts as stalled after this long without a write. A healthy one writes every second.
 inline constexpr std::uint64_t kImportSilentMsMax = 10'000;
 
 // Programs rely on these names. docs/doctor.md explains each.
@@ -34,16 +34,17 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
 std::vector<Problem> examine_cluster(const View& view);
 // Returns the problems of the whole store.
 std::vector<Problem> examine(const View& view);
-// Returns the members' Drift of one kind. Equal ones of several members are combined.
+// Returns the members' Drift entries (settings that differ from the cluster's state) with the given
+// `is_problem`. Identical entries of several members are merged.
 std::vector<Problem> drift_in(const View& view, bool is_problem);
 
 // Whether any member that is up reaches a majority with a leader. See also serves().
 bool has_majority(const View& view);
-// The number of voters that meet the condition, minus the majority. While the voters change, the
-// worse of the two sets counts.
+// Returns the number of voters that meet the condition, minus the quorum size. In a joint
+// membership, returns the lower result of the two voter sets.
 int beyond_majority(const View& view, const std::function<bool(const Member&)>& condition);
-// How many further voters may fail without an outage. One that is behind or has a full disk has
-// failed already.
+// How many more voters may fail without an outage. A voter that is behind or has a full disk counts
+// as failed.
 int spare_voters(const View& view);
 // Says in one sentence what the cluster can still survive.
 std::string survival(const View& view);

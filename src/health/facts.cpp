@@ -83,7 +83,7 @@ struct FieldReader {
   Reader& in;
 };
 
-// Whether `one` is a better witness of a member than `other`.
+// Given two reports about the same member, returns whether `one` is more complete or more recent.
 bool knows_more(const Member& one, const Member& other) {
   const auto rank = [](const Member& member) {
     return std::tuple(member.is_up, member.facts.has_value(), member.is_connected,
@@ -119,8 +119,8 @@ std::optional<Facts> decode_facts(std::string_view bytes) {
   Facts facts;
   bool may_end = false;
   for_each_field(facts, [&](const char* name, auto& field) {
-    may_end = may_end || std::string_view(name) == "drift";  // the facts of 0.3.0 end before it
-    // Release 0.5.0 does not tell why it builds an index.
+    may_end = may_end || std::string_view(name) == "drift";  // release 0.3.0 ends before "drift"
+    // Release 0.5.0 does not send this field, so by default any index build counts as a rebuild.
     if (std::string_view(name) == "rebuilds_indexes")
       facts.indexes.is_rebuilding = facts.indexes.percent < 100;
     if (!may_end || !in.at_end()) FieldReader{in}(name, field);

@@ -17,8 +17,8 @@ struct RaftFacts {
   std::uint64_t term = 0;
   std::uint64_t commit_index = 0;
   std::uint64_t applied_index = 0;
-  std::uint64_t lag_entries = 0;  // are committed, but not applied by this node
-  std::uint64_t behind_ms = 0;    // how long the node has known of the oldest such entry
+  std::uint64_t lag_entries = 0;  // entries that are committed, but not applied by this node
+  std::uint64_t behind_ms = 0;    // how long the node has known of its oldest unapplied entry
   bool has_majority = false;      // stays true during a short election
   bool is_caught_up = false;
   std::vector<NodeId> unheard = {};  // the members that are down, as this node sees them
@@ -28,20 +28,22 @@ struct RaftFacts {
   std::uint64_t rules = 0;
   std::uint64_t rules_known = 0;
   bool has_lease = false;
-  std::uint64_t lease_lost_ms = 0;  // since the node lost its lease of `read-mode local`, or zero
+  std::uint64_t lease_lost_ms = 0;  // time since the `read-mode local` lease was lost, or zero
 
-  // The node knows newer rules than those in force, which it always knows.
+  // Whether this build supports a newer version of the rules for log entries than the cluster uses.
+  // `rules_known` is never lower than `rules`.
   bool awaits_upgrade() const { return rules != rules_known; }
 };
 
 struct DiskFacts {
-  std::uint64_t size_bytes = 0;  // of the file system; zero if it is not known
+  std::uint64_t size_bytes = 0;  // the size of the file system; zero if unknown
   std::uint64_t free_bytes = 0;
   bool is_full = false;          // the node refuses writes
   std::uint64_t sync_us = 0;     // the median of the log's recent syncs; zero if there were none
   std::uint64_t syncing_ms = 0;  // how long the running sync has taken so far
   std::string lost_writes = {};  // a folder with acknowledged writes that the cluster lacks
-  std::string lost_files = {};   // what is gone from the data folder; `is_full` is then set too
+  // Describes the files that have vanished from the data directory. If set, `is_full` is set too.
+  std::string lost_files = {};
 };
 
 // A limit of zero means that there is none, or that it is not known.
@@ -50,10 +52,10 @@ struct MemoryFacts {
   std::uint64_t max_bytes = 0;  // --maxmemory
   std::uint64_t resident_bytes = 0;
   std::uint64_t machine_bytes = 0;  // the memory of the machine, or the limit of the control group
-  std::uint64_t evictable_bytes =
-      0;  // of keys that maxmemory-policy evicts before a write is refused
-  std::uint64_t buffer_bytes =
-      0;  // all but the data, if maxmemory-policy is set; no write is refused for it
+  // Memory of the keys that maxmemory-policy would evict before a write is rejected.
+  std::uint64_t evictable_bytes = 0;
+  // If maxmemory-policy is set, the memory used besides the data. It never makes a write fail.
+  std::uint64_t buffer_bytes = 0;
   std::uint64_t machine_id = 0;   // is equal for nodes that share `machine_bytes`
   std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory
 
@@ -70,19 +72,20 @@ struct CacheFacts {
   std::uint64_t evicted_keys = 0;  // since the node was started
 };
 
-// These are sums over the search indexes. Each text names one index, or is empty.
+// Totals over all search indexes. Each string field names one index, or is empty.
 struct IndexFacts {
   std::uint64_t count = 0;
   std::uint64_t documents = 0;
   std::uint64_t failures = 0;  // documents that could not be indexed
   std::uint64_t bytes = 0;
-  std::uint64_t percent = 100;  // of the building that has come least far
+  std::uint64_t percent = 100;  // build progress of the least complete index
   std::string most_failures = {};
   std::string without_memory = {};
-  bool is_rebuilding = false;  // after a start or a snapshot; a new index does not count
+  // True while indexes are rebuilt after a start or a snapshot, but not while a new index is built.
+  bool is_rebuilding = false;
 };
 
-// The rates and times are those of about the last second. Each command that is no write is a read.
+// Rates and latencies cover about the last second. Every command but a write counts as a read.
 struct LoadFacts {
   std::uint64_t keys = 0;
   std::uint64_t data_bytes = 0;
@@ -95,7 +98,7 @@ struct LoadFacts {
 };
 
 struct SecurityFacts {
-  // The common name of the certificate that ends first, among the node's own and its authorities.
+  // The common name of the certificate that expires first, among the node's own and its CAs'.
   std::string certificate = {};  // empty: the node has none
   std::int64_t certificate_left_seconds = 0;
   bool is_open_to_clients = false;  // other machines need no password or certificate
@@ -103,29 +106,30 @@ struct SecurityFacts {
   bool allows_plaintext = false;
 };
 
-// A restore into a running store shows as an import from such a source.
+// A restore into a running store is reported as an import whose source is a backup:// URL.
 inline bool names_a_backup(std::string_view import_source) {
   return import_source.starts_with("backup://");
 }
 
-// These keep clients waiting, or refuse their writes, although the node is well.
+// Conditions that make a healthy node delay its clients or reject their writes.
 struct ObstacleFacts {
-  std::string import_source = {};      // empty unless the cluster follows a server
-  std::uint64_t import_silent_ms = 0;  // since this node has applied the last step of the import
-  std::uint64_t paused_ms = 0;         // until CLIENT PAUSE ends
+  std::string import_source = {};      // the server that an import follows; empty if none
+  std::uint64_t import_silent_ms = 0;  // time since this node last applied a write of the import
+  std::uint64_t paused_ms = 0;         // time until CLIENT PAUSE ends
   bool pauses_reads = false;
-  bool asks_shards = false;  // the node has just started, and waits for their answers
-  std::string shard_refusal =
-      {};  // the error for clients if the other shards have stopped this one
-  // This shard of a store to which the node does not belong expects another cluster at the node's
-  // address. Zero if none has done so in the last seconds.
+  // The node has just started, and waits for the other shards to confirm that it may serve.
+  bool asks_shards = false;
+  // The error that clients get if the other shards have made this shard stop serving.
+  std::string shard_refusal = {};
+  // The number of a shard of another store that expects a different cluster at this node's address.
+  // Zero if no such shard has contacted the node in the last seconds.
   std::uint64_t claiming_shard = 0;
 
   bool is_restoring() const { return names_a_backup(import_source); }
 };
 
-// The newest backup and archive that any member knows of. A time of zero means that there is none,
-// and a limit of zero that nobody watches it.
+// The newest backup and archive that any member knows of. A timestamp of zero means that there is
+// none. A maximum of zero disables the warning.
 struct BackupFacts {
   std::uint64_t saved_unix_ms = 0;
   std::uint64_t age_seconds = 0;
@@ -136,7 +140,7 @@ struct BackupFacts {
   std::uint64_t lag_max_seconds = 0;
 };
 
-// The further ports to which clients are sent, as HOST:PORT. Empty if the node has no such port.
+// The additional addresses advertised to clients, as HOST:PORT. Empty if the node has no such port.
 struct PortFacts {
   std::string sentinel = {};
   std::string replica = {};
@@ -146,18 +150,20 @@ struct PortFacts {
 // A shard of the node's store, as the node sees it.
 struct ShardFacts {
   std::uint64_t shard = 0;
-  std::string address = {};  // for clients: its leader's, or else that of any node
+  std::string address = {};  // the client address of the shard's leader, or else of any node
   std::uint64_t slots = 0;
   std::uint64_t keys = 0;
   std::uint64_t memory_bytes = 0;
-  std::uint64_t nodes = 0;  // zero: it was restored, and not added again
+  std::uint64_t nodes = 0;  // zero if the shard was restored, but not added to the store again
   std::uint64_t nodes_up = 0;
   bool is_up = false;
-  std::uint64_t behind_ms = 0;  // how long its slots or its catalog have differed from this node's
+  // How long the shard's slot owners or catalog (users, functions, settings) have differed from
+  // this node's.
+  std::uint64_t behind_ms = 0;
   std::int64_t clock_ahead_ms = 0;
-  std::uint64_t moving_slots = 0;  // that it is still to give away
+  std::uint64_t moving_slots = 0;  // slots that still have to move to other shards
   std::uint64_t lost_slots = 0;
-  std::string move_trouble = {};  // why these have not moved for some time
+  std::string move_trouble = {};  // why the move of slots is stuck; empty if it is not
 };
 template <class AnyShardFacts, class Visit>
 void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
@@ -176,8 +182,8 @@ void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
   visit("move_trouble", facts.move_trouble);
 }
 
-// The requests of a node's clients that a store with several shards would refuse. A node counts
-// them if it has --shard-listen, and begins again after a day without one.
+// Counts the client requests that span slots, which a store with several shards would reject. A
+// node counts only if it has --shard-listen, and resets the count after a day without any.
 struct SpanFacts {
   bool is_counted = false;
   std::uint64_t requests = 0;
@@ -185,24 +191,24 @@ struct SpanFacts {
   std::string splittable_examples = {};
 };
 
-// A script that a node has stopped at a limit lately. The names are those of kv::ThrottledCalls.
+// A script that the node has recently aborted at a limit. The names come from kv::ThrottledCalls.
 struct ScriptFacts {
   std::string script;
   std::string user;
-  std::uint64_t throttled_ms = 0;  // until it has the full limit again
+  std::uint64_t throttled_ms = 0;  // time until the script's throttling ends
 };
 // Adds the script to the list, or keeps the longer throttling if it is there already.
 void add_script(const ScriptFacts& script, std::vector<ScriptFacts>& all);
 
-// For each peer to which a node has no connection, by its id: "at HOST:PORT: reason".
+// Maps the id of each peer that a node can't connect to, to the text "at HOST:PORT: reason".
 using LinkFailures = std::map<std::string, std::string>;
 
 // The slots of a store, and their moves.
 struct MoveFacts {
-  // These two have ranges of slots, such as "7,10-99", for the numbers of shards.
+  // Both maps go from a shard number to slot ranges, such as "7,10-99".
   std::map<std::string, std::string> owned = {};
   std::map<std::string, std::string> coming = {};
-  std::uint64_t slots = 0;  // that are still to move
+  std::uint64_t slots = 0;  // the number of slots that still have to move
   std::uint64_t left_bytes = 0;
   std::uint64_t left_seconds = 0;  // zero if it is not known
 };
@@ -211,18 +217,18 @@ struct MoveFacts {
 struct Drift {
   std::string text;  // one sentence without its full stop, which begins with a setting's name
   std::string advice;
-  bool is_problem = true;  // false: the operator may well have meant it
+  bool is_problem = true;  // false if the difference may be intended
 
   auto operator<=>(const Drift&) const = default;
 };
 
-// The state of one node, as it tells the other members and `holdfast doctor`.
+// The state of one node, as reported to the other members and to `holdfast doctor`.
 struct Facts {
   std::string build = {};  // version and commit
-  Settings settings = {};  // those that should be the same on all nodes
+  Settings settings = {};  // only the settings that should be the same on all nodes
   std::uint64_t uptime_seconds = 0;
   bool is_stopping = false;
-  std::int64_t clock_ahead_ms = 0;  // of the median of the members' wall clocks
+  std::int64_t clock_ahead_ms = 0;  // relative to the median of the members' wall clocks
   RaftFacts raft = {};
   DiskFacts disk = {};
   MemoryFacts memory = {};
@@ -345,26 +351,27 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
 
 struct Member {
   NodeId id;
-  std::string address = {};  // for clients; that for peers if the node has never connected
+  std::string address = {};  // the client address, or the peer address if it never connected
   bool votes = true;         // see raft::Member
   bool voted = true;
   bool is_connected = false;
   bool is_up = false;
-  std::uint64_t silent_ms = 0;  // since it was last heard; zero if it never was
-  // The last that it has told. A node of an earlier version tells nothing.
+  std::uint64_t silent_ms = 0;  // time since the member was last heard; zero if never
+  // The member's latest report. Nodes of older releases send none.
   std::optional<Facts> facts = {};
 
   bool is_voter() const { return votes || voted; }
-  // Null unless the member is up and has told its facts.
+  // Null unless the member is up and has reported its facts.
   const Facts* current() const { return is_up && facts ? &*facts : nullptr; }
 };
 
 // The cluster, as one node sees it.
 struct View {
-  NodeId observer;            // is among the members, with its facts; zero after merge()
-  std::uint64_t cluster = 0;  // zero: the observer belongs to none yet
+  // The node whose view this is. It is listed in `members`, with facts. Zero after merge().
+  NodeId observer;
+  std::uint64_t cluster = 0;  // the cluster id; zero if the observer has no cluster yet
   std::vector<Member> members = {};
-  std::vector<ShardHealth> other_shards = {};  // release 0.4.0 tells none
+  std::vector<ShardHealth> other_shards = {};  // not reported by release 0.4.0
 
   const Member* find(NodeId id) const;
   // REQUIRES: `observer` is not zero.
@@ -377,9 +384,10 @@ std::optional<Facts> decode_facts(std::string_view bytes);
 std::string encode(const View& view);
 std::optional<View> decode_view(std::string_view bytes);
 
-// Combines the views of several nodes. The members are those that the node with the most committed
-// entries knows. Each is described by itself, or else by the node that has heard it last. Views of
-// other clusters are left out. REQUIRES: there is a view, and each has an observer.
+// Combines the views of several nodes, ignoring views of other clusters. The member list comes from
+// the view with the highest commit index. A member's state comes from its own view, or else from
+// the node that heard it last.
+// REQUIRES: `views` is not empty, and each view has an observer.
 View merge(const std::vector<View>& views);
 
 }  // namespace holdfast::health

@@ -8,9 +8,10 @@
 namespace holdfast::health {
 
 IndexFacts sum_of_indexes(const std::vector<IndexSample>& indexes);
-// Adds a problem for each member that has given an index up.
+// Adds a problem for each member that has abandoned a search index for lack of memory.
 void check_indexes(const View& view, std::vector<Problem>& found);
-// Adds the doctor's notes on the indexes, their building, and the documents that they lack.
+// Adds notes for `holdfast doctor`: index sizes, build progress, and documents that failed to
+// index.
 void note_indexes(const View& view, std::vector<std::string>& notes);
 
 }  // namespace holdfast::health

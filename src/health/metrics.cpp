@@ -94,7 +94,8 @@ void write_state(Exposition& out, const Sample& sample) {
   }
 }
 
-// The problems of other shards have a metric of their own, so that no alert fires for each shard.
+// The metric `problems` omits the problems of other shards, so that one problem does not fire an
+// alert in every shard. They are counted in `shard_problems`.
 void write_verdict(Exposition& out, const View& view) {
   const Verdict verdict = judge(view);
   std::map<std::string_view, int> here;

@@ -39,19 +39,19 @@ struct CertificateEnd {
   std::int64_t unix_seconds = 0;
 };
 
-// The facts that only the machine of a node knows. Zero means unknown.
+// Measurements that come from the node's machine rather than from its logic. Zero means unknown.
 struct Host {
-  DiskFacts disk = {};  // without `is_full`
+  DiskFacts disk = {};  // `is_full` is not filled in
   Buckets syncs = {};
   std::uint64_t resident_bytes = 0;
   std::uint64_t memory_bytes = 0;  // see MemoryFacts::machine_bytes
   std::uint64_t processor_us = 0;
   std::uint64_t started_unix_seconds = 0;
-  std::vector<CertificateEnd> certificates = {};  // the node's own, then its authorities
+  std::vector<CertificateEnd> certificates = {};  // the node's own certificate, then the CAs'
   LinkFailures link_failures = {};
   std::optional<Busy> busy = {};
   std::uint64_t machine_id = 0;    // see MemoryFacts
-  std::uint64_t folder_bytes = 0;  // of the log and the snapshots
+  std::uint64_t folder_bytes = 0;  // disk space used by the log and the snapshots
 };
 
 // The events that a node has seen since its start.
@@ -62,7 +62,8 @@ struct Events {
 };
 
 struct Traffic {
-  std::vector<std::pair<std::string_view, Buckets>> commands = {};  // by names that never go away
+  // Latencies by command name. The names must have static lifetime.
+  std::vector<std::pair<std::string_view, Buckets>> commands = {};
   Buckets commits = {};
   std::vector<std::pair<std::string_view, std::uint64_t>> refusals = {};  // by cause
   std::uint64_t errors = 0;
@@ -111,7 +112,8 @@ struct ScriptSample {
   std::uint64_t stops = 0;
 };
 
-// A node's thread copies this for the HTTP port. Its size does not depend on the amount of data.
+// The state that the node's thread copies for the HTTP server. Its size does not depend on the
+// amount of data.
 struct Sample {
   View view;
   Host host = {};
@@ -122,8 +124,8 @@ struct Sample {
   std::vector<CacheSample> caches = {};
   std::vector<ScriptSample> scripts = {};
   std::vector<IndexSample> indexes = {};
-  bool is_restored =
-      false;  // a backup was loaded into the running store, and the restore has ended
+  // Whether a restore of a backup into the running store has finished.
+  bool is_restored = false;
 };
 
 // Returns the metrics in Prometheus's text format. `sample` is null while the node starts. `busy`

@@ -14,7 +14,8 @@ namespace {
 constexpr std::uint64_t kClocksLengthenPauseMs = 100;  // the default of --max-pause
 constexpr std::uint64_t kClocksPreventMovesMs = 1000;
 
-// Two other shards may differ by more than either differs from the witness.
+// Compares the slowest shard clock with the fastest, because two shards may differ more from each
+// other than from the reporting node (`witness`).
 void examine_shard_clocks(const Facts& witness, std::vector<Problem>& found) {
   std::pair<std::int64_t, std::uint64_t> slowest(0, witness.shard), fastest = slowest;
   for (const ShardFacts& shard : witness.shards) {

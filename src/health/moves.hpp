@@ -4,10 +4,11 @@
 
 namespace holdfast::health {
 
-// Says in one sentence which moves are under way. Empty if there are none.
+// Describes the running slot moves in one sentence. Empty if there are none.
 std::string moves_text(const MoveFacts& moves);
 
-// Finds the moves that are stuck, and the clocks that harm moves.
+// Reports stuck slot moves, and clock skew between shards that delays or prevents moves. `witness`
+// is the result of witness_of_store().
 std::vector<Problem> examine_moves(const Facts& witness);
 
 }  // namespace holdfast::health

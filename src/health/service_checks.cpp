@@ -17,7 +17,6 @@ namespace {
 
 using Problems = std::vector<Problem>;
 
-// A node that lags or is cut off has an old state, so only the others count.
 Problem restore_problem(const ObstacleFacts& facts) {
   return {
       "import",
@@ -29,6 +28,7 @@ Problem restore_problem(const ObstacleFacts& facts) {
       "--abort`, which leaves the store empty."};
 }
 
+// Ignores members that are behind or cut off, because their import state is stale.
 void check_import(const View& view, Problems& found) {
   const ObstacleFacts* newest = nullptr;
   for (const Member& member : view.members) {
@@ -75,7 +75,8 @@ void check_shard_refusal(const View& view, Problems& found) {
   }
 }
 
-// A shard 1 that has stopped for the claim, or a further one that waits, has another problem.
+// Warns if a shard of an earlier store still contacts these addresses. Skips members that have
+// stopped serving for that reason or await `holdfast shard replace`: other checks report them.
 void check_old_shard(const View& view, Problems& found) {
   for (const Member& member : view.members) {
     const Facts* facts = member.current();
@@ -178,7 +179,7 @@ void check_backups(const View& view, Problems& found) {
   }
 }
 
-// Among members that know the same time, the one whose clock is the earliest counts.
+// Returns the facts with the latest `time`. Ties go to the smallest `age`, i.e. the slowest clock.
 BackupFacts newest_by(const View& view, std::uint64_t BackupFacts::*time,
                       std::uint64_t BackupFacts::*age) {
   BackupFacts newest;
@@ -208,7 +209,7 @@ std::vector<Problem> examine_service(const View& view) {
   }
   check_indexes(view, found);
   check_addresses(view, found);
-  if (has_majority(view)) check_backups(view, found);  // otherwise no backup can be made
+  if (has_majority(view)) check_backups(view, found);  // a backup needs a majority
   return found;
 }
 

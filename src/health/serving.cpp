@@ -45,14 +45,15 @@ std::vector<Condition> conditions_of(const View& view, const Facts& facts) {
                              {"majority", facts.raft.has_majority ? "" : no_majority},
                              {"caught_up", facts.raft.is_caught_up ? "" : behind_text(facts.raft)},
                              {"disk", trouble_of(facts.disk), true}};
-  // Programs may compare the answer of a ready node, so further conditions show only if they fail.
+  // The remaining conditions are listed only if they fail, because programs may compare the
+  // response of a ready node with a fixed text.
   if (std::string refusal = refusal_of_writes(facts.obstacles); !refusal.empty() && is_ready(all))
     all.push_back({"writes", std::move(refusal), true});
   if (facts.indexes.is_rebuilding) all.push_back(rebuilding_condition(facts));
   return all;
 }
 
-// A member that waits to stop has already left its load balancer.
+// A member that waits to stop does not count, because its load balancer has already dropped it.
 bool can_search(const View& view, const Member& member) {
   const Facts* facts = member.current();
   return facts != nullptr && !facts->indexes.is_rebuilding &&
@@ -66,16 +67,17 @@ std::vector<Condition> readiness(const View& view) {
   return conditions_of(view, view.own());
 }
 
-// All nodes refuse writes together, for example when their disks fill up. Readers must still get
-// through then, and so must the clients that end this state. Likewise, a cluster that starts cold
-// serves its keys while all members rebuild their indexes.
+// Ignores conditions that still allow reads. All nodes may reject writes at once, for example with
+// full disks, and readers and the clients that fix the cause must still get through. Likewise, an
+// index rebuild counts only if another member can search, so keys are served after a cold start.
 std::vector<Condition> readiness_for_clients(const View& view) {
   std::vector<Condition> conditions = readiness(view);
   std::erase_if(conditions, std::mem_fn(&Condition::spares_reads));
   if (view.own().indexes.is_rebuilding &&
       std::ranges::any_of(view.members, [&](const Member& one) { return can_search(view, one); }))
     conditions.push_back(rebuilding_condition(view.own()));
-  // A load balancer may lead to all shards. /readyz must succeed before `holdfast shard add`.
+  // A load balancer may span all shards, so a shard outside the store fails /servez. /readyz omits
+  // this condition, because it must succeed before `holdfast shard add`.
   if (!is_in_store(view.own()))
     conditions.push_back({"store", "this shard was not added to its store, or was removed"});
   return conditions;

@@ -18,9 +18,9 @@ struct Condition {
   bool spares_reads = false;  // a failure concerns only writes or searches
 };
 
-// Returns the conditions of /readyz. REQUIRES: the view has an observer, whose readiness this is.
+// Returns the conditions of /readyz for the view's observer. REQUIRES: the view has an observer.
 std::vector<Condition> readiness(const View& view);
-// Returns those of /servez, with the same requirement.
+// Returns the conditions of /servez for the view's observer. REQUIRES: the view has an observer.
 std::vector<Condition> readiness_for_clients(const View& view);
 bool is_ready(const std::vector<Condition>& conditions);
 
@@ -29,9 +29,9 @@ std::string refusal_at(const View& view, const Facts& member);
 // Whether any member would answer a read.
 bool serves(const View& view);
 
-// Says in words that follow a colon what the node still has to apply.
+// Describes what the node still has to apply, as a clause to follow "Node 1 is behind: ".
 std::string behind_text(const RaftFacts& raft);
-// Says in words that follow a node's name how far it has rebuilt its indexes.
+// Describes the progress of rebuilding the search indexes, as a phrase to follow "Node 1 ".
 std::string rebuilding_text(const IndexFacts& indexes);
 
 }  // namespace holdfast::health

@@ -58,7 +58,7 @@ void compare_builds(const std::vector<ShardHealth>& shards, std::vector<Problem>
                     "Finish the upgrade: restart the remaining nodes with the new version."));
 }
 
-// The nodes that hand out one address.
+// The nodes that advertise the same address to clients.
 struct Advertisers {
   std::set<std::string> nodes;
   std::set<std::uint64_t> shards;
@@ -80,7 +80,8 @@ std::map<std::string, Advertisers> advertisers_in(const std::vector<ShardHealth>
   return all;
 }
 
-// Each shard compares the client ports of its own members.
+// Reports duplicate and loopback addresses. Duplicate client addresses within one shard are
+// skipped, because that shard's own checks report them.
 void compare_addresses(const std::vector<ShardHealth>& shards, std::vector<Problem>& found) {
   const char* advice =
       "Set --advertise and --advertise-shard to the addresses at which clients reach each node, "
@@ -109,7 +110,7 @@ void compare_addresses(const std::vector<ShardHealth>& shards, std::vector<Probl
       advice));
 }
 
-// Virtual machines that were cloned while they ran have the same id, so the host counts, too.
+// A machine is identified by host and machine id, because clones of a running VM share the id.
 void compare_memory(const std::vector<ShardHealth>& shards, std::vector<Problem>& found) {
   struct Machine {
     std::vector<std::uint64_t> shards;

@@ -4,12 +4,12 @@
 
 namespace holdfast::health {
 
-// Returns the problems that no shard can see alone: settings and builds that differ, addresses that
-// collide, and memory that several shards count on.
+// Returns the problems that no shard can see alone: different settings or builds, duplicate
+// addresses, and machines whose memory is overcommitted by nodes of several shards.
 std::vector<Problem> compare_shards(const std::vector<ShardHealth>& shards);
 
-// Returns a sentence for each setting in which the shards differ, but may, because their machines
-// do.
+// Returns a sentence for each setting that differs between shards and is allowed to, because it
+// depends on their machines.
 std::vector<std::string> tolerated_differences(const std::vector<ShardHealth>& shards);
 
 }  // namespace holdfast::health

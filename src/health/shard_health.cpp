@@ -9,7 +9,8 @@ namespace holdfast::health {
 
 namespace {
 
-// A Problem does not own its name, and a later version may have further checks.
+// Returns `name` with static lifetime, because Problem::check is only a view. An unknown check from
+// a newer release becomes "other".
 std::string_view lasting_check_name(std::string_view name) {
   const auto* const known = std::ranges::find(kCheckNames, name);
   return known == kCheckNames.end() ? std::string_view("other") : *known;

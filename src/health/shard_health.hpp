@@ -22,14 +22,14 @@ struct Problem {
   NodeId node;              // zero if it is about the whole cluster
   std::string text;         // what is wrong, in whole sentences
   std::string advice;       // what to do
-  std::uint64_t shard = 0;  // whose members have the problem; zero if it is about the whole store
+  std::uint64_t shard = 0;  // the affected shard; zero if it is about the whole store
 
   std::string_view severity_name() const {
     return severity == Severity::kCritical ? "critical" : "warning";
   }
 };
 
-// A node's judgement of its own shard, which it tells the nodes of the other shards.
+// The health of a shard as one of its nodes sees it. The node sends it to the other shards.
 struct ShardHealth {
   struct Node {
     NodeId id;
@@ -48,11 +48,11 @@ struct ShardHealth {
   int spare_voters = 0;
   std::string summary = {};
   std::vector<Problem> problems = {};
-  // These two leave out the values in which the members differ.
+  // `build` and `settings` contain only the values on which all members agree.
   std::string build = {};
   Settings settings = {};
   std::vector<Node> nodes = {};
-  // These count all databases. Release 0.5.0 tells neither.
+  // Totals over all databases. Release 0.5.0 does not send these two fields.
   std::uint64_t keys = 0;
   std::uint64_t data_bytes = 0;
 };

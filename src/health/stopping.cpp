@@ -8,16 +8,18 @@ namespace holdfast::health {
 
 namespace {
 
-// Shard 1 never waits for the others, so a store that is stopped as a whole ends with it.
+// Whether this shard must keep running because it owns slots and shard 1 is up. Shard 1 itself
+// never waits, so when a whole store is stopped, shard 1 stops first and releases the others.
 bool is_needed_by_store(const Facts& own) {
   const auto shard = std::ranges::find(own.shards, own.shard, &ShardFacts::shard);
   return own.shard > 1 && shard != own.shards.end() && shard->slots > 0 &&
          own.shards.front().is_up && own.obstacles.shard_refusal.empty();
 }
 
-// If the StatefulSet of a further shard is deleted and made again, it creates no pod while one with
-// a lower number is still there. So the lowest id stops first in these shards, unless a member runs
-// release 0.4.0, which has the other order and tells no shard port.
+// Whether `other` stops before the observer when both wait. In shard 1 the highest id stops first.
+// In other shards the lowest does, because a recreated Kubernetes StatefulSet starts no pod while
+// an old one with a lower number exists. Release 0.4.0, which reports no shard port, always stops
+// the highest id first, so that order applies if any member runs it.
 bool stops_earlier(const View& view, NodeId other) {
   const auto is_old = [](const Member& member) {
     return member.current() != nullptr && member.facts->ports.shard.empty();
@@ -38,17 +40,17 @@ std::vector<NodeId> awaited_before_stop(const View& view) {
       (std::ranges::none_of(view.members, wants_to_run) && !is_needed_by_store(view.own()))) {
     return {};
   }
-  // If writes are refused for full disks already, a restart may be what enlarges them.
+  // If full disks already block writes, don't wait for them: enlarging them may need this restart.
   const bool accepts_writes = beyond_majority(view, [](const Member& member) {
                                 return !(member.facts && member.facts->disk.is_full);
                               }) >= 0;
   const auto remains = [&](const Member& member) {
     if (member.id == view.observer || !member.is_up) return false;
     const Facts* facts = member.current();
-    if (facts == nullptr) return false;  // it has only just connected
+    if (facts == nullptr) return false;  // the member has only just connected
     if (facts->is_stopping || (facts->waits_to_stop && stops_earlier(view, member.id)))
       return false;
-    // The searches lose nothing with a node that is still rebuilding its own indexes.
+    // Wait for a member that rebuilds its indexes, unless this node can't serve searches either.
     if (facts->indexes.is_rebuilding && !view.own().indexes.is_rebuilding) return false;
     return facts->raft.is_caught_up && !(accepts_writes && facts->disk.is_full);
   };

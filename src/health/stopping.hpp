@@ -6,13 +6,13 @@
 
 namespace holdfast::health {
 
-// Returns the voters for which the observer must wait before it stops, because they are down,
-// behind, rebuilding their indexes, full or about to stop, and the others are no quorum. Empty if
-// it may stop now.
+// Returns the voters that the observer must wait for before it can stop without breaking the
+// quorum: those that are down, behind, rebuilding indexes, out of disk space or about to stop.
+// Empty if the observer may stop now. Several waiting nodes stop one at a time, ordered by id.
 //
-// It need not wait if that can't help: the cluster has no leader anyway, has fewer than three
-// voters, or is being stopped as a whole. Several nodes that wait take turns by their ids.
-// A further shard with slots does not stop as a whole while shard 1 serves.
+// The observer does not wait if the cluster has no leader anyway, has fewer than three voters, or
+// is being stopped as a whole. But while shard 1 serves, another shard that owns slots keeps its
+// quorum even if all of its nodes are told to stop.
 // REQUIRES: the view has an observer.
 std::vector<NodeId> awaited_before_stop(const View& view);
 

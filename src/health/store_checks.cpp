@@ -71,7 +71,8 @@ void examine_lost_slots(const ShardFacts& shard, std::vector<Problem>& found) {
   }
 }
 
-// A store is full when its fullest shard is. A shard without slots was left empty on purpose.
+// Warns of uneven memory use, because a store is full as soon as one shard is. Shards without slots
+// are ignored, because they are empty on purpose.
 void examine_balance(const std::vector<ShardFacts>& shards, std::vector<Problem>& found) {
   auto serving = shards | std::views::filter([](const ShardFacts& shard) {
                    return shard.is_up && shard.slots > 0;
@@ -110,8 +111,8 @@ Problem lost_shard(std::uint64_t shard) {
           "Start them with their own folders. If these are lost, " + how_to_replace(shard)};
 }
 
-// Nodes of different shards may share a machine, so it is easy to put two of one shard there, too.
-// Nodes on loopback are a trial.
+// Nodes of different shards may share a machine, so two voters of one shard easily end up together
+// by mistake. Loopback addresses are ignored, because they indicate a test setup.
 std::vector<Problem> examine_machines(const View& view) {
   std::vector<Problem> found;
   const Facts* own = witness_of_store(view);
@@ -154,7 +155,7 @@ std::string spanning_advice(std::string_view splittable, std::string_view atomic
 
 std::string spanning_requests(const View& view) {
   std::uint64_t requests = 0;
-  std::string_view splittable, atomic;  // the longest lists
+  std::string_view splittable, atomic;  // the longest lists of examples among the members
   for (const Member& member : view.members) {
     if (!member.facts) continue;
     const SpanFacts& spans = member.facts->spans;

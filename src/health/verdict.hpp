@@ -4,15 +4,15 @@
 
 namespace holdfast::health {
 
-// The judgement of a whole store, which all tools and pages show. A cluster without shards is a
-// store, too.
+// The health of a whole store, as all tools and pages show it. A cluster without shards also counts
+// as a store.
 struct Verdict {
   bool serves = false;   // all keys can be used
-  int spare_voters = 0;  // of the weakest shard
+  int spare_voters = 0;  // the minimum over all shards
   std::string summary = {};
-  // The critical ones come first. Only those of the view's own cluster have a `node`.
+  // Critical problems come first. Only problems of the view's own cluster have `node` set.
   std::vector<Problem> problems = {};
-  std::vector<ShardHealth> shards = {};  // by their numbers; empty if the store has none
+  std::vector<ShardHealth> shards = {};  // sorted by number; empty if the store has no shards
 
   std::string_view state() const {
     if (!serves) return "down";
@@ -22,7 +22,7 @@ struct Verdict {
 
 // Judges only the view's own cluster.
 ShardHealth judge_cluster(const View& view);
-// Judges a shard that tells nothing of itself, because it is down or runs release 0.4.0.
+// Estimates the health of a shard that sends no report, because it is down or runs release 0.4.0.
 ShardHealth judge_from_outside(const ShardFacts& shard);
 
 // Returns an entry for each shard of the store except the view's own.
