@@ -37,12 +37,12 @@ class BucketDisk;
 
 using Variables = std::map<std::string, std::string>;
 
-// Work that runs beside the tool's own. The destructor interrupts it, and waits for its end.
+// A background task of a tool. The destructor interrupts the task and waits for it to end.
 class Task {
  public:
   virtual ~Task() = default;
   virtual bool is_done() const = 0;
-  // Waits for the end of the work, and throws what it has thrown.
+  // Waits for the task to end, and rethrows its exception, if any.
   virtual void join() = 0;
 };
 
@@ -51,8 +51,8 @@ struct OutputClosed : Failure {
   OutputClosed() : Failure("the output was closed") {}
 };
 
-// All that a tool gets from outside: time, sockets, files, threads and its terminal. The program
-// gives it the operating system's, and the simulator its own. Each task has its own object.
+// A tool's access to the outside: time, sockets, files, threads and the terminal. The operating
+// system and the simulator each have an implementation. Each task has its own instance.
 //
 // The simulator runs one task at a time, and changes to another one only where a task waits. So a
 // task must wait through this class or a Link, and must hold no mutex meanwhile.
@@ -64,24 +64,24 @@ class Environment : public client::Environment {
   // The folders for temporary files, the best one first.
   virtual std::vector<std::string> temporary_folders() = 0;
 
-  // Writes to the standard output. Throws OutputClosed, even if the text is empty.
+  // Writes to the standard output. Throws OutputClosed if it is closed, even for an empty text.
   virtual void print(std::string_view text) = 0;
   virtual void print_error(std::string_view text) = 0;
-  virtual bool has_terminal() = 0;  // as its standard error
+  virtual bool has_terminal() = 0;  // whether the standard error is a terminal
   // Prints "holdfast: TEXT" to the standard error. Control characters other than line breaks are
   // shown as escapes.
   void notice(const std::string& text) final;
 
-  // An interruption lasts until this is called, so that the tool can use the network to clean up.
+  // Clears a pending interruption (e.g. Ctrl-C), so that the tool can use the network to clean up.
   virtual void forget_interruption() = 0;
   [[nodiscard]] virtual std::unique_ptr<Task> spawn(std::function<void(Environment&)> work) = 0;
-  // Ends the present or the next sleep() of this object's task. Any task may call it. A task wakes
-  // the one that has spawned it when it ends.
+  // Ends the current or the next sleep() of this object's task. Any task may call it. When a task
+  // ends, it wakes its parent.
   virtual void wake() = 0;
 
-  // Begins each notice and status line of this task, to tell it from others that do the same work.
+  // The prefix of this task's notices and status lines, which distinguishes parallel tasks.
   std::string label;
-  // The settings for buckets, by the names of their variables. A task gets a copy.
+  // The S3 settings, keyed by environment variable name. A spawned task gets a copy.
   Variables variables;
   std::shared_ptr<bucket::BucketDisk> buckets;  // made by bucket::disk_for()
 };

@@ -12,7 +12,8 @@
 namespace holdfast::tools {
 namespace {
 
-// A file that only grows. It begins in `spool`, and goes on in memory if that is missing or full.
+// An append-only file. Bytes go to the temporary file `spool`, or to memory if there is none or its
+// disk is full.
 class OverflowingFile final : public storage::File {
  public:
   storage::IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
@@ -48,7 +49,7 @@ class OverflowingFile final : public storage::File {
  private:
   std::uint64_t size_ = 0;
   std::uint64_t spooled_ = 0;
-  std::map<std::uint64_t, std::string> pieces_;  // by offset
+  std::map<std::uint64_t, std::string> pieces_;  // the bytes in memory, by file offset
 };
 
 class OverflowingDisk final : public ReadOnlyDisk {
@@ -86,7 +87,7 @@ storage::SnapshotDraft make_spool(Environment& environment, const std::string& n
 }
 
 storage::SnapshotDraft make_spool_or_memory(Environment& environment, const std::string& near) {
-  static OverflowingDisk disk;  // it has no state
+  static OverflowingDisk disk;  // stateless, so it can be shared
   auto draft = or_throw(storage::SnapshotDraft::create(disk, "a temporary file"));
   try {
     static_cast<OverflowingFile&>(draft.file()).spool.emplace(make_spool(environment, near));

@@ -11,7 +11,7 @@
 
 namespace holdfast::tools {
 
-// A file is missing, cut off or changed.
+// Thrown when a file is missing, truncated or corrupt.
 struct Damage : Failure {
   explicit Damage(const std::string& text) : Failure(text, Kind::kDamaged) {}
   Damage(const std::string& path, std::uint64_t offset, const std::string& reason)
@@ -53,7 +53,7 @@ class BytesFile final : public ReadOnlyFile {
   std::string bytes_;
 };
 
-// A disk that has no names to change.
+// A Disk that rejects renaming, removing, locking and all changes to directories.
 class ReadOnlyDisk : public storage::Disk {
  public:
   storage::IoResult<void> rename(const std::string& from, const std::string&) final {
@@ -73,10 +73,10 @@ class ReadOnlyDisk : public storage::Disk {
   }
 };
 
-// Creates a temporary file without a name, so that nothing remains when the process ends. It is in
-// the folder `near` or in its parent if possible, and otherwise in one for temporary files.
+// Creates an unlinked temporary file, so that nothing remains when the process ends. Tries the
+// directory `near`, then its parent, then the system's temporary directories.
 storage::SnapshotDraft make_spool(Environment& environment, const std::string& near = {});
-// The same, but what no folder takes stays in memory.
+// Like make_spool(), but falls back to memory if the file can't be created or the disk fills up.
 storage::SnapshotDraft make_spool_or_memory(Environment& environment, const std::string& near = {});
 
 // Passes all bytes of a draft to `out`, and shows the progress.

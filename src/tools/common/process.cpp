@@ -22,7 +22,7 @@
 namespace holdfast::tools {
 namespace {
 
-// A wait looks this often whether it was interrupted.
+// How often a blocking wait checks for an interruption.
 constexpr std::chrono::milliseconds kLookInterval(200);
 
 // A signal handler can reach only a global variable.
@@ -68,7 +68,7 @@ class ProcessEnvironment final : public Environment {
   std::vector<std::string> temporary_folders() override {
     const char* chosen = std::getenv("TMPDIR");
     if (chosen != nullptr && *chosen != '\0') return {chosen};
-    return {"/var/tmp", "/tmp"};  // the second one is often in memory
+    return {"/var/tmp", "/tmp"};  // /tmp comes last, because it is often in memory
   }
 
   void print(std::string_view text) override;
@@ -85,8 +85,8 @@ class ProcessEnvironment final : public Environment {
   bool is_woken_ = false;
 };
 
-// It writes no more than a pipe takes at once, so that a reader that has stopped does not keep
-// Ctrl-C from working.
+// Writes at most PIPE_BUF bytes after each poll(), so that write() never blocks, and Ctrl-C works
+// even if the reader of the pipe has stalled.
 void ProcessEnvironment::print(std::string_view text) {
   for (;;) {
     pollfd out{STDOUT_FILENO, POLLOUT, 0};

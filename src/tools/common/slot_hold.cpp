@@ -11,17 +11,18 @@ Words hold_request() {
   return {"SHARD", "HOLD", "5000"};
 }
 
-// A node that has answered the write knows each step that was frozen before it.
+// Sends SHARD HOLD, and retries until no slots are being handed over. SHARD HOLD is a write, so the
+// node that has answered it knows of every handover that began earlier.
 void hold_and_await_handover(Environment& environment, Cluster& shard) {
   shard.run({}, [&](Cluster::Node& node) {
     const resp::Value held = node.link.call(hold_request());
     if (held.is_error() && !resp::classify_error(*error_in(held)).is_passing()) return;
-    if (is_error(held, resp::ErrorCode::kDiskFull)) return;  // it can't give slots away either
+    if (is_error(held, resp::ErrorCode::kDiskFull)) return;  // a full shard can't move slots
     node.link.throw_if_error(held, "SHARD HOLD");
     for (const Fields& row : Fields::of_rows(node.link.call({"SHARD", "MOVES"}))) {
       if (row.number("shard") != shard.shard().value() || row.number("sending") == 0) continue;
       if (row.number("handing_over") != 0) throw LinkLost("slots are changing their shard");
-      // A node of 0.4.0 does not tell.
+      // Release 0.4.0 does not report handovers, so wait a second instead.
       if (!row.fields.contains("handing_over")) environment.pause(std::chrono::seconds(1));
     }
   });
@@ -51,7 +52,8 @@ SlotHold::SlotHold(Environment& environment, const std::vector<Cluster*>& shards
         }));
   }
   for (Cluster* shard : shards) hold_and_await_handover(environment, *shard);
-  // A third shard hears of a move later, and not at all while it is cut off.
+  // Wait until all shards agree on the slot owners. A shard that took no part in a move learns of
+  // it later, or not at all while it is partitioned, hence the deadline.
   const Instant end = environment.now() + stretched(std::chrono::seconds(5));
   while (!know_same_owners(shards) && environment.now() < end)
     environment.pause(std::chrono::milliseconds(20));

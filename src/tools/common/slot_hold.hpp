@@ -7,16 +7,16 @@
 
 namespace holdfast::tools {
 
-// Keeps all slots of a store in place while it exists, and for some seconds after that. Moves go on
-// by themselves then. For a user without the permission, it holds nothing.
+// Pauses all slot moves in a store while this object exists. They resume automatically a few
+// seconds later. Has no effect if the user lacks the permission for SHARD HOLD.
 class SlotHold {
  public:
   SlotHold() = default;
-  // Returns when the slots that were changing hands already have arrived. Throws Failure.
+  // Returns once any slot handovers that were already in progress have finished. Throws Failure.
   SlotHold(Environment& environment, const std::vector<Cluster*>& shards);
 
  private:
-  // Each shard has a task, so that one that hangs does not let the others go on.
+  // One task per shard renews the hold, so that a hanging shard can't make the other holds expire.
   std::vector<std::unique_ptr<Task>> renewals_;
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kClearLine = "\r\033[K";
 
-// The tasks that have labels would overwrite each other's line.
+// Tasks with a label run in parallel and would overwrite each other's line, so they don't redraw.
 bool redraws_status(Environment& environment) {
   return environment.has_terminal() && environment.label.empty();
 }

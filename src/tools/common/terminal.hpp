@@ -6,14 +6,14 @@
 
 #include "tools/common/environment.hpp"
 
-// How a tool talks to its user.
+// Message formatting and progress output for the tools.
 namespace holdfast::tools {
 
-// Returns the beginning of a user's bytes in quotes, with escapes for control characters.
+// Quotes user-supplied bytes for a message. Truncates long input, and escapes control characters.
 std::string in_quotes(std::string_view bytes);
 std::string bytes_text(std::uint64_t bytes);  // for example "1.5 GB"
 
-// Shows a line that changes. A terminal gets it five times a second, a log every ten seconds.
+// A progress line. It is redrawn five times a second on a terminal, or logged every ten seconds.
 class StatusLine {
  public:
   explicit StatusLine(Environment& environment);
@@ -24,8 +24,8 @@ class StatusLine {
   bool is_due() const { return environment_.now() >= next_; }
   void show(const std::string& text);
   void clear();  // to be called before other output
-  // Shows a bar if one is due, and throws Interrupted if the work is to end. `done` and `total` are
-  // bytes; `total` is zero if it is not known.
+  // Shows a progress bar if an update is due. Throws Interrupted if the task was interrupted.
+  // `done` and `total` are in bytes; `total` is zero if unknown.
   void show_progress(std::string_view activity, std::uint64_t done, std::uint64_t total);
 
  private:

@@ -21,7 +21,7 @@ constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz";
 constexpr std::uint64_t kSizeMax = std::numeric_limits<std::uint64_t>::max();
 
 struct TimeUnit {
-  std::string_view names;  // between blanks; the first one is the usual one
+  std::string_view names;  // surrounded by spaces; the first name is used for output
   std::int64_t microseconds;
 };
 constexpr std::array kTimeUnits{
@@ -39,8 +39,7 @@ std::pair<std::string_view, std::string_view> split_unit(std::string_view text) 
   return {without_edge_blanks(text.substr(0, unit_at)), text.substr(unit_at)};
 }
 
-// Released versions have read a leading zero as the mark of an octal number, so it keeps that
-// meaning.
+// A leading zero means octal, for compatibility with earlier releases.
 std::optional<std::uint64_t> whole_number(std::string_view digits, Remarks& remarks) {
   if (digits.starts_with('+')) digits.remove_prefix(1);
   if (digits.starts_with("0x")) return parse_unsigned<std::uint64_t>(digits.substr(2), 16);
@@ -76,7 +75,7 @@ std::optional<std::uint64_t> size_unit(std::string_view unit) {
   return std::uint64_t{1} << (10 * (power + 1));
 }
 
-// Reads the last number and its unit, and then what stands before them.
+// Parses a time such as "1h30m": the last number and its unit first, then the rest recursively.
 std::optional<double> microseconds_of(std::string_view text, Remarks& remarks) {
   const auto [front, name] = split_unit(text);
   const std::string word = " " + std::string(name) + " ";
@@ -117,7 +116,8 @@ std::string shown(std::string_view text) {
   const std::string lower = kv::lower_case(text);
   const bool assigns_secret =
       (lower.contains("pass") || lower.contains("secret")) && lower.contains('=');
-  // A URL with a password has an @, or was cut before it. A key has several lines.
+  // Also hide URLs, whole or in part, which may contain a password, and multi-line text, which may
+  // be a private key.
   if (assigns_secret || lower.contains("://") || lower.find_first_of("@\n") != std::string::npos ||
       text.size() > kShownBytesMax) {
     return "this value";
@@ -145,7 +145,7 @@ std::uint64_t read_size(std::string_view text, Remarks& remarks) {
   if (lower.empty() || !unit) throw malformed();
   std::uint64_t bytes = *unit;
   if (digits.starts_with('-')) {
-    // Released versions have wrapped a negative number around, which works like "no limit".
+    // As in earlier releases, a negative number wraps around, which in effect means "no limit".
     const auto magnitude = whole_number(digits.substr(1), remarks);
     if (!magnitude || (*unit != 1 && *magnitude != 0)) throw malformed();
     if (*magnitude != 0) remarks.push_back(shown(text) + " is read as a size without a limit");
@@ -155,7 +155,7 @@ std::uint64_t read_size(std::string_view text, Remarks& remarks) {
     if (__builtin_mul_overflow(*whole, *unit, &bytes)) throw too_large();
   } else if (!digits.empty()) {
     const auto number = any_number(digits, remarks);
-    // Without a unit, "1.000" is a thousand for some people, and "1.5" lacks its unit.
+    // Reject fractions of bytes: "1.000" may mean a thousand, and "1.5" is missing its unit.
     const bool is_whole = number && *number == std::floor(*number) && !digits.ends_with(".000");
     if (!number || (*unit == 1 && !is_whole)) throw malformed();
     const double exact = std::round(*number * static_cast<double>(*unit));
@@ -180,7 +180,7 @@ Duration read_time(std::string_view text, BareTime bare, Remarks& remarks) {
   if (lower.ends_with("µs")) lower.replace(lower.rfind("µs"), std::string::npos, "us");
   std::optional<double> microseconds;
   if (lower.find_first_not_of("0123456789.+-e") == std::string::npos) {
-    // Seconds without a unit have always been decimal.
+    // Strip leading zeros: unlike other numbers, seconds without a unit are never octal.
     while (lower.size() > 1 && lower[0] == '0' && std::isdigit(lower[1]) != 0) lower.erase(0, 1);
     const auto seconds = any_number(lower, remarks);
     if (seconds && *seconds != 0 && bare == BareTime::kRefused) {

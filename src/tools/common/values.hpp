@@ -8,12 +8,12 @@
 #include "base/time.hpp"
 #include "client/failure.hpp"
 
-// Reads numbers, sizes, times and words as people type them. Each function throws BadValue, or
-// returns the value and adds a remark if somebody might have meant another one.
+// Parses numbers, sizes, times and words as people type them. Each function throws BadValue for
+// invalid input, and adds a warning to `remarks` if the input is ambiguous.
 namespace holdfast::tools {
 
-// The text says what is wrong with a value, and shows a form that works. The caller adds where the
-// value comes from.
+// The message says what is wrong with a value, and gives a valid example. The caller adds where the
+// value came from.
 struct BadValue : client::Failure {
   explicit BadValue(const std::string& text) : Failure(text, Kind::kUsage) {}
 };
@@ -35,7 +35,7 @@ Duration read_time(std::string_view text, BareTime bare, Remarks& remarks);
 
 // "yes", "true", "on", "1", and their opposites.
 bool read_switch(std::string_view text);
-// Returns the one of `choices` that the text names, in any case, or by another usual name.
+// Returns the element of `choices` that `text` names. Ignores case, and accepts common synonyms.
 std::string read_choice(std::string_view text, const std::vector<std::string>& choices);
 
 // These return texts that the functions above accept, with the largest unit that fits.
