@@ -37,8 +37,8 @@ void ChangedKeys::add(const Place& place, Args args) {
   }
 }
 
-// The keys to which a value goes are noted even if this object knows of no change to that value,
-// because an earlier process of the import may have left a change to them.
+// Handles a non-JSON command. The target key of RENAME, COPY or MOVE is always recorded, even if no
+// change to the source key is known: an earlier run may have deferred a fetch to this command.
 void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
   const std::string_view name = call.row->name;
   const Args args = call.args;
@@ -54,8 +54,9 @@ void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
     note(place, database, key, false);
     if (name == "copy") note(place, selected_, args[1], false);
   } else {
-    // Redis 6 replicates a time to live as it is, and perhaps a script. A module parses the payload
-    // of RESTORE in its own way.
+    // These keys are fetched again, because the cluster may get a different result: Redis 6
+    // replicates relative TTLs and sometimes scripts verbatim, and each JSON module parses a
+    // RESTORE payload in its own way.
     const bool needs_keys =
         name == "expire" || name == "pexpire" || call.has(kv::flag::kRunsScript);
     const bool may_leave_document =

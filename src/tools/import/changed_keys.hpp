@@ -15,43 +15,43 @@ namespace holdfast::tools::importing {
 // Whether this is a command of a JSON module, also one that Holdfast lacks.
 bool is_json_command(Args args);
 
-// Reads a replication stream ahead of the import, and lists the keys whose documents must be
-// fetched. A fetched value is newer than the command that has changed the key, so it is of use only
-// if the key has not been given to another value meanwhile:
+// Reads a replication stream ahead of the import, and lists the keys whose JSON documents must be
+// fetched from the source. The fetch happens later than the command that changed the key, so its
+// result is useful only if the key has not been renamed or reused in between:
 //
 //   stream   JSON.SET a   RENAME a b   RPUSH a
 //   fetch                                        a is a list, and b has the document
 //
-// So each change also notes what the next other command does with its key.
+// So each Change also records its Fate: what the next non-JSON command does with the key.
 class ChangedKeys : public Destination {
  public:
   enum class Fate : std::uint8_t {
-    kStays,     // as far as the stream was read, only its document or its expiry changes
-    kIsTaken,   // a command such as RENAME needs the key, and passes the change on
+    kStays,     // so far, later commands change only the key's document or expiry
+    kIsTaken,   // a command such as RENAME needs the key, and gets its own Change
     kIsVacant,  // a command deletes or replaces the key, or has found it missing
   };
   struct Change {
-    std::uint64_t offset = 0;    // of the command
-    std::uint32_t database = 0;  // which has the key after that command
-    std::uint32_t keyspace = 0;  // SWAPDB takes a keyspace to another database
+    std::uint64_t offset = 0;    // the command's offset in the stream
+    std::uint32_t database = 0;  // holds the key right after the command
+    std::uint32_t keyspace = 0;  // identifies the database's contents across SWAPDB
     std::string key;
-    // A JSON command has changed the key, and the cluster does not get that command. Otherwise the
-    // cluster has the key with the right type, which may be any.
+    // True if the change comes from a JSON command, which is not forwarded to the cluster. If
+    // false, the cluster gets the command, so its key has the correct type, which need not be JSON.
     bool is_withheld = false;
     bool covers_later_commands = true;
     Fate fate = Fate::kStays;
     std::optional<DumpedKey> fetched = {};
   };
 
-  // The stream begins in database `selected`. With `only`, the other databases are ignored. A
-  // shard may skip the commands before `new_from`, because it has them from an earlier process.
+  // The stream begins in database `selected`. If `only` is set, other databases are ignored. Shards
+  // may skip the commands before offset `new_from`, which an earlier run has sent them.
   ChangedKeys(std::uint32_t selected, std::optional<std::uint32_t> only, std::uint64_t new_from);
 
   void add(const Place& place, Args args) override;
 
   std::deque<Change>& all() { return changes_; }  // in the order of their commands
   void drop_first();
-  // Returns the database that has the key after the commands so far.
+  // Returns the database that holds the key now, after all SWAPDB commands read so far.
   std::uint32_t database_of(const Change& change) const;
   std::uint64_t count_swaps() const { return swaps_; }
 
@@ -66,7 +66,8 @@ class ChangedKeys : public Destination {
   std::optional<std::uint32_t> only_;
   std::vector<std::uint32_t> keyspaces_;  // by database
   std::uint64_t swaps_ = 0;
-  // A change before this offset covers no later command: a shard may skip it, or a flush undo it.
+  // Later commands are never merged into a Change before this offset, because a shard may skip that
+  // Change, or a flush may have undone it.
   std::uint64_t covering_from_;
   std::deque<Change> changes_;
   std::map<Name, Change*> latest_;  // each key's last change, while its fate is kStays

@@ -11,7 +11,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The limits of the cluster decide what is too large.
+// The parser's limits are generous, because the cluster decides which commands are too large.
 resp::RequestLimits limits_of(const CommandFormat& format, bool has_text) {
   return {.bulk_bytes_max = static_cast<std::int64_t>(format.argument_bytes_max),
           .line_bytes_max = has_text ? format.argument_bytes_max : 1 << 20,
@@ -70,7 +70,7 @@ void CommandReader::parse(std::string_view bytes,
   }
 }
 
-// The words that damage leaves over from a command in the protocol would pass for typed commands.
+// Detects fragments of a corrupt RESP command, which would otherwise parse as inline commands.
 void CommandReader::check_form(Args args) {
   const bool is_line = parser_.is_inline();
   if (next_.number == 1 && format_.may_be_typed) {
@@ -115,7 +115,8 @@ void CommandReader::take(Args args) {
 void CommandReader::finish(bool needs_last_line_break) {
   bool is_cut = parser_.is_within_command() || zeros_ > 0;
   if (is_cut && zeros_ == 0 && !needs_last_line_break) {
-    // In a file with CR alone, an open quote takes all later lines, which is no cut.
+    // If lines end in CR alone, an unclosed quote swallows all later lines. Report that as a syntax
+    // error, not as truncation.
     const bool spans_lines = parser_.has_quoted_cr();
     parser_.feed("\r\n");
     const auto event = parser_.next();

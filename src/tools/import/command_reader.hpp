@@ -11,24 +11,24 @@
 
 namespace holdfast::tools::importing {
 
-// A line that somebody has typed is malformed. The input is not damaged.
+// A syntax error in a handwritten command, as opposed to corruption of the input.
 struct Mistyped : Failure {
   using Failure::Failure;
 };
 
 struct CommandFormat {
-  bool may_be_typed = false;  // the first command decides whether lines of text are allowed
-  // A longer argument is damage.
+  bool may_be_typed = false;  // allows inline commands, if the first command is inline
+  // An argument longer than this is treated as corruption.
   std::size_t argument_bytes_max = std::size_t{1} << 40;
-  // A command with a longer argument is skipped, and takes no memory.
+  // A command with an argument longer than this is skipped without being buffered.
   std::size_t kept_bytes_max = SIZE_MAX;
 };
 
-// Reads the commands of an append-only file or a replication stream, or typed ones. It passes a
-// transaction on only when its EXEC has arrived, and skips comments, such as timestamps.
+// Parses commands from an append-only file, a replication stream or handwritten ("typed") text. It
+// forwards a transaction only once its EXEC has arrived, and skips comments, such as timestamps.
 class CommandReader {
  public:
-  // `offset` is that of the first byte that is fed.
+  // `offset` is the position in the input of the first byte passed to feed().
   CommandReader(std::string_view file, std::uint64_t offset, Destination& destination,
                 CommandFormat format = {});
 
@@ -58,12 +58,14 @@ class CommandReader {
   CommandFormat format_;
   resp::RequestParser parser_;
   Place next_;
-  std::uint64_t fed_;        // the offset after the last byte that the parser has got
-  std::uint64_t zeros_ = 0;  // that follow it; a crash may leave any number at the end of a file
-  bool is_typed_ = false;    // the first command was a line of text
+  std::uint64_t fed_;  // the offset after the last byte that the parser has got
+  // The number of zero bytes after `fed_` that are held back from the parser. A crash may leave any
+  // number of them at the end of a file.
+  std::uint64_t zeros_ = 0;
+  bool is_typed_ = false;  // the first command was an inline command
   bool begins_with_unknown_ = false;
   bool has_skipped_ = false;
-  std::vector<Queued> transaction_;  // from its MULTI on
+  std::vector<Queued> transaction_;  // the open transaction, starting with its MULTI
 };
 
 }  // namespace holdfast::tools::importing

@@ -28,8 +28,9 @@ struct ComparedServer {
   SourceInfo about;  // empty for a shard
 };
 
-// The two sides are read at different moments, so a key may expire or be written in between. A key
-// counts as different only if the source's version has stayed the same around a second look.
+// Compares the source with the cluster. They are read at different moments, so a key may expire or
+// be written in between. A mismatch is therefore read again, and reported only if the source's
+// value stayed the same meanwhile.
 class Comparison {
  public:
   Comparison(Environment& environment, SourceView& source, TargetShards& shards,
@@ -76,7 +77,7 @@ class Comparison {
   using Server = ComparedServer;
 
   void compare_databases() {
-    // INFO does not wait until the node is up to date.
+    // DBSIZE waits until the node is up to date, which the INFO in databases_of() does not.
     for (Server& shard : shards_) shard.link.demand({"DBSIZE"});
     std::set<std::uint32_t> databases;
     const auto add_those_of = [&](std::deque<Server>& side) {
@@ -96,7 +97,8 @@ class Comparison {
     for (const std::uint32_t database : databases) compare_database(database);
   }
 
-  // Only the home shard has other databases than 0.
+  // Databases other than 0 exist only in the home shard (shard 1), so the others are skipped for
+  // them.
   void compare_database(std::uint32_t database) {
     database_ = database;
     const std::uint32_t target = choice_.target_of(database);
@@ -166,7 +168,8 @@ class Comparison {
     return server.reader.read(key, environment_.unix_ms());
   }
 
-  // This also reads the keys that are too large for DUMP.
+  // Rechecks keys that seemed to differ. Unlike the first pass, it can read keys too large for
+  // DUMP.
   void look_again(Server& master, Server& shard, Words keys) {
     constexpr int kLooksMax = 5;
     const auto summary_of = [&](const DumpedKey& key) {
@@ -234,7 +237,8 @@ class Comparison {
     if (differences_ == kListedMax) environment_.print("further differences are only counted\n");
   }
 
-  // Before Redis 7, replicas get times to live, which they count from their arrival.
+  // Describes how the keys differ, or returns "". Expiries may differ by 2 s for a source older
+  // than Redis 7, which replicates relative TTLs that count from their arrival.
   std::string differ(const Server& master, const std::string& key, const DumpedKey& original,
                      const DumpedKey& copy) {
     const auto [text, last_digit_at] =

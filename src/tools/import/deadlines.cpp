@@ -21,7 +21,7 @@ struct TimeForm {
   std::uint64_t unit_ms;
   bool is_relative;
 };
-// The third word of these commands is a time. Those for fields have an "h" before these names.
+// The third word of these commands is a time. Their variants for hash fields have the prefix "h".
 constexpr std::array<TimeForm, 7> kTimeCommands{{{"pexpireat", 1, false},
                                                  {"expireat", 1000, false},
                                                  {"pexpire", 1, true},
@@ -60,10 +60,12 @@ bool has_option(Args options, std::string_view name) {
   return std::ranges::any_of(options, [&](auto word) { return same_word(word, name); });
 }
 
-// Returns nullopt for a time that is too late to be shifted, and too early to look shifted.
+// Returns the deadline `ms` shifted into the far future, or nullopt if it needs no change: it is
+// beyond the shiftable range, and can't be mistaken for a shifted deadline.
 std::optional<std::uint64_t> shifted(std::uint64_t ms, const kv::DeadlineShift& shift) {
   if (ms < shift.range_ms) return ms + shift.added_ms;
-  // This time is thousands of years away, and becomes the first one that does not look shifted.
+  // `ms` is thousands of years away. If it looks like a shifted deadline, move it just past that
+  // range, so that IMPORT RELEASE does not shift it back.
   return shift.is_held(ms) ? std::optional(shift.added_ms + shift.range_ms) : std::nullopt;
 }
 
@@ -142,7 +144,7 @@ void HeldDeadlines::hold_in_payload(std::size_t at, std::optional<unsigned> vers
   if (!kv::rdb::has_field_expiries(static_cast<unsigned char>(payload[0]))) return;
   const auto entry = version ? kv::load_rdb_value({}, payload, *version, kBytesMax)
                              : kv::load_dump({}, payload, kBytesMax);
-  if (!entry) return;  // the cluster will refuse it too
+  if (!entry) return;  // the cluster will reject the malformed payload
   auto& hash = *kv::find_in<collection::Hash>(entry->edit());
   const collection::Hash old = hash.clone();
   old.visit(0, old.count(), [&](const collection::Hash::Field& field) {
@@ -165,7 +167,8 @@ void HeldDeadlines::hold_restored_keys() {
   }
 }
 
-// A deadline goes along when its value gets another name or database.
+// Records the destination keys of RENAME, COPY, MOVE and scripts, and tracks SWAPDB, because a
+// shifted deadline moves with its value.
 void HeldDeadlines::note_copies(const kv::Call& call) {
   const std::string_view name = call.row->name;
   const Args args = call.args;

@@ -22,17 +22,20 @@ struct DeadlineArgument {
 // REQUIRES: the call is valid.
 std::optional<DeadlineArgument> find_deadline(const kv::Call& call);
 
-// Keeps keys and fields from expiring before the input has ended, because a later command may
-// prolong their lives. The cluster may serve other clients, so its clock can't be stopped. Instead,
-// this class moves each deadline into the far future (see kv::DeadlineShift), and notes the key.
+// Keeps keys and hash fields from expiring before the input has ended, because a later command may
+// extend their TTL. The cluster may serve other clients, so its clock can't be stopped. Instead,
+// this class "holds" each deadline: it shifts it into the far future (see kv::DeadlineShift), and
+// records the key for release().
 class HeldDeadlines : public Destination {
  public:
   HeldDeadlines(Environment& environment, Destination& next, const Target& target)
       : environment_(environment), next_(next), can_hold_(target.takes_import_commands) {}
 
-  // Times to live are not held for a pipe, which may never end. Redis writes none to its files.
+  // Whether relative TTLs, such as EX 60, are shifted too. False for a pipe, which may never end.
+  // The files that Redis writes have only absolute times.
   bool holds_relative = true;
-  // In typed commands, GT and LT may refer to keys that the cluster had before.
+  // True for handwritten commands. Their EXPIRE … GT or LT is not shifted, because it may compare
+  // against the unshifted deadline of a key that the cluster already had.
   bool is_typed = false;
 
   void add(const Place& place, Args args) override;
@@ -40,11 +43,11 @@ class HeldDeadlines : public Destination {
   void release();
 
   bool has_held() const { return has_held_; }
-  // The deadlines that had passed, and that the cluster could not hold.
+  // The number of past deadlines that took effect at once, because they could not be shifted.
   std::uint64_t count_unheld() const { return unheld_; }
 
  private:
-  // Each replaces arguments in words_.
+  // The hold functions shift deadlines by replacing arguments in words_.
   void hold(const DeadlineArgument& deadline);
   void hold_in_payload(std::size_t at, std::optional<unsigned> version);
   void hold_restored_keys();
@@ -59,12 +62,13 @@ class HeldDeadlines : public Destination {
   bool has_held_ = false;
   std::uint64_t unheld_ = 0;
   std::uint32_t database_ = 0;
-  // SWAPDB exchanges keyspaces, so the notes name each by the database that had it first.
+  // Maps each database to the original number of its contents, which SWAPDB exchanges. `notes_`
+  // uses these original numbers.
   std::vector<std::uint32_t> keyspaces_;
-  std::string notes_;  // the latest ones; for each key: u32 keyspace, bytes key
+  std::string notes_;  // the latest keys to release, each as u32 keyspace, bytes key
   std::optional<File> older_notes_;
   std::vector<std::string_view> words_;  // the current command
-  std::deque<std::string> replaced_;     // the new ones among them
+  std::deque<std::string> replaced_;     // owns the replaced arguments in words_
 };
 
 }  // namespace holdfast::tools::importing

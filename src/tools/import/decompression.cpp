@@ -14,7 +14,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The result of one call of a library. Each codec below decodes a single frame.
+// The result of one call to a decompression library. Each codec below decodes a single frame.
 struct Decoded {
   std::size_t taken = 0;
   std::size_t written = 0;
@@ -115,7 +115,7 @@ struct Lz4 {
   LZ4F_dctx* context = nullptr;
 };
 
-// Reads frames one after the other, as the programs for these formats do.
+// Decodes concatenated frames, as the command-line tools for these formats do.
 template <class Codec>
 class Decompressor : public ByteSource {
  public:
@@ -158,7 +158,7 @@ std::unique_ptr<ByteSource> decompressed(Input& input) {
   if (input.starts_with("\xfd\x37zXZ")) return std::make_unique<Decompressor<Xz>>(input);
   if (input.starts_with("BZh")) return std::make_unique<Decompressor<Bzip2>>(input);
   if (input.starts_with("\x04\x22\x4d\x18")) return std::make_unique<Decompressor<Lz4>>(input);
-  // pzstd begins with a frame that is to be skipped.
+  // The second magic number is that of a skippable frame, with which pzstd's output begins.
   if (input.starts_with("\x28\xb5\x2f\xfd") || input.starts_with("\x50\x2a\x4d\x18")) {
     return std::make_unique<Decompressor<Zstd>>(input);
   }

@@ -21,7 +21,7 @@ namespace holdfast::tools::importing {
 
 using kv::Args;
 
-// The input ends in the middle of something.
+// The input ends in the middle of a command, transaction, snapshot or compressed frame.
 struct TruncatedInput : Failure {
   using Failure::Failure;
 };
@@ -31,7 +31,7 @@ struct DamagedInput : Failure {
   using Failure::Failure;
 };
 
-// Returns nullopt if the word is no number of a database below `count`.
+// Parses a database number. Returns nullopt unless it is below `count`.
 inline std::optional<std::uint32_t> database_named(std::string_view word,
                                                    std::uint32_t count = kv::kDatabasesMax) {
   const auto database = kv::parse_database(word, count);
@@ -40,13 +40,13 @@ inline std::optional<std::uint32_t> database_named(std::string_view word,
 
 // A position in the input.
 struct Place {
-  std::string_view file = {};  // empty if there is only one
-  std::uint64_t number = 0;    // of the command, from one; zero in a snapshot
+  std::string_view file = {};  // empty if the input is a single file
+  std::uint64_t number = 0;    // the command's number, starting at 1; zero in a snapshot
   std::uint64_t offset = 0;
-  std::uint32_t count = 0;    // of the input's commands and keys that end here
-  bool may_keep_key = false;  // the command of --only-missing that does nothing if its key exists
+  std::uint32_t count = 0;    // how many commands or keys of the input this command completes
+  bool may_keep_key = false;  // for --only-missing: the command is a no-op if its key exists
 
-  // The same place for a command that the import adds by itself.
+  // Returns this position with a `count` of zero, for a command that the import generates itself.
   Place uncounted() const { return {file, number, offset}; }
   Place keeping_key() const { return {file, number, offset, count, true}; }
   std::string text() const {
@@ -68,8 +68,8 @@ inline Origin origin_of_redis(std::string_view version) {
 inline constexpr const char* kHowToLeaveOut =
     ". --leave-out-unsupported goes on without it; --skip-unsupported also skips writes that fail";
 
-// Is told about data that Holdfast can't store. Returns true if the import goes on without it.
-// If it returns false, a command is sent as it is, so that the cluster refuses it.
+// A callback for data that Holdfast can't store. It returns true to skip the data and continue. If
+// it returns false for a command, the command is sent unchanged, so that the cluster rejects it.
 using LeaveOut = std::function<bool(const Place&, const std::string& what)>;
 
 // Takes the commands of an import in their order. MULTI is always followed by its EXEC.
@@ -87,7 +87,8 @@ class Destination {
 struct Target {
   std::size_t value_bytes_max = 64 << 20;
   std::uint32_t databases = kv::kDatabasesMax;
-  bool takes_import_commands = true;  // false under older rules, and if the user lacks the rights
+  // False if the cluster is too old for the IMPORT commands, or the user may not run them.
+  bool takes_import_commands = true;
 };
 
 }  // namespace holdfast::tools::importing

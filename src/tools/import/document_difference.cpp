@@ -13,7 +13,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The parser of RedisJSON can miss the nearest double by two steps.
+// Tolerates two ULPs, because RedisJSON's parser can miss the nearest double by that much.
 bool are_neighbours(double one, double other) {
   return std::nextafter(std::nextafter(one, other), other) == other;
 }
@@ -27,8 +27,8 @@ std::string step_to_member(const json::Value& member) {
   return step + "]";
 }
 
-// Visits the values in the order of the source's text. Each function returns false at a difference,
-// and leaves `path_` there.
+// Compares two documents in the order of the source's text. Each compare function returns false at
+// the first difference, and leaves its JSON path in `path_`.
 class DocumentComparison {
  public:
   explicit DocumentComparison(std::string_view source) : altered_(find_altered_numbers(source)) {}
@@ -88,7 +88,7 @@ class DocumentComparison {
   }
 
   std::vector<AlteredNumber> altered_;
-  std::size_t numbers_ = 0;  // of the source that were visited
+  std::size_t numbers_ = 0;  // how many of the source's numbers were visited
   std::string path_ = "$";
   std::string finding_ = "has another value";
   std::string last_digit_at_;

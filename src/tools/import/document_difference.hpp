@@ -7,7 +7,7 @@ namespace holdfast::tools::importing {
 
 // How a key of the source differs from that of the cluster.
 struct KeyDifference {
-  std::string text = {};  // continues a sentence that begins with the key; empty if there is none
+  std::string text = {};  // a phrase to follow the key's name; empty if the keys are equal
   // The path of the first double that differs only in its last digit, which `text` ignores.
   std::string last_digit_at = {};
 };

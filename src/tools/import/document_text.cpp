@@ -20,12 +20,13 @@ std::string significant_digits(std::string_view number) {
   return digits.erase(0, digits.find_first_not_of('0'));
 }
 
-// A number and its nearest double have the same exponent if they have the same digits.
+// Returns nullopt if storing the number preserves it. Comparing the significant digits is enough:
+// if they match those of the nearest double, so does the exponent.
 std::optional<AlteredNumber> alteration_of(std::string_view text, std::size_t position) {
   using Limits = std::numeric_limits<double>;
   if (text.size() <= Limits::digits10 && text.find_first_of("eE") == text.npos) return std::nullopt;
   const auto number = json::read_number(text);
-  if (!number) return std::nullopt;  // the document is refused
+  if (!number) return std::nullopt;  // the whole document is rejected elsewhere
   std::string stored;
   json::append_number(stored, *number);
   const std::string digits = significant_digits(text);

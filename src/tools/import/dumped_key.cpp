@@ -21,7 +21,8 @@ namespace {
 
 using collection::Direction;
 
-// Redis caches the estimate of a HyperLogLog in its string, and has two encodings for it.
+// HyperLogLogs are compared by their registers, because the string also contains a cached estimate,
+// and has two possible encodings.
 bool is_same_value(std::string_view one, std::string_view other) {
   if (one == other) return true;
   if (!kv::is_hyperloglog(one) || !kv::is_hyperloglog(other)) return false;
@@ -55,8 +56,8 @@ bool is_same_value(const collection::SortedSet& one, const collection::SortedSet
   return is_same;
 }
 
-// A server may still dump fields that have expired. An import changes expiries of fields that are
-// thousands of years away.
+// Ignores expired fields, which a server may still dump. Caps field expiries that are thousands of
+// years away, because an import may change them.
 bool is_same_value(const collection::Hash& one, const collection::Hash& other,
                    std::uint64_t now_ms) {
   using Field = collection::Hash::Field;
@@ -106,7 +107,7 @@ bool is_same_value(const collection::Stream& one, const collection::Stream& othe
   return bytes_of(one) == bytes_of(other);
 }
 
-// The bits per item are left out, because their last digit depends on a server's logarithm.
+// Ignores the bits per item, whose last digit depends on the server's implementation of log().
 bool is_same_value(const collection::Bloom& one, const collection::Bloom& other) {
   const auto facts_of = [](const collection::Bloom::Layer& layer) {
     return std::tuple(layer.size.capacity, layer.size.error_rate, layer.size.hashes,
@@ -210,7 +211,7 @@ KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,
   if (!source.error.empty()) return {"can't be read at the source: " + source.error};
   if (!cluster.error.empty()) return {"can't be read in the cluster: " + cluster.error};
   if (!source.payload || !cluster.payload) {
-    // The two sides don't let a key expire in the same instant.
+    // A key that is about to expire may be missing on one side, which has expired it earlier.
     constexpr std::uint64_t kSoonMs = 1000;
     const std::uint64_t expires_ms = std::max(source.expires_ms, cluster.expires_ms);
     if (expires_ms != 0 && expires_ms <= now_ms + kSoonMs) return {};

@@ -13,8 +13,8 @@ namespace holdfast::tools::importing {
 struct DumpedKey {
   std::optional<std::string> payload = {};  // nullopt: there is no such key
   std::uint64_t expires_ms = 0;             // Unix time; zero: never
-  std::string error = {};                   // why the server has not dumped it
-  bool is_too_large = false;                // for one reply, so KeyReader::read() can fetch it
+  std::string error = {};                   // the server's error reply, if any
+  bool is_too_large = false;                // too large for DUMP; use KeyReader::read()
 };
 
 // Fetches keys with DUMP, many at a time, but holds only one in memory.
@@ -38,9 +38,9 @@ class KeyReader {
   bool is_exact_ = false;
 };
 
-// Says how a key of the source differs from that of the cluster. The
-// expiries may differ by `tolerance_ms`. Encodings don't count, and neither does what Redis does
-// not send to its own replicas: the times and counts of deliveries, and idle consumers.
+// Describes how a key differs between the source and the cluster. Expiries may differ by
+// `tolerance_ms`. Ignores encodings, and the stream state that Redis does not replicate: delivery
+// times, delivery counts and idle consumers.
 KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,
                             std::uint64_t tolerance_ms, std::uint64_t now_ms);
 

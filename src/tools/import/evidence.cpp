@@ -8,7 +8,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The stream continues only the databases that the snapshot has brought.
+// A resumed import must choose the same databases, because only they were copied from the snapshot.
 void require_same_databases(const ImportRecord& record, const Options& options) {
   for (const ImportRecord::Master& master : record.masters) {
     if (master.databases.target == options.databases.target &&
@@ -32,17 +32,18 @@ bool has_fitting_master(const ImportRecord& record, const SourceView& source, co
 // Whether a snapshot of the master may replace what one shard has got of it.
 bool may_replace_copy(const Position& stored, const Source& source, const SourceInfo& about,
                       bool has_moved) {
-  // A copy has no known position before its first step, and under older rules. Only the first case
-  // is possible with several masters, of which some may well be empty.
+  // The position is unknown before a copy's first write, or if the cluster is too old to record it.
+  // Then reject an empty source, unless it is one of several masters: those may well be empty, and
+  // are never followed by such an old cluster.
   if (stored.id.empty()) return !about.is_empty || !source.slots().empty();
   if (about.has_passed(stored)) return true;
   if (stored.id == about.position().id) {
     if (!about.is_replica()) return false;
     throw LinkLost("the source is a replica that has not got as far as the cluster yet");
   }
-  // The applications go on with a replica that was promoted, even if it lacks the last writes.
-  // Unlike a server that has loaded a file, such a replica has a backlog from the old history,
-  // until new writes displace it.
+  // Accept a promoted replica even if it lacks the last writes, because the applications now use it
+  // too. Unlike a server restarted from a file, it has a backlog from before its replication id
+  // changed, until new writes displace that backlog.
   const bool was_replica = has_moved || about.info.number("repl_backlog_first_byte_offset") <
                                             about.info.number("second_repl_offset");
   return about.has_history(stored.id) && source.has_failovers() && was_replica;
@@ -139,12 +140,13 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
   const auto refusal = [&](const std::string& reason) {
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
-  // A saved fence gives away a source that has come back with another address and history.
+  // A source that an earlier switch-over has made read-only ("fenced") counts as known, even if it
+  // has restarted with a different address and replication id.
   const auto is_fenced = [](const auto& master) { return master.about.is_fenced == true; };
   if (record.has_followed(source) ||
       (remembers && std::ranges::any_of(source.masters, is_fenced))) {
-    // An empty cluster may only have run out of work. But somebody has ended a trial if the same
-    // process of the source takes writes again.
+    // After a switch-over, an empty cluster may still be in use, e.g. as a drained queue. So refill
+    // it only if the same source process accepts writes again, which shows that a trial was undone.
     const bool is_reopened =
         has_fitting_master(record, source, [](const auto& recorded, const SourceInfo& about) {
           return about.is_fenced == false && about.position().id == recorded.position.id;
@@ -173,7 +175,8 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
                       "Add --replace if that is what you want");
 }
 
-// During a copy, the other shards may still have the positions of the data that it replaces.
+// During a copy, only the home shard's record is checked, because the other shards may still report
+// the positions of the old data.
 void require_same_history(const ImportRecords& records, std::size_t master, bool is_cluster_empty,
                           const Source& source, const SourceInfo& about, bool has_moved) {
   const bool is_copying = records.front().masters.at(master).position.id.empty();

@@ -7,25 +7,26 @@
 #include "tools/import/source.hpp"
 #include "tools/import/target_shards.hpp"
 
-// Decides whether an import may delete the cluster's data. A supervisor may repeat a command line
-// at any time, so --replace counts only for a source that the cluster does not remember. All else
-// needs --start-over with the number of the cluster's last import, which a new one changes.
+// Decides whether an import may delete the cluster's data. A supervisor such as systemd may rerun a
+// command at any time, so --replace applies only to a source that is new to the cluster. Otherwise
+// the user must pass --start-over with the number of the last import. Each import changes that
+// number, so a rerun can't delete the data again.
 namespace holdfast::tools::importing {
 
 // One shard's reply to IMPORT STATUS.
 struct ImportRecord {
   struct Master {
     explicit Master(const Fields& status);
-    // Returns the position of the newest data that the shard has of this master, if that is known.
-    // During a copy, it has only a part of the data at this position.
+    // Returns the replication position of the newest data that the shard has from this master, if
+    // known. During a copy, this is the position of the partly loaded snapshot.
     const Position& newest() const { return position.id.empty() ? snapshot : position; }
 
     std::string name;  // see SourceView::names()
     Position position;
     std::uint32_t database;
-    // These two need has_memory.
+    // `snapshot` and `databases` are reported only if ImportRecord::has_memory is true.
     Position snapshot;
-    DatabaseChoice databases;  // its source is known only together with `snapshot`
+    DatabaseChoice databases;  // `databases.source` is valid only if `snapshot` is set
   };
 
   explicit ImportRecord(const Fields& status);
@@ -34,13 +35,13 @@ struct ImportRecord {
 
   bool is_active() const { return phase == "copying" || phase == "following"; }
   bool is_switched() const { return phase == "switched"; }
-  // Whether the last import came from this source, or from one with the same history.
+  // Whether the last import came from this source, judged by its URL or its replication id.
   bool is_of(const SourceView& source) const;
-  // The same for any import that the cluster remembers.
+  // Like is_of(), but also checks the URLs of earlier imports.
   bool has_followed(const SourceView& source) const;
   // Throws Failure unless the source's masters have the slots with which the import has begun.
   void require_same_masters(const SourceView& source) const;
-  // Throws Failure if a database is chosen that the import does not bring to the chosen place.
+  // Throws Failure unless the import copies the chosen source database to the chosen target.
   void require_covers(const DatabaseChoice& chosen) const;
   // Returns the sentence that tells how to delete the data and copy anew.
   std::string how_to_start_over() const;
@@ -49,17 +50,19 @@ struct ImportRecord {
   std::string url;  // empty if the cluster remembers no import
   std::uint64_t number;
   std::vector<Master> masters;  // at least one
-  // The rules in force have earlier_urls, IMPORT BEGIN … IF, and IMPORT STEP … SNAPSHOT.
+  // Whether the shard is new enough to remember past imports: it supports `earlier_urls`, IMPORT
+  // BEGIN … IF, and IMPORT STEP … SNAPSHOT.
   bool has_memory;
   Words earlier_urls;
 };
 
-// The records of all shards. That of the home shard comes first, and speaks for the store: this
-// shard begins an import last, and ends it first.
+// The records of all shards. The first is the home shard's (shard 1), which is authoritative for
+// the store, because that shard begins an import last and ends it first.
 using ImportRecords = std::vector<ImportRecord>;
-// It asks the home shard last, so no other record is newer.
+// Reads all shards' records. The home shard is asked last, so that its record is the newest.
 ImportRecords read_records(TargetShards& shards, Attempts attempts = {});
-// Whether the store has no keys and no functions, or with a target database, no keys in that.
+// Whether the store has no keys, indexes or functions. If a target database is chosen, only the
+// keys and indexes in that database count.
 bool is_store_empty(TargetShards& shards, const DatabaseChoice& databases, Attempts attempts = {});
 
 enum class Plan : std::uint8_t {
@@ -73,9 +76,9 @@ enum class Plan : std::uint8_t {
 Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const SourceView& source,
                  const Options& options);
 
-// Throws Failure unless a snapshot of a master may replace its copy in an active import. That is so
-// if it has all the writes that the shards have got. `has_moved` says that the source has named
-// another master since they got them.
+// Throws Failure unless a new snapshot of `master` may replace the data copied from it so far. The
+// master must have all writes that the shards have received. `has_moved` means that the source has
+// failed over to another server since those writes.
 void require_same_history(const ImportRecords& records, std::size_t master, bool is_cluster_empty,
                           const Source& source, const SourceInfo& about, bool has_moved);
 

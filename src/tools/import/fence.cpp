@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr const char* kLagSetting = "min-replicas-max-lag";  // zero turns the fence's setting off
+constexpr const char* kLagSetting = "min-replicas-max-lag";  // zero disables min-replicas-to-write
 constexpr const char* kSwitcherName = "holdfast-switch-over";
 constexpr Duration kSourceSilenceMax = 10s;
 
@@ -28,8 +28,8 @@ Fence::Fence(Environment& environment, Link link, const SourceInfo& about)
   }
 }
 
-// It skips the replies that an interruption has left unread, because no other connection may lift
-// the fence.
+// Sends a command and returns its reply, skipping replies that an interruption has left unread.
+// Reconnecting is not an option, because only this connection may lift the fence.
 resp::Value Fence::ask(const Words& words) {
   ++replies_due_;
   link_.send_command(words);
@@ -49,8 +49,9 @@ std::string Fence::setting(const std::string& name) {
   return Fields::of_pairs(demand({"CONFIG", "GET", name})).text(name);
 }
 
-// Returns false if others are connected and may stay. Each switch-over takes the name before it
-// looks for others, so of any two, at least one sees the other.
+// If other switch-overs are connected, kills their connections when `must` is set, and otherwise
+// returns false. Each sets its client name before CLIENT LIST, so of any two, at least one sees the
+// other.
 bool Fence::disconnect_others(bool must) {
   const std::string own = "id=" + text_in(ask({"CLIENT", "ID"}));
   ask({"CLIENT", "SETNAME", kSwitcherName});

@@ -8,16 +8,16 @@
 
 namespace holdfast::tools::importing {
 
-// Makes a server refuse all writes. A pause would end by itself, so the server is told to need more
-// replicas than it can have. Its keys still expire, and a sentinel sees no reason for a failover.
+// Makes a source server reject all writes. CLIENT PAUSE would time out, so the fence sets
+// min-replicas-to-write impossibly high. Keys still expire, and sentinels start no failover.
 //
-// A switch-over opens the cluster only behind a fence. So a fence may be lifted only if no other
-// switch-over relies on it, as in this schedule:
-//  1. A sets the fence, and loses the cluster.
+// A switch-over opens the cluster for writes only while the source is fenced. Two concurrent
+// switch-overs A and B must not leave both sides writable, like this:
+//  1. A sets the fence, and loses its connection to the cluster.
 //  2. B finds the fence, and opens the cluster.
 //  3. A gives up, and lifts the fence.
-// Therefore a switch-over sends all its commands over one connection, which is the only one with
-// its name, and never lifts a fence that it has found. In step 2, B waits for A, or disconnects it.
+// So a switch-over sends all commands over one connection, whose client name acts as a lock, and
+// never lifts a fence that it did not set. In step 2, B waits for A, or disconnects it.
 class Fence {
  public:
   // Throws Failure if the server can't be fenced.
@@ -31,10 +31,10 @@ class Fence {
   // Returns the end of the replication stream. Throws Failure if the server is a replica.
   Position position();
 
-  // From now on, writers are refused even during a pause.
+  // Sets the fence. From now on, writes fail at once, even during pause().
   void raise();
-  // Before Redis 7, scripts can write although replicas are missing. So such a server also becomes
-  // a replica of a port that can't exist. This disconnects the import, and therefore comes last.
+  // Before Redis 7, scripts ignore min-replicas-to-write. So stop_scripts() makes such a server a
+  // read-only replica of port 0. That disconnects the import, so it must come last.
   bool has_unchecked_scripts() const { return has_unchecked_scripts_; }
   void stop_scripts();
   // Writes the fence to the server's configuration file, if it has one.

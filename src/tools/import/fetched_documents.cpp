@@ -17,7 +17,8 @@ bool is_lasting_refusal(const std::string& error) {
   return code == resp::ErrorCode::kNoPermission || code == resp::ErrorCode::kUnknownCommand;
 }
 
-// The cluster stores the selected database by its own numbers; see OneDatabase::select().
+// Maps the selected database that the cluster has stored back to the source's numbering. This
+// reverses OneDatabase::select().
 std::uint32_t selected_at_source(const DatabaseChoice& choice, std::uint32_t selected) {
   if (!choice.source) return selected;
   if (selected == choice.target_of(*choice.source)) return *choice.source;
@@ -88,8 +89,8 @@ void FetchedDocuments::apply(const Place& place, Args command, const Change& cha
   } else if (change.is_withheld && change.fate == Fate::kIsVacant) {
     writer_.add_words(place, {"UNLINK", change.key});
   } else if (change.is_withheld) {
-    // The key only has to exist until the document is fetched for a later command. But readers
-    // should see what the client has written, if the command tells that.
+    // Write a placeholder: the key only has to exist until the document is fetched for a later
+    // command. If this command contains the whole document, use that instead of null, for readers.
     const bool is_whole = command.size() == 4 && kv::same_word(command[0], "json.set") &&
                           (command[2] == "$" || command[2] == ".") && json::to_compact(command[3]);
     writer_.add_words(place, {"JSON.SET", change.key, "$", is_whole ? command[3] : "null", "NX"});
@@ -125,7 +126,8 @@ void FetchedDocuments::fetch_first_changes() {
   for (Change* change : wanted) change->fetched.reset();
 }
 
-// The dump of a large collection that was renamed would hold the source up.
+// Removes the keys that are not JSON documents from `changes`, because a DUMP of a large renamed
+// collection would block the source.
 void FetchedDocuments::leave_other_types(std::vector<Change*>& changes) {
   for (const Change* change : changes) {
     if (!change->is_withheld) links_.queries.send_command({"TYPE", change->key});

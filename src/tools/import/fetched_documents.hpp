@@ -9,29 +9,28 @@
 
 namespace holdfast::tools::importing {
 
-// The JSON modules give the same command different meanings. So this stage withholds their
-// commands, and puts the source's present value of the key in the place of each. The value is a
-// part of the same write, so a stored position never lacks a document, and a later process can
-// resume there without knowing anything else.
+// Replaces each JSON command in a replication stream with the key's current value, fetched from the
+// source, because the JSON modules give the same command different meanings. The value is stored
+// atomically with the stream position, so a later run can resume from that position alone.
 class FetchedDocuments : public Destination {
  public:
-  // The connections to the master whose stream this is.
+  // The connections to the master that is being followed.
   struct Links {
     ReplicaLink& stream;
     Link& queries;
-    std::function<void()> while_waiting;  // it may throw LinkLost
+    std::function<void()> while_waiting;  // called while waiting; may throw LinkLost
   };
 
   // Whether the server lets its user fetch keys.
   static bool is_allowed(Link& server);
 
-  // Other commands go to `next`, and the values to `writer`. `begin` is the position of the stream.
-  // `foreseen` is raised to the offset of the latest write on which the writer's commands rely.
+  // Non-JSON commands go to `next`, and fetched values to `writer`. The stream starts at `begin`.
+  // `foreseen` is raised to the highest stream offset whose writes the fetched values may reflect.
   FetchedDocuments(Environment& environment, Links links, Destination& next, StoreWriter& writer,
                    const Target& target, const Options& options, const Position& begin,
                    std::uint64_t& foreseen);
 
-  // Must get all bytes that are taken from the stream, before add() gets their commands.
+  // Call this with all bytes taken from the stream, before passing their commands to add().
   void preview(std::string_view bytes);
   // Throws LinkLost, also in the middle of a write.
   void add(const Place& place, Args args) override;
@@ -52,8 +51,8 @@ class FetchedDocuments : public Destination {
   KeyReader reader_;
   ChangedKeys changes_;
   CommandReader lookahead_;
-  Position read_;            // up to which `lookahead_` has got the stream
-  std::uint64_t ahead_ = 0;  // so many of these bytes have not been taken yet
+  Position read_;            // how far `lookahead_` has read the stream
+  std::uint64_t ahead_ = 0;  // bytes read ahead that preview() has not seen yet
   std::uint64_t& foreseen_;
 };
 

@@ -18,14 +18,15 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The commands of a pipe that has nothing more after this time are sent.
+// If a pipe delivers nothing for this long, the buffered commands are sent to the cluster.
 constexpr int kPipeWaitMs = 2;
-// A longer argument is held in memory only after a pass has shown that its length is not damaged.
+// An argument above this size is buffered only after a first pass has shown that its length field
+// is not corrupt.
 constexpr std::size_t kSurveyedBytesMax = 32 << 20;
-// Redis takes no longer argument, unless its settings were changed.
+// Redis's default limit for the size of an argument (proto-max-bulk-len).
 constexpr std::size_t kRedisArgumentBytesMax = 512 << 20;
 
-// One pass over the bytes of a file, without their compression. It shows its progress.
+// One pass over a file, which decompresses it if necessary and shows the progress.
 class Pass : ByteSource {
  public:
   Pass(Environment& environment, const File& file, std::string activity)
@@ -40,7 +41,8 @@ class Pass : ByteSource {
 
   Input& input() { return plain_ ? *plain_ : stored_; }
   bool is_compressed() const { return plain_.has_value(); }
-  // Copies the rest of a pipe. REQUIRES: nothing was read from input() if it is compressed.
+  // Copies the rest of a pipe to a temporary file.
+  // REQUIRES: if the pipe is compressed, nothing was read from input().
   File spool() {
     File copy = File::temporary(environment_);
     for (std::string_view bytes; !(bytes = stored_.peek()).empty(); stored_.skip(bytes.size())) {
@@ -69,8 +71,8 @@ bool begins_like_append_only_file(Input& input) {
   return input.starts_with("*") || input.starts_with("#TS:");
 }
 
-// Redis ignores all that follows the snapshot in dump.rdb, such as the mark with
-// which the output of `redis-cli --rdb -` ends.
+// Returns whether commands follow the snapshot. Like Redis, it ignores other trailing bytes, such
+// as the end marker of `redis-cli --rdb -`. With `tells`, it warns about unexpected ones.
 bool has_commands_after(Environment& environment, const SnapshotReader& snapshot, Input& input,
                         bool tells) {
   const std::string_view rest = input.peek(2 * kSnapshotMarkBytes);
@@ -87,7 +89,7 @@ bool has_commands_after(Environment& environment, const SnapshotReader& snapshot
     environment.notice("the snapshot ends at offset " + std::to_string(input.offset()) +
                        ". The bytes after it are no commands, and are ignored, as Redis does");
   }
-  // A decompressor verifies its checksum at the end.
+  // Read to the end, so that a decompressor verifies its checksum.
   while (!input.peek().empty()) input.skip(input.peek().size());
   return false;
 }
@@ -107,7 +109,7 @@ void finish_commands(const Input& input, CommandReader& commands, bool needs_las
   }
 }
 
-// Reads the whole input if it is an ACL file or a redis.conf, and otherwise nothing.
+// Returns the users if the input is an ACL file or a redis.conf. Otherwise it consumes nothing.
 std::optional<UserRules> read_users(Environment& environment, Input& input,
                                     const Options& options) {
   constexpr std::size_t kFileBytesMax = 1 << 30;
@@ -132,7 +134,8 @@ struct Nowhere : Destination {
   void add(const Place& /*place*/, Args /*args*/) override {}
 };
 
-// Typed commands are executed up to a typing error, so this pass only looks for damage.
+// Checks handwritten commands for corruption. A syntax error does not fail this check, because the
+// commands before it must still be executed.
 void look_for_damage(Input& input, CommandFormat format) {
   if (input.starts_with(kByteOrderMark)) input.skip(kByteOrderMark.size());
   Nowhere nowhere;
@@ -177,13 +180,14 @@ void name_indexes_left_behind(Environment& environment, const SnapshotReader& sn
                      "FT.ALIASADD; their documents are imported");
 }
 
-// The first pass over the files.
+// The first pass over the files, which checks that they can be imported, and writes nothing.
 class Survey : Destination {
  public:
   Survey(Environment& environment, const Target& target, const Options& options)
       : environment_(environment), target_(target), options_(options) {}
 
-  // Surveys a file of Redis, of which `input` is the beginning. In rare cases it reads it again.
+  // Checks an RDB or append-only file; `input` is at its start. The file is read again if it has
+  // very large arguments, or is a snapshot without a checksum.
   void check(const File& file, Input& input, std::string_view name) {
     const std::uint64_t unsupported_before = unsupported_;
     if (!read(input, name, kSurveyedBytesMax) && unsupported_ == unsupported_before) {
@@ -281,21 +285,23 @@ class FileImport {
  private:
   void send_file(const InputFile& file, StoreImporter& importer, Translator& translator,
                  RepeatedDocuments& documents);
-  // The length of an argument in a pipe can't be verified before it is held in memory.
+  // Limits the argument size for pipes and handwritten input. A pipe has no first pass that could
+  // detect a corrupt length before the argument is buffered.
   CommandFormat format() const {
     if (!is_typed_ && !pipe_) return {};
     return {.may_be_typed = is_typed_,
             .argument_bytes_max = std::max(kRedisArgumentBytesMax, target_.value_bytes_max)};
   }
-  // Calls `read`, and names the file in its errors. Returns false if it is cut off and may be.
+  // Calls `read`, and adds the file's name to its errors. Returns false if the file is truncated
+  // and --allow-truncated permits that.
   bool read_whole(const InputFile& file, bool tells, const std::function<void()>& read) const;
 
   Environment& environment_;
   std::vector<InputFile> files_;
   const Target& target_;
   const Options& options_;
-  std::optional<Pass> pipe_;        // a pipe with commands, whose beginning was read
-  std::optional<UserRules> users_;  // the input has these instead of data
+  std::optional<Pass> pipe_;        // set if commands are streamed from a pipe
+  std::optional<UserRules> users_;  // set if the input has users instead of data
   bool is_typed_ = false;
   bool has_commands_ = true;
 };
@@ -361,7 +367,7 @@ void FileImport::send_file(const InputFile& file, StoreImporter& importer, Trans
                            RepeatedDocuments& documents) {
   std::optional<Pass> own;
   Input& input = (pipe_ ? *pipe_ : own.emplace(environment_, file.file, "importing")).input();
-  // Redis reads the commands of each file with a new client.
+  // Each file's commands start in database 0, because Redis loads each file with a new client.
   const auto select_first = [&] { translator.add_words({}, {"SELECT", "0"}); };
   if (&file != &files_.front()) select_first();
   if (file.name.empty() && input.peek().empty()) environment_.notice("the input is empty");
@@ -394,14 +400,14 @@ int FileImport::send(Cluster& cluster) {
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
-  // A snapshot alone writes each key only once, so its keys may expire at once.
+  // Without commands, no later write can extend a key's TTL, so deadlines need not be held back.
   Destination& direct = has_commands_ ? static_cast<Destination&>(held) : importer;
   OnlyMissing missing(held, environment_.random(), importer.has_several_shards());
   Translator translator(environment_, options_.only_missing ? missing : direct, target_,
                         leave_out_if_allowed(environment_, options_),
                         OneDatabase(options_.databases));
   RepeatedDocuments documents(environment_, translator);
-  if (is_typed_) documents.origin = Origin::kRedis8;  // whose meanings Holdfast has
+  if (is_typed_) documents.origin = Origin::kRedis8;  // Holdfast has Redis 8's JSON semantics
   const auto release = [&](bool is_whole) {
     try {
       translator.flush();

@@ -12,7 +12,7 @@ namespace {
 
 struct FilterSetting {
   const char* name;
-  const char* argument;  // of the module
+  const char* argument;  // the setting's name as a module argument
   const char* option;
   double usual;
 };
@@ -48,8 +48,8 @@ FilterDefaults::FilterDefaults(Link& server) {
   }
 }
 
-// RedisBloom also replicates a BF.ADD that a full filter has refused. Unlike that command, BF.MADD
-// and BF.INSERT do not fail then.
+// BF.ADD always becomes BF.MADD or BF.INSERT, which do not fail on a full filter. This is needed
+// because RedisBloom replicates even a BF.ADD that a full filter has rejected.
 std::vector<std::string_view> FilterDefaults::spelled_out(Args args) const {
   std::vector<std::string_view> words(args.begin(), args.end());
   const auto is = [&](std::string_view name) {

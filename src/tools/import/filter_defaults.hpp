@@ -16,13 +16,13 @@ class FilterDefaults {
 
   // Returns a sentence for each setting.
   const Words& descriptions() const { return descriptions_; }
-  // Returns the command with which Holdfast gets the same filter as the source. It has views of
-  // `args` and of this object.
+  // Rewrites a BF.* command with explicit options, so that Holdfast creates the same filter as the
+  // source. The result points into `args` and this object.
   std::vector<std::string_view> spelled_out(Args args) const;
 
  private:
   Words descriptions_;
-  Words options_;  // of BF.INSERT
+  Words options_;  // the source's defaults, as options of BF.INSERT
 };
 
 }  // namespace holdfast::tools::importing

@@ -116,8 +116,9 @@ void OneDatabase::add_transfer(const Place& place, const kv::Call& call, Args ar
   next.add(place, words);
 }
 
-// For a command that belongs to no database. With a target, the cluster has the functions of other
-// applications too, so these are never flushed, and the source's replace those of their names.
+// Handles a command that is not tied to a database. With --target-database, other applications
+// share the cluster, so functions are never flushed, and only libraries of the same name are
+// replaced.
 void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args,
                              Destination& next) const {
   const std::string_view name = name_of(call);
@@ -132,8 +133,9 @@ void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args
   }
 }
 
-// One number stands for all other databases. No command is sent there, but a cluster that follows
-// stores the number, and so the next process knows whose commands come next.
+// Selects the target database, or a placeholder that stands for all skipped databases. Nothing is
+// written to the placeholder, but with --follow the cluster stores the selection, so a resumed
+// import knows whether to skip the next commands.
 void OneDatabase::select(const Place& place, bool is_ours, Destination& next) const {
   const std::uint32_t ours = target();
   const std::uint32_t other = ours == 0 ? 1 : 0;
@@ -223,7 +225,7 @@ bool LiveFeeds::is_feed(std::uint32_t database, std::string_view key, bool is_re
   return found->second;
 }
 
-// The cluster itself refuses a value of another type, or an expiry, for such a key.
+// A value of another type, or an expiry, for a feed's key is let through: the cluster rejects it.
 std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t database) {
   if (feeds_.empty()) return std::nullopt;
   const kv::Call call = kv::parse_call(args);
@@ -237,7 +239,7 @@ std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t d
     for (std::size_t at = head.size(); at + width <= args.size(); at += width) {
       const bool is_of_feed = is_feed(database, args[at], true);
       if (is_of_feed && (!restores || is_stream_payload(args[at + 2]))) continue;
-      // It gets a command of its own, so that the other keys do not share its refusal.
+      // A feed's key gets a separate command, so that its rejection does not fail the other keys.
       auto& words = is_of_feed ? commands.emplace_back(head.begin(), head.end()) : commands[0];
       for (const std::string_view word : args.subspan(at, width)) words.push_back(word);
     }
@@ -249,7 +251,8 @@ std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t d
   const bool replaces = renames || name == "xadd" || name == "xsetid" ||
                         (name == "restore" && is_stream_payload(args[3])) ||
                         (name == "import|append" && is_stream_payload(args[4]));
-  // The commands for consumer groups belong to the older copy only if that came before them.
+  // Other stream commands, such as XGROUP, are dropped only if the input has already tried to
+  // overwrite the stream, because then they belong to the older copy.
   const bool may_belong = name.starts_with('x') || name == "persist" || name == "import|xnack";
   if (at == 0 || !(replaces || may_belong)) return std::nullopt;
   const bool is_left_out = is_feed(target_database_of(call).value_or(database), args[at], replaces);

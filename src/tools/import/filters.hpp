@@ -15,31 +15,32 @@ namespace holdfast::tools::importing {
 // Returns the database to which MOVE or COPY … DB writes, or nullopt for any other command.
 std::optional<std::uint32_t> target_database_of(const kv::Call& call);
 
-// The databases that an import takes. Without `source`, it takes all.
+// Which source database to import, and into which database. If `source` is unset, all are imported.
 struct DatabaseChoice {
   std::optional<std::uint32_t> source = {};
   // With a target, the import leaves the cluster's other databases and functions alone.
   std::optional<std::uint32_t> target = {};
-  bool must_be_only = false;  // the user has named only the target, so no data may be left out
+  // Only --target-database was given, so data in a source database other than 0 is an error.
+  bool must_be_only = false;
 
   std::uint32_t target_of(std::uint32_t database) const { return target.value_or(database); }
   std::string text() const;  // for example "with --source-database 1"
-  // Says that the source has data in another database. Throws Failure with `must_be_only`.
+  // Call this when data of another database is skipped. Throws Failure if `must_be_only` is set.
   void leave_out_others() const;
 };
 
 // Keeps only the commands for the chosen database, and directs them to its target.
 class OneDatabase {
  public:
-  // `selected` is the cluster's database at the first command, if the input continues earlier ones.
+  // When a stream is resumed, `selected` is the selected database that the cluster has stored.
   explicit OneDatabase(DatabaseChoice choice = {}, std::optional<std::uint32_t> selected = {})
       : choice_(choice),
         is_selected_(!choice.source || (selected ? *selected == target() : choice.source == 0U)) {}
 
   // Must be called before the first command.
   void begin(Destination& next) const;
-  // Returns true if the command is to be passed on as it is. Otherwise this function gives its
-  // replacement to `next`, if it has one. Throws Failure if data comes from another database.
+  // Returns true if the caller should forward the command unchanged. Otherwise sends a replacement,
+  // if any, to `next`. Throws Failure if the command moves data in from another database.
   bool passes(const Place& place, Args args, Destination& next);
   bool is_selected() const { return is_selected_; }
 
@@ -53,17 +54,17 @@ class OneDatabase {
   bool is_selected_;
 };
 
-// Rebuilds only the keys that the cluster lacks. Its input rebuilds one key after the other, as an
-// export and the Translator do. A string gets SET … NX. Any other value is built under a temporary
-// name, and gets its own by RENAMENX. So the cluster decides once for each key.
+// Implements --only-missing: imports only the keys that the cluster lacks. The input must write one
+// key after the other, as an export and the Translator do. A string uses SET … NX. Any other value
+// is built under a temporary name and moved by RENAMENX, so each key is decided atomically.
 class OnlyMissing : public Destination {
  public:
-  // With `keeps_slots`, a temporary name has the slot of its key, as several shards need it.
+  // With `keeps_slots`, a temporary name hashes to the same slot as its key, which shards require.
   OnlyMissing(Destination& next, std::uint64_t random, bool keeps_slots);
 
-  // Throws Failure if the command is no part of the rebuilding of a key.
+  // Throws Failure if the command neither begins a new key nor continues the current one.
   void add(const Place& place, Args args) override;
-  // Ends the last key. If it may not be whole, it is left out.
+  // Finishes the current key. Drops it if its value may be incomplete.
   void end_key(bool is_whole = true);
 
  private:
@@ -72,14 +73,14 @@ class OnlyMissing : public Destination {
   Destination& next_;
   std::string prefix_;
   std::vector<std::uint32_t> tags_;  // for each slot, a number that hashes to it
-  std::string temporary_;            // the name for `key_`
-  std::optional<std::string> key_;   // that is being rebuilt
-  Place place_;                      // of its last command
+  std::string temporary_;            // the temporary name for `key_`
+  std::optional<std::string> key_;   // the key that is being built
+  Place place_;                      // the position of the last command for `key_`
   bool has_value_ = false;
-  bool may_end_ = false;  // its last command shows that the value is whole
+  bool may_end_ = false;  // the last command for `key_` shows that its value is complete
 };
 
-// Keeps an import from replacing the stream of a feed by an older copy.
+// Keeps an import from overwriting the stream of a change feed (FEED CREATE) with an older copy.
 class LiveFeeds {
  public:
   // Asks the cluster for its feeds.
@@ -90,11 +91,12 @@ class LiveFeeds {
   std::optional<Commands> replace(Args args, std::uint32_t database);
 
  private:
-  // Returns whether the key is the stream of a feed that the input replaces, now or earlier.
+  // Returns whether `key` is a feed's stream that the input tries to overwrite, either with this
+  // command (`is_replaced`) or with an earlier one.
   bool is_feed(std::uint32_t database, std::string_view key, bool is_replaced);
 
   Environment& environment_;
-  // The value says whether the input has tried to replace the stream.
+  // Maps each feed's database and key to whether the input has tried to overwrite its stream.
   std::map<std::pair<std::uint32_t, std::string>, bool> feeds_;
 };
 

@@ -12,7 +12,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The shard executes this only in the state of `record`. Under older rules it can't check that.
+// Builds IMPORT BEGIN. Its IF clause makes it fail unless the shard is still in the state of
+// `record`. Older clusters don't support that clause.
 Words import_begin_words(TargetShards& shards, std::size_t shard, const ImportRecord& record,
                          const SourceView& source, Plan plan, const Options& options) {
   Words words{"IMPORT", "BEGIN", source.url};
@@ -129,8 +130,8 @@ void FollowedImport::examine_both_sides() {
   }
 }
 
-// The home shard comes last. So while it is not in import mode, no shard has got a step, and a
-// repeated command makes the same plan.
+// Sends IMPORT BEGIN to all shards, the home shard (shard 1) last. So until the home shard is in
+// import mode, no shard has received data, and a rerun of the tool chooses the same Plan.
 void FollowedImport::begin() {
   for (;; environment_.pause(100ms)) {
     ImportRecords records = read_records(shards_, kUntilItServes);
@@ -208,7 +209,7 @@ int FollowedImport::finish_switch() {
   try {
     if (switch_) std::exchange(switch_, nullptr)->join();
   } catch (const LinkLost& lost) {
-    throw Failure(lost.what());  // so that it is not taken for a break in the stream
+    throw Failure(lost.what());  // a LinkLost would be mistaken for a broken stream
   }
   return switch_code_;
 }
@@ -231,7 +232,8 @@ void FollowedImport::tend_switch() {
   throw ImportEnded("the import was ended");
 }
 
-// A copy by SCAN can't be verified beforehand, so it never deletes anything.
+// The fallback for a source that rejects PSYNC, as hosted services do: a one-time copy with SCAN.
+// Such a copy can't be verified in advance, so it never deletes the cluster's data.
 int copy_hosted_server(Environment& environment, SourceView& source, TargetShards& shards,
                        const Options& options, const NoSnapshot& refusal, bool may_scan) {
   const resp::ErrorCode code = refusal.error().code;
@@ -239,8 +241,8 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
       code == resp::ErrorCode::kUnknownCommand || code == resp::ErrorCode::kNoPermission;
   Cluster& home = shards.home();
   if (is_hosted && may_scan) {
-    // The cluster must remember this source. Otherwise a repeat with --replace would take it for a
-    // new one as soon as it allows PSYNC.
+    // Record the source with an empty import. Otherwise, once the source allows PSYNC, a rerun with
+    // --replace would treat it as new and delete the cluster's data.
     const ImportRecord record(home);
     if (record.has_memory && !record.is_active()) {
       home.demand(import_begin_words(shards, 0, record, source, Plan::kFill, options));

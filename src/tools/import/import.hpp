@@ -12,30 +12,32 @@ namespace holdfast::tools::importing {
 
 struct Options {
   bool allows_truncated = false;
-  bool skips_unsupported = false;    // what Holdfast can't store is left out
+  bool skips_unsupported = false;    // skip data that Holdfast can't store
   bool skips_failed_writes = false;  // --follow goes on after a write that the cluster refuses
-  bool only_missing = false;         // the keys that the cluster has stay as they are
+  bool only_missing = false;         // don't overwrite keys that the cluster already has
   bool replaces = false;             // --follow may delete what the cluster has; see evidence.hpp
   std::uint64_t starts_over = 0;     // the number of the import whose data may be deleted
   bool copies_users = false;
   bool only_named_node = false;      // the other masters of a Redis Cluster are left out
-  std::string sentinel_master = {};  // it may be empty if the sentinel has only one
+  std::string sentinel_master = {};  // the master's name; optional if the sentinel has only one
   AddressMap address_map = {};
   DatabaseChoice databases = {};
-  std::optional<kv::IndexDefinitions> indexes = {};  // of the running source of the snapshots
+  // The search indexes to create, if the snapshots come from a running server that has listed them.
+  std::optional<kv::IndexDefinitions> indexes = {};
 };
 
-// Lists what Holdfast can't store if the user has chosen to skip it, and otherwise refuses it.
+// Returns a callback that logs and skips unsupported data if `options.skips_unsupported` is set,
+// and otherwise rejects it.
 LeaveOut leave_out_if_allowed(Environment& environment, const Options& options);
 
-// Imports the files in their order, and returns the exit code. The files that Redis writes are read
-// twice, so that a file that can't be imported changes nothing. Commands that are typed or come
-// from a pipe are sent as they come. An ACL file creates users.
+// Imports the files in order, and returns the exit code. RDB and append-only files are checked in a
+// first pass, so that a bad file changes nothing. Handwritten or piped commands are sent as they
+// are read. An ACL file creates users.
 int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options);
 
-// The two passes over a snapshot that a server has sent. The first one throws Failure if the
-// snapshot can't be imported. The second one ends with the SELECT for the replication stream.
+// The two passes over a snapshot from a server. check_snapshot() throws Failure if it can't be
+// imported. load_snapshot() ends by selecting the database in which the replication stream begins.
 void check_snapshot(Environment& environment, const File& file, Link& node, const Target& target,
                     const Options& options);
 void load_snapshot(Environment& environment, const File& file, Translator& translator,
@@ -53,9 +55,9 @@ int copy_server(Environment& environment, const Server& source, Cluster& cluster
 int follow(Environment& environment, const Server& source, Cluster& cluster, const Options& options,
            bool switches);
 
-// Makes the source refuse writes, waits until the cluster has all of them, and ends the import.
-// Another task or process must be following. With exit code 4 the source is left refusing writes,
-// because the cluster may take them; after any other failure it is as it was.
+// Makes the source reject writes, waits until the cluster has caught up, and ends the import.
+// Another task or process must be running follow(). Exit code 4 leaves the source read-only,
+// because the cluster may already accept writes. Any other failure leaves the source unchanged.
 int switch_over(Environment& environment, const Server& source, Cluster& cluster,
                 const Options& options = {});
 
@@ -66,22 +68,23 @@ int end_import(Environment& environment, Cluster& cluster);
 int compare(Environment& environment, const Server& source, Cluster& cluster,
             const Options& options = {});
 
-// The functions above share these.
+// The rest of this file is internal to the functions above.
 class TargetShards;
 struct ImportRecord;
 struct SourceInfo;
 struct SourceView;
-// Copies by SCAN and DUMP, for a source that sends no snapshot for this reason.
+// Copies with SCAN and DUMP. `reason` tells the user why the source sends no snapshot.
 int copy_by_scanning(Environment& environment, SourceView& source, Cluster& cluster,
                      const Options& options, const std::string& reason);
-// Throws Failure if this server can't be fenced so that its data stays as it is.
+// Throws Failure if a switch-over could not stop all writes to this server.
 void require_switchable(const SourceInfo& about);
 int switch_over(Environment& environment, const Server& source, TargetShards& shards,
                 const Options& options);
-// If the home shard has been switched over, this switches the others. Returns its record.
+// If the home shard has switched over, switches the other shards too. Returns the home shard's
+// record.
 ImportRecord open_remaining_shards(TargetShards& shards);
-// Answers a command that is repeated after the end of the import. It changes no data, and succeeds
-// if the cluster has been switched over from this source, which still takes no writes.
+// Handles a rerun of the tool after the import has ended, without changing data. Succeeds if the
+// cluster was switched over from this source, and the source still rejects writes.
 int confirm_switch_over(Environment& environment, const Server& source, TargetShards& shards,
                         const Options& options);
 

@@ -160,7 +160,8 @@ bool Importer::is_repeated_definition(const kv::Call& call) {
   return has_same_index(pipeline_.cluster(), selected_.number.value_or(0), call.args);
 }
 
-// No key may be written to another database because a SELECT has failed.
+// Verifies that the selected database exists. Otherwise a failed SELECT in the pipeline would send
+// the following keys to the wrong database.
 void Importer::check_database() {
   if (selected_.number && *selected_.number <= selected_.highest) return;
   flush();
@@ -183,16 +184,17 @@ void Importer::greet(Cluster::Node& node) {
     node.link.demand({"SELECT", std::to_string(selected_.highest)});
     node.link.demand({"SELECT", "0"});
   }
-  // Under older rules, a transaction that reaches a limit is not undone.
+  // Don't batch writes in a session on an old cluster, which does not roll back a transaction that
+  // reaches a limit.
   if (session_.id.empty() && !kv::has(node.status.number("rules"), kv::feature::kImport)) {
     session_.is_possible = false;
   }
   if (session_.is_possible && session_.id.empty()) open_session(node.link);
-  // Without a session, another node could not go on, so a busy one gets more time.
+  // Without a session, the import can't fail over to another node, so allow a busy node more time.
   if (!session_.is_possible) node.link.notice_hangs(std::chrono::seconds(30), {});
 }
 
-// It tries each command that the steps need, because the user may lack the right to one.
+// Opens a session, and tries each command that batching needs, in case the user's ACL denies one.
 void Importer::open_session(Link& link) {
   const auto takes = [&](const Words& words) {
     resp::Value reply = link.call(words);
@@ -230,7 +232,8 @@ Words Importer::exec_command() {
   return {"ONCE", session_.id, request, "ACK", request, "EXEC"};
 }
 
-// Bare writes that the cluster has put off are sent again, unless a later one was executed.
+// Bare writes (sent without a transaction) that failed with a transient error are retried, unless a
+// later write was executed.
 Pipeline::Verdict Importer::settle(const Pipeline::Step& step, Pipeline::Writes writes) {
   if (!step.is_bare && !step.exec_error.empty()) return settle_refused(step, writes);
   const auto is_put_off = [&](const Pipeline::Write& write) {
@@ -243,7 +246,7 @@ Pipeline::Verdict Importer::settle(const Pipeline::Step& step, Pipeline::Writes 
   return {.done = writes.size(), .waits = writes.size() < step.writes};
 }
 
-// Nothing of the step was executed in this attempt.
+// Handles a step whose EXEC failed, so that this attempt has executed none of its writes.
 Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline::Writes writes) {
   using enum resp::ErrorCode;
   const resp::ErrorRow& cause = resp::cause_of_error(step.exec_error);
@@ -260,7 +263,7 @@ Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline:
     is_of_this_node |= command != nullptr && resp::classify_error(command->error).repeat ==
                                                  resp::ErrorRow::Repeat::kElsewhere;
   }
-  // Another node may have executed the earlier attempt.
+  // Retry with the same request number, because another node may have executed an earlier attempt.
   if (is_of_this_node && pipeline_.is_in_doubt()) return {.waits = true};
   ++session_.request;
   bool has_dropped = false;
@@ -269,7 +272,7 @@ Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline:
     has_dropped = write.is_dropped = true;
     if (write.commands.size() > 1) write.commands.back().error = step.exec_error;
   }
-  // A write that fails as a step of its own is sent bare, so that it gets its own error.
+  // If a step with a single write fails, resend it without a transaction to get its own error.
   session_.is_paused = !has_dropped && step.writes == 1;
   return {.halves = !has_dropped};
 }
@@ -287,7 +290,7 @@ void Importer::report(Pipeline::Writes writes) {
         report_error(command.place.text() + ": " + with_remedy(without_secrets(command.error)));
     }
   }
-  // All are named, because a second import would find that every key exists.
+  // List every skipped key now. A second import could not, because all keys exist by then.
   if (!kept.empty()) environment_.notice(kept);
 }
 

@@ -11,11 +11,12 @@
 
 namespace holdfast::tools::importing {
 
-// Adds commands to a cluster that serves other clients too. It counts their errors, and goes on.
+// Sends commands to a cluster that also serves other clients. It counts errors and continues.
 //
-// A session guards the steps; see docs/exactly-once.md. Writes that can't be a part of a step are
-// sent bare, and so are all writes of a user who may not use sessions. The import stops if the
-// connection breaks while a bare write to the data is under way.
+// Writes are batched into transactions (Pipeline::Step), and a session makes retries safe; see
+// docs/exactly-once.md. A write is sent "bare", without either, if no transaction may contain it or
+// the user may not use sessions. The import stops if the connection breaks while a bare write that
+// changes data is in flight.
 class Importer : public Destination, Pipeline::Guard {
  public:
   Importer(Environment& environment, Cluster& cluster)
@@ -59,15 +60,18 @@ class Importer : public Destination, Pipeline::Guard {
     std::string word = "0";
     Place place = {};
     std::optional<std::uint32_t> number = 0;
-    std::uint32_t highest = 0;  // the cluster has this one
+    std::uint32_t highest = 0;  // the highest database known to exist in the cluster
   } selected_;
   struct {
     std::string id = {};
     std::uint64_t request = 0;
     bool is_possible = true;
-    bool is_paused = false;  // while bare writes fail; each would need a step of its own
+    // While writes keep failing, they are sent without the session, because each would need its own
+    // transaction.
+    bool is_paused = false;
   } session_;
-  // The number of writes before the first one that has changed the state of the connection.
+  // The number of writes before the first AUTH, HELLO, RESET or WATCH. After such a command, the
+  // import can't continue on another connection.
   std::optional<std::uint64_t> tied_from_;
   std::uint64_t answered_ = 0;
   std::uint64_t errors_ = 0;

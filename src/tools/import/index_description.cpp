@@ -8,7 +8,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// FT.INFO's name for an option of FT.CREATE, and the value that it may show without the option.
+// A field of FT.INFO, the matching option of FT.CREATE, and the default that FT.INFO may show.
 struct DescribedOption {
   const char* field;
   const char* option;
@@ -22,7 +22,7 @@ constexpr auto kDescribedOptions = std::to_array<DescribedOption>({
     {"score_field", "SCORE_FIELD", "__score"},
     {"payload_field", "PAYLOAD_FIELD", "__payload"},
     {"indexes_all", "INDEXALL", "false"},
-    // The rest are those of valkey-search.
+    // The remaining fields are specific to valkey-search.
     {"language", "LANGUAGE", "english"},
     {"punctuation", "PUNCTUATION", R"(,.<>{}[]"':;!@#$%^&*()-+=~/\|?)"},
     {"min_stem_size", "MINSTEMSIZE", "4"},
@@ -37,7 +37,7 @@ void add_counted_option(const char* option, const client::Fields& from, const st
   for (const resp::Value& item : items) words.push_back(client::text_in(item));
 }
 
-// valkey-search also lists the stop words of an index that has the usual ones.
+// Detects the default stop words, which valkey-search lists even for an index without STOPWORDS.
 bool are_usual_stop_words(const resp::Value& list) {
   constexpr std::size_t kUsualCount = 33;
   const search::Tokenizer usual{search::Definition()};
@@ -50,12 +50,12 @@ bool are_usual_stop_words(const resp::Value& list) {
 
 struct DescribedAttribute {
   client::Fields head;   // the identifier, the name, the type and the algorithm
-  client::Words values;  // the options that have a value, each followed by it
+  client::Words values;  // alternating option names and values
   client::Words flags;
 };
 
-// The items are pairs, except for the flags of RediSearch. valkey-search gives each flag the value
-// 0 or 1, adds statistics, and nests the options of a vector.
+// Parses one attribute from FT.INFO. Its items are name-value pairs, except for RediSearch's flags.
+// valkey-search gives each flag the value 0 or 1, adds statistics, and nests a vector's options.
 void read_described_attribute(const resp::Value& reply, DescribedAttribute& attribute) {
   const auto& items = client::items_in(reply);
   for (std::size_t at = 0; at < items.size(); ++at) {

@@ -9,18 +9,17 @@
 
 namespace holdfast::tools::importing {
 
-// Old versions of RediSearch leave options out of FT.INFO: all of a vector before 2.8.10, and
-// CASESENSITIVE and UNF before 2.6.
+// Old versions of RediSearch omit options from FT.INFO: all options of vector fields before 2.8.10,
+// and CASESENSITIVE and UNF before 2.6.
 struct UnshownOptions {
-  // Returns a field that has them, if it is known from elsewhere.
+  // Looks a field up elsewhere, such as in the snapshot, to get its omitted options.
   std::function<std::optional<search::Field>(const std::string& index, const std::string& field)>
       find = {};
-  bool has_flags = false;  // the server is older than 2.6
+  bool has_flags = false;  // CASESENSITIVE and UNF are omitted too (before 2.6)
 };
 
-// Returns the FT.CREATE for the index that RediSearch or valkey-search describes with this reply to
-// FT.INFO in RESP2. The command also has the options that Holdfast lacks, so that its parser
-// refuses them by name.
+// Builds an FT.CREATE from `description`, a RESP2 reply to FT.INFO of RediSearch or valkey-search.
+// Options that Holdfast lacks are kept, so that its parser can name them in its error.
 client::Words creation_of_index(const std::string& name, const resp::Value& description,
                                 const UnshownOptions& unshown);
 

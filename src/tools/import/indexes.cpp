@@ -14,7 +14,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// Returns nullopt for an error, and notes it unless the server just has no search.
+// Returns nullopt on an error, and stores the error in `indexes.refusal` unless the server simply
+// lacks search commands.
 std::optional<resp::Value> ask_about_search(Link& server, const Words& words,
                                             ServerIndexes& indexes) {
   resp::Value reply = server.call(words);
@@ -41,7 +42,7 @@ void note_alias(std::uint32_t database, const std::string& alias, const std::str
     indexes.defined.put_alias({database, alias}, index);
 }
 
-// Returns false if the server does not answer as Holdfast does.
+// Returns false if the server rejects FT._DEFINITIONS, which only Holdfast has.
 bool ask_holdfast_for_indexes(Link& server, std::uint32_t database, ServerIndexes& indexes) {
   const auto commands = ask_about_search(server, {"FT._DEFINITIONS"}, indexes);
   if (!commands) return false;
@@ -58,8 +59,8 @@ bool ask_holdfast_for_indexes(Link& server, std::uint32_t database, ServerIndexe
   return true;
 }
 
-// Returns false if the server has no search, or refuses to tell. An index may be dropped between
-// the questions.
+// Returns false if the server has no search module or rejects the queries. An index that is dropped
+// between FT._LIST and FT.INFO is skipped.
 bool ask_module_for_indexes(Link& server, std::uint32_t database, const UnshownOptions& unshown,
                             ServerIndexes& indexes) {
   const auto names = ask_about_search(server, {"FT._LIST"}, indexes);
@@ -77,7 +78,7 @@ bool ask_module_for_indexes(Link& server, std::uint32_t database, const UnshownO
   return true;
 }
 
-// RediSearch has indexes only in database 0, but lists them in each.
+// Asks only about database 0. RediSearch has indexes only there, but lists them in every database.
 void ask_redis_for_indexes(Link& server, const Words& possible_aliases,
                            const UnshownOptions& unshown, ServerIndexes& indexes) {
   if (!ask_module_for_indexes(server, 0, unshown, indexes) || indexes.is_empty()) return;
@@ -89,14 +90,14 @@ void ask_redis_for_indexes(Link& server, const Words& possible_aliases,
   }
 }
 
-// Redis lists its stop words in an order of its own, and Valkey its fields.
+// Sorts the stop words and fields, because Redis reorders the former and Valkey the latter.
 Words comparable_words(search::Definition definition) {
   if (definition.stop_words) std::ranges::sort(*definition.stop_words);
   std::ranges::sort(definition.fields, {}, &search::Field::name);
   return search::words_of(definition);
 }
 
-// Maps the description of each index and alias to what must be equal.
+// Maps the display name of each index and alias to its normalized definition.
 std::map<std::string, Words> comparable_indexes(const kv::IndexDefinitions& indexes,
                                                 std::optional<std::uint32_t> as_database) {
   const auto describe = [&](const char* kind, const kv::IndexDefinitions::Name& name) {
@@ -118,7 +119,7 @@ ServerIndexes ask_for_indexes(Link& server, std::optional<std::uint32_t> databas
                               const Words& possible_aliases, UnshownOptions unshown) {
   constexpr std::uint64_t kFirstWithAllFlags = 20600;
   ServerIndexes indexes;
-  std::optional<Product> product;  // it is asked for if the server is not Holdfast
+  std::optional<Product> product;  // queried only if the server is not Holdfast
   const std::uint32_t end = database ? *database + 1 : kv::kDatabasesMax;
   for (std::uint32_t number = database.value_or(0); number < end; ++number) {
     if (server.call({"SELECT", std::to_string(number)}).is_error() && number != 0) break;
@@ -159,7 +160,7 @@ std::optional<kv::IndexDefinitions> indexes_to_import(Environment& environment, 
   }
   if (!indexes.has_all_aliases && names.empty())
     environment.notice("the aliases of search indexes are not copied; add them with FT.ALIASADD");
-  // A hosted server may hide FT._LIST, although its snapshot has indexes.
+  // Treat an empty list as unknown: a hosted server may hide FT._LIST although it has indexes.
   if (snapshot != nullptr && indexes.is_empty() && databases.source.value_or(0) == 0)
     return std::nullopt;
   return std::move(indexes.defined);
@@ -212,7 +213,7 @@ Words compare_indexes(Environment& environment, Link& source, Link& node,
   Words aliases;
   for (const auto& name : copied.defined.aliases() | std::views::keys)
     aliases.push_back(name.second);
-  // The options that the source does not show are taken to be those of the copy.
+  // Assume that options missing from the source's FT.INFO match those of the cluster's index.
   const auto find_field = [&](const std::string& index, const std::string& name) {
     const auto* found = copied.defined.find(databases.target_of(0), index);
     const auto at = found == nullptr ? std::nullopt : found->definition->find(name);

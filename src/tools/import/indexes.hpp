@@ -8,35 +8,35 @@
 #include "tools/import/index_description.hpp"
 #include "tools/import/input.hpp"
 
-// How the definitions of search indexes get from a running source into the cluster. Redis keeps
-// changing their format in snapshots, so the source is asked for them.
+// Copies the definitions of search indexes from a running source to the cluster. They are queried
+// from the server, because their format in snapshots keeps changing.
 namespace holdfast::tools::importing {
 
 struct ServerIndexes {
   kv::IndexDefinitions defined = {};
   Words unsupported = {};    // describes each index that Holdfast can't have
-  std::string refusal = {};  // the error of a server that does not tell
+  std::string refusal = {};  // the error, if the server refuses to list its indexes
   bool has_all_aliases = true;
 
   bool is_empty() const { return defined.empty() && unsupported.empty(); }
 };
 
-// Asks a server about one database, or about all. Redis can't list its aliases, so it is
-// asked whether these names are any. Afterwards, the link has selected database 0.
+// Queries the indexes of one database, or of all. Redis can't list aliases, so each name in
+// `possible_aliases` is probed. Leaves the connection in database 0.
 ServerIndexes ask_for_indexes(Link& server, std::optional<std::uint32_t> database,
                               const Words& possible_aliases = {}, UnshownOptions unshown = {});
 
-// Returns the indexes that an import must create, or nullopt if the source does not tell. The
-// snapshot may be null. Throws Failure for an unsupported index that may not be left out.
+// Returns the indexes that an import must create, or nullopt if the source does not list them.
+// `snapshot` may be null. Throws Failure for an unsupported index, unless `leave_out` skips it.
 std::optional<kv::IndexDefinitions> indexes_to_import(Environment& environment, Link& source,
                                                       const File* snapshot,
                                                       const DatabaseChoice& databases,
                                                       const LeaveOut& leave_out);
-// Sends the commands that create them. It begins and ends in database 0.
+// Sends the commands that create `indexes`. Database 0 is selected before and afterwards.
 void create_indexes(const std::optional<kv::IndexDefinitions>& indexes, Destination& next);
 
-// Sends the commands that turn the `present` indexes of the cluster into those that the source has,
-// except for their aliases. It selects databases by the cluster's numbers.
+// Sends the commands that change the cluster's indexes from `present` to `wanted`, ignoring
+// aliases. The SELECT commands use the cluster's database numbers, not the source's.
 void replace_indexes(const kv::IndexDefinitions& present, const kv::IndexDefinitions& wanted,
                      const DatabaseChoice& databases, Destination& next);
 

@@ -22,7 +22,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Redis writes a new manifest under a temporary name first.
+// Ignores "temp-" files, which Redis writes before it renames them to the real manifest.
 bool is_manifest_name(const fs::path& path) {
   return path.extension() == ".manifest" && !path.filename().string().starts_with("temp-");
 }
@@ -57,8 +57,8 @@ fs::path find_manifest(Environment& environment, const fs::path& folder) {
                 "as dump.rdb or appendonly.aof");
 }
 
-// A line has names and values: file NAME seq NUMBER type b|i|h. The types are the base, an
-// increment, and a file that a rewrite has made obsolete.
+// Each line of a manifest has the form "file NAME seq NUMBER type b|i|h". The types are base,
+// incremental, and history (made obsolete by a rewrite).
 std::vector<InputFile> open_listed_files(Environment& environment, const fs::path& manifest) {
   const auto bytes = read_small_file(manifest);
   if (!bytes) throw Failure(manifest.string() + ": " + bytes.error());
@@ -99,7 +99,7 @@ File File::open(Environment& environment, const std::string& path) {
   if (opened >= 0) file.named_.reset(::fdopen(opened, "r"));
   if (!file.named_) {
     const std::string cause = std::strerror(errno);
-    // A URL with a mistyped beginning is taken for a path, and may have a password before its '@'.
+    // The path may be a mistyped URL with a password, so hide everything before its '@'.
     const std::size_t at = path.rfind('@');
     const bool may_be_url = at != std::string::npos && !path.starts_with('/');
     throw Failure((may_be_url ? "…" + path.substr(at) : path) + ": " + cause +
@@ -107,7 +107,7 @@ File File::open(Environment& environment, const std::string& path) {
   }
   const int descriptor = ::fileno(file.named_.get());
   struct ::stat status {};
-  // The shell may have read a part of the standard input.
+  // A regular file counts as a pipe if it is a standard input that the shell has partly read.
   file.is_pipe_ = ::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode) ||
                   ::lseek(descriptor, 0, SEEK_CUR) != 0;
   if (!file.is_pipe_) file.size_ = static_cast<std::uint64_t>(status.st_size);
@@ -141,7 +141,7 @@ std::size_t File::read(std::uint64_t offset, std::span<char> bytes) const {
   }
 }
 
-// It bypasses the draft, which would sync the file.
+// Writes to the file directly, because SnapshotDraft::append() would sync it.
 void File::append(std::string_view bytes) {
   if (const auto done = spool_->file().write_at(size_, bytes); !done) {
     throw Failure("can't write a temporary file (" + done.error().message() +
@@ -190,7 +190,7 @@ bool Input::read_more() {
   const std::size_t size = source_->read(std::span(buffer_).subspan(kept));
   unread_ = {buffer_.data(), kept + size};
   end_.note(unread_.substr(kept));
-  if (size == 0) source_ = nullptr;  // a terminal would be read again after its end
+  if (size == 0) source_ = nullptr;  // never read after EOF: a terminal would block again
   return size > 0;
 }
 
@@ -246,7 +246,7 @@ void refuse_other_formats(Input& input) {
   }
   if (const std::string what = describe_container_or_part(head); !what.empty())
     throw Failure("the input is " + what);
-  // The first field of a snapshot follows a header of nine bytes.
+  // Detect a snapshot whose 9-byte header is corrupt, by the version field that follows the header.
   if (head.substr(std::min<std::size_t>(head.size(), 9)).starts_with('\xfa') &&
       head.substr(0, 32).contains("-ver") && !head.starts_with("REDIS0") &&
       !head.starts_with("VALKEY0")) {

@@ -65,7 +65,7 @@ class FileSource : public ByteSource {
 class Input {
  public:
   explicit Input(ByteSource& source) : source_(&source) {}
-  explicit Input(std::string_view bytes) : unread_(bytes) {}  // they must outlive the object
+  explicit Input(std::string_view bytes) : unread_(bytes) {}  // `bytes` must outlive this object
   Input(const Input&) = delete;
   Input& operator=(const Input&) = delete;
 
@@ -77,7 +77,7 @@ class Input {
   }
   // Reads no more than is needed for the answer, so it does not wait for a slow pipe.
   bool starts_with(std::string_view bytes);
-  // REQUIRES: peek() has returned so many bytes.
+  // REQUIRES: peek() has returned at least `size` bytes.
   void skip(std::size_t size) {
     unread_.remove_prefix(size);
     offset_ += size;
@@ -103,15 +103,14 @@ class Input {
   std::uint64_t checksum_offset_ = 0;  // checksum_ covers the bytes before it
 };
 
-// Returns the decompressed bytes of the input, or null if it does not begin like a file of gzip,
-// zstd, xz, bzip2 or lz4. The source throws TruncatedInput or DamagedInput if the input is not
-// sound.
+// Returns a source that decompresses `input`, or null if the input is not gzip, zstd, xz, bzip2 or
+// lz4. Reading from the source may throw TruncatedInput or DamagedInput.
 std::unique_ptr<ByteSource> decompressed(Input& input);
 
 struct InputFile {
-  std::string name;  // empty if it is the only one
+  std::string name;  // empty if the input is a single file
   File file;
-  bool is_named_rdb = false;  // so it must not be empty
+  bool is_named_rdb = false;  // a file named *.rdb counts as truncated if it is empty
 };
 
 // Opens a file, or the files of an append-only folder of Redis 7 in their order. `path` may name
@@ -119,9 +118,9 @@ struct InputFile {
 // running server may delete them. Throws Failure.
 std::vector<InputFile> open_input_files(Environment& environment, const std::string& path);
 
-// These take the first bytes of a file. The second one recognizes what no command takes: files
-// that contain others, and single files of an archive or a data folder. It returns the words after
-// "it is", with a remedy, or none.
+// Both take the first bytes of a file. describe_container_or_part() recognizes files that no tool
+// accepts: containers such as tar, and single files from an archive or a data directory. It returns
+// a description with advice, to follow "it is", or an empty string.
 bool begins_like_backup(std::string_view head);
 std::string describe_container_or_part(std::string_view head);
 

@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::size_t kTailBytes = 64;
 
-// A value may have such bytes by chance, so the text names a way to import a file that is cut.
+// A value may look like commands or a snapshot's end by chance, so the error also explains how to
+// import a file that really is truncated.
 [[noreturn]] void refuse_false_cut(std::uint64_t begin, std::string_view evidence) {
   throw Failure(fmt::format(
       "the input seems to be damaged, and not cut off: the data at offset {0} has no end, although "
@@ -46,8 +47,8 @@ void InputEnd::note_commands(std::string_view bytes, std::uint64_t offset) {
   }
 }
 
-// A snapshot ends with the byte 255 and a checksum. A checksum of zero can be read as further keys,
-// so that end counts even if it lies before `begin`.
+// A snapshot ends with the byte 255 and a checksum. An all-zero checksum may have been misparsed as
+// more keys, so in that case the end marker counts even if it lies before `begin`.
 bool InputEnd::has_end_of_snapshot(std::uint64_t begin) const {
   constexpr std::size_t kEndBytes = 9;
   const std::size_t hex_digits = tail_.size() - (tail_.find_last_not_of("0123456789abcdef") + 1);

@@ -7,15 +7,15 @@
 
 namespace holdfast::tools::importing {
 
-// Tells a cut from damage. A reader also runs into the end of a whole file if a length in it is too
-// large, but then the bytes that it has swallowed contain later commands, or the end of a snapshot.
+// Distinguishes a truncated input from a corrupt one. A corrupt length field also makes a reader
+// hit EOF, but then the bytes it has consumed contain later commands or the end of a snapshot.
 class InputEnd {
  public:
-  // Takes all bytes of the input in their order.
+  // Call this with all bytes of the input, in order.
   void note(std::string_view bytes);
 
-  // The input has ended within the key or the command that begins at the offset `begin`. These
-  // throw Failure unless that looks like a cut.
+  // Call these if the input has ended within the key or command that starts at offset `begin`. They
+  // throw Failure if that looks like corruption rather than truncation.
   void require_cut_snapshot(std::uint64_t begin) const;
   void require_cut_command(std::uint64_t begin) const;
 

@@ -14,7 +14,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// A setting on which applications rely. It is not worth a word if the source has the usual value.
+// A setting on which applications rely. A difference is not reported if the source has `usual`.
 struct ReliedSetting {
   const char* name;
   const char* usual;
@@ -28,13 +28,13 @@ constexpr auto kReliedSettings = std::to_array<ReliedSetting>({
     {"timeout", "0"},
 });
 
-// The answers of one side.
+// The users and settings of the source or of the cluster.
 struct Setup {
   explicit Setup(Link& server) : acl_list(server.call({"ACL", "LIST"})) {
     for (const ReliedSetting& setting : kReliedSettings) {
       if (const auto value = setting_of(server, setting.name)) settings[setting.name] = *value;
     }
-    // A cluster of Holdfast says that it is one, unless an option changes that.
+    // Holdfast reports cluster_enabled:1, unless it runs with --redis-mode standalone.
     is_standalone =
         Fields::of_info(server.call({"INFO", "cluster"})).text("cluster_enabled") == "0";
   }
@@ -108,7 +108,7 @@ Words replicas_in(const Fields& info) {
 
 }  // namespace
 
-// The nodes of a Redis Cluster don't share their users.
+// Merges the users of all masters, because each node of a Redis Cluster has its own.
 void copy_users(Environment& environment, SourceView& source, Cluster& cluster) {
   UserRules users;
   for (SourceView::Master& master : source.masters) {

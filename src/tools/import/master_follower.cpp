@@ -18,8 +18,8 @@ constexpr Duration kCacheCheckInterval = 5s;
 // By default, an idle server sends PING to its replicas every ten seconds.
 constexpr Duration kSourceSilenceUsual = 12s;
 
-// Spaces the attempts to attach to the source. Each snapshot makes the source fork, so the pause
-// after one doubles, until a connection has lasted.
+// The backoff for reconnecting to the source. Each snapshot makes the source fork, so attempts with
+// a snapshot back off much further. A stream that lasts a minute resets the backoff.
 class AttachPace {
  public:
   void note_snapshot() { has_forked_ = true; }
@@ -77,11 +77,11 @@ class MasterFollower {
   const Target& target_;
   const Options& options_;
   FollowBoard& board_;
-  std::optional<StoreWriter> writer_;  // once the cluster is in import mode
-  std::vector<std::uint64_t> owners_;  // the number that each shard has given to this process
+  std::optional<StoreWriter> writer_;  // set once the cluster is in import mode
+  std::vector<std::uint64_t> owners_;  // each shard's import number, from IMPORT BEGIN
   std::optional<Address> followed_;    // the server whose stream was applied last
-  // The cluster's documents may have the source's writes up to here. The id is empty as long as
-  // this process does not know how far an earlier one has read.
+  // JSON documents fetched from the source may reflect its writes up to this position, which can be
+  // ahead of the stored one. The id is empty while it is unknown how far an earlier run has read.
   Position foreseen_;
   AttachPace pace_;
   std::string last_trouble_;
@@ -103,7 +103,8 @@ Plan MasterFollower::await_begin(const SourceInfo& about) {
   }
 }
 
-// It waits for the cluster as long as that takes, so the source is left alone meanwhile.
+// Reads the shards' records, and throws if this process no longer owns the import. It blocks while
+// the cluster is down, so that no snapshot is requested from the source meanwhile.
 ImportRecords MasterFollower::read_own_records() {
   ImportRecords records = read_records(shards_, kUntilItServes);
   for (std::size_t shard = 0; shard < owners_.size(); ++shard) {
@@ -157,8 +158,9 @@ SourceInfo MasterFollower::check_source() {
   return about;
 }
 
-// PSYNC checks only the earliest position. After a failover, a shard that is ahead may have writes
-// that the new master lacks, and so may a fetched document. Then only a snapshot helps.
+// Returns the position for PSYNC, or an empty one if a new snapshot is needed. PSYNC validates only
+// the earliest shard's position. So this also checks that no other shard and no fetched document
+// has writes that the master lacks after a failover.
 Position MasterFollower::resumable_position(const SourceInfo& about) const {
   if (!has_begun()) return {};
   const std::vector<Position> positions = writer_->positions();
@@ -208,8 +210,9 @@ void MasterFollower::follow_one_connection() {
   apply_stream(replica, answer.position, about);
 }
 
-// The definitions are newer than the snapshot. The stream then repeats some changes, which does no
-// harm, because Redis sends them with conditions such as FT._CREATEIFNX.
+// Returns the options with the source's current index definitions, which are newer than the
+// snapshot. The stream may repeat some index changes, but Redis replicates them in idempotent forms
+// such as FT._CREATEIFNX.
 Options MasterFollower::with_indexes(const File& snapshot) {
   Options options = options_;
   Link link = source_.connect_again();
@@ -221,7 +224,7 @@ Options MasterFollower::with_indexes(const File& snapshot) {
 // The cluster keeps its old data until the new snapshot has been verified. Returns false if
 // another process has begun to copy meanwhile, so that this one must look at the source again.
 bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
-  // The server that has answered PSYNC may have replaced the one that was checked before.
+  // Check again: the source may have restarted or failed over between the last check and PSYNC.
   SourceInfo about = check_source();
   if (about.info.fields.empty()) {
     about.info.fields["master_replid"] = {resp::Value::Bulk{position.id}};
@@ -269,8 +272,8 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   Instant checked_at = begin;
   Instant heard_at = begin;
   for (Instant stepped_at = begin - 1s;; environment_.stop_if_interrupted()) {
-    // An empty step shows that this process and its source are alive, and tells it if the import
-    // has been ended.
+    // Send an empty write every second as a heartbeat. It shows the cluster that this process and
+    // its source are alive, and it fails if the import has been ended.
     if (environment_.now() - stepped_at >= 1s) {
       if (board_.is_switching || environment_.now() - heard_at < stretched(kSourceSilenceUsual)) {
         end_write(offset);
@@ -298,14 +301,14 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   }
 }
 
-// The cluster evicts nothing while it follows. But the switch-over would be refused, and the user
-// should not learn that only then.
+// Fails early if a cache is too full. The cluster evicts nothing while it follows, but the
+// switch-over would be rejected later.
 void MasterFollower::check_caches() {
   writer_->flush();
   try {
     for (Cluster& shard : shards_) require_room_in_caches(environment_, shard, kUntilItServes);
   } catch (const Failure&) {
-    read_own_records();  // the cache may evict because the import has ended meanwhile
+    read_own_records();  // throws if the import has ended, in which case eviction is fine
     throw;
   }
 }

@@ -11,7 +11,7 @@ namespace holdfast::tools::importing {
 
 inline constexpr Attempts kUntilItServes{.patience = Attempts::kForever};
 
-// The facts that the task of an import shares with those that follow its masters.
+// State shared between an import's main task and the tasks that each follow one master.
 class FollowBoard {
  public:
   struct Report {
@@ -44,8 +44,8 @@ class FollowBoard {
   std::optional<Begun> begun_;
 };
 
-// Copies one master, and applies its writes, through failures of both sides. `master` is its index
-// in the import. It returns only by an exception: ImportEnded if all went well.
+// Copies one master and then applies its writes, retrying when the source or the cluster fails.
+// `master` is its index in the import. Exits only by an exception: ImportEnded on success.
 [[noreturn]] void follow_master(Environment& environment, Source source, std::size_t master,
                                 TargetShards::Layout shards, const Target& target,
                                 const Options& options, FollowBoard& board);

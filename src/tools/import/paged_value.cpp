@@ -77,7 +77,7 @@ class PagedValue {
     document = std::move(*parsed);
   }
 
-  // A layer that is added meanwhile is left out.
+  // If the filter grows another layer during the read, that layer is omitted.
   void read(collection::Bloom& filter) {
     const auto chunk_at = [&](std::uint64_t iterator) {
       return text_in(item(server_.demand({"BF.SCANDUMP", key_, std::to_string(iterator)}), 1));
@@ -131,7 +131,8 @@ class PagedValue {
     } while (cursor != "0");
   }
 
-  // Passes the entries of the command "HEAD (last-id TAIL count" by ascending id.
+  // Pages through XRANGE or XPENDING, and passes each entry to `take` in id order. Each request
+  // consists of `head`, the exclusive start id, `tail` and the page size.
   void walk(const Words& head, const Words& tail,
             const std::function<void(StreamId, const resp::Value&)>& take) {
     for (StreamId last; last != collection::kHighestId;) {

@@ -7,12 +7,12 @@
 
 namespace holdfast::tools::importing {
 
-// Whether a node of Holdfast has refused a read because of its limit for replies or for work.
+// Whether a Holdfast node has rejected a read for exceeding its reply size limit or max-work-ms.
 bool is_too_large(const resp::Value& reply);
 
-// Reads a value that is too large for DUMP with many commands, and returns it as a payload of DUMP.
-// Returns nullopt if there is no such key. A value that changes meanwhile gives a mixture of its
-// versions. Throws Failure if the server refuses a command.
+// Reads a value page by page because it is too large for DUMP, and returns it as a DUMP payload, or
+// nullopt if the key does not exist. The read is not atomic, so concurrent writes may show in part.
+// Throws Failure if the server rejects a command.
 std::optional<std::string> dump_in_pages(Link& server, const std::string& key,
                                          std::uint64_t now_ms);
 

@@ -25,8 +25,8 @@ void take_result(Pipeline::Command* command, const resp::Value& result) {
       number != nullptr ? *number == 0 : std::holds_alternative<resp::Value::Null>(result.value);
 }
 
-// Gives the errors in a reply, also those in the results of EXEC, to their commands. Returns true
-// if the outcome is unknown.
+// Records a reply, or each result of EXEC, in the command that it belongs to. Returns true for an
+// error that leaves it unknown whether the request was executed.
 bool take_reply(Pipeline::Step& step, const resp::Value& reply) {
   const std::size_t at = step.answered++;
   Pipeline::Command* const command = step.sent[at];
@@ -68,7 +68,7 @@ void Pipeline::add(Write write) {
   if (uncut_.writes >= kStepWritesMax || uncut_.bytes >= kStepBytes) send(false);
 }
 
-// Each call of Cluster::run() lasts until a step is settled, so the patience begins anew then.
+// Each Cluster::run() call completes at most one step, so the timeout `patience_` applies per step.
 void Pipeline::send(bool is_all_due) {
   const auto is_due = [&] { return is_all_due ? !writes_.empty() : uncut_.writes > 0; };
   const auto advance = [&](Cluster::Node& node) {
@@ -122,7 +122,7 @@ void Pipeline::transmit(Link& link) {
   link.send(out);
 }
 
-// A step begins and ends in database 0, so the next one is right whether it is executed or not.
+// Each step begins and ends in database 0, so that a failed step can't affect the next one.
 void Pipeline::encode(Step& step, std::size_t first, std::string& out) {
   const Writes writes = writes_at(first, step.writes);
   std::uint32_t selected = 0;
@@ -174,7 +174,8 @@ void Pipeline::receive(Link& link) {
   if (verdict.waits) throw LinkLost(error, error);
 }
 
-// The cluster refuses the later steps that are closed, because it checks their order.
+// Cancels all remaining steps, so that their writes are batched again. Steps whose EXEC was already
+// sent need no DISCARD: the cluster rejects them as out of order.
 void Pipeline::take_back_steps(Link& link) {
   std::string out;
   for (Step& step : std::exchange(steps_, {})) {
@@ -186,7 +187,8 @@ void Pipeline::take_back_steps(Link& link) {
   link.send(out);
 }
 
-// The steps keep their writes, because a session recognizes only the same transaction.
+// Marks all steps as unsent, but keeps their boundaries, because a session recognizes a retry only
+// if the transaction is identical.
 void Pipeline::forget_connection() {
   is_in_doubt_ = !doubtful_writes().empty();
   for (Step& step : steps_) step = {.writes = step.writes, .is_bare = step.is_bare};

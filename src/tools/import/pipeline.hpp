@@ -10,13 +10,13 @@
 
 namespace holdfast::tools::importing {
 
-// Sends the writes of an import in their order, and each exactly once. A write is a command or a
-// transaction. The pipeline joins many writes to a step, which is one transaction. It keeps each
-// step until the cluster has confirmed it, and repeats it at another node if its node fails.
+// Sends the writes of an import in order, each exactly once. A Write is a command or a transaction.
+// The pipeline batches many writes into a Step, which is sent as one transaction. It keeps each
+// step until the cluster has acknowledged it, and retries it at another node after a failure.
 //
-// A Guard keeps a repeated step from being executed twice. If the cluster also checks the order of
-// the steps, several are under way. Otherwise only the commands of the next step are sent ahead,
-// and its EXEC waits until the step before it is confirmed.
+// A Guard keeps a retried step from being executed twice. If the cluster also checks the order of
+// the steps, several can be in flight. Otherwise only the next step's commands are sent ahead, and
+// its EXEC waits until the previous step is acknowledged.
 class Pipeline {
  public:
   struct Command {
@@ -25,7 +25,7 @@ class Pipeline {
     std::uint32_t database = 0;
     Role role = Role::kPlain;
     std::string request = {};
-    std::string error = {};    // of the latest attempt
+    std::string error = {};    // the error reply to the latest attempt, if any
     bool is_declined = false;  // the latest result is null or zero
   };
   struct Write {
@@ -34,9 +34,9 @@ class Pipeline {
     // The position in the source's stream, and its selected database, after this write.
     std::uint64_t offset = 0;
     std::uint32_t database = 0;
-    bool is_bare = false;       // it can't be a part of a step's transaction
-    bool changes_data = false;  // so it must not be executed twice
-    bool is_dropped = false;    // it is not sent any more
+    bool is_bare = false;       // must be sent outside a step's transaction
+    bool changes_data = false;  // if true, it must not be executed twice
+    bool is_dropped = false;    // has failed, and is omitted from retries
 
     void add(Command command, Args args);
   };
@@ -45,17 +45,17 @@ class Pipeline {
   struct Step {
     std::size_t writes = 0;
     bool is_bare = false;    // its writes are sent as they are, without a transaction and a guard
-    bool is_closed = false;  // all of it is sent, so it may be executed
+    bool is_closed = false;  // completely sent, so the cluster may have executed it
     std::vector<Command*> sent = {};  // null for the requests that the pipeline adds
     std::size_t answered = 0;
-    std::string passing_error = {};  // the first one of any request
-    std::string own_error = {};      // the first one of an added request, other than EXEC
+    std::string passing_error = {};  // the first transient error of any request
+    std::string own_error = {};      // the first error of a request the pipeline added, except EXEC
     std::string exec_error = {};
   };
   struct Verdict {
-    std::size_t done = 0;  // writes; all later ones are sent again
-    bool halves = false;   // in smaller steps, because they may reach a limit only together
-    bool waits = false;    // at another node, or later
+    std::size_t done = 0;  // the number of finished writes; the rest are retried
+    bool halves = false;   // retry in smaller steps, in case the batch has hit a limit
+    bool waits = false;    // retry at another node, or after a pause
   };
 
   class Guard {
@@ -70,7 +70,7 @@ class Pipeline {
     // `first` is the number of the step's first write, from one.
     virtual Words first_command(std::uint64_t /*first*/, Writes /*writes*/) { return {}; }
     virtual Words exec_command() { return {"EXEC"}; }
-    // The oldest step has all its replies. It may throw Failure.
+    // Called when the oldest step has all its replies, to decide what to retry. May throw Failure.
     virtual Verdict settle(const Step& step, Writes writes) = 0;
   };
 
@@ -80,15 +80,16 @@ class Pipeline {
         guard_(guard),
         patience_(patience) {}
 
-  // These three throw LinkLost if no step succeeds within the patience. They can go on after
-  // Interrupted. The first two wait while too much is unconfirmed, flush() until nothing is.
+  // add() and send_all() block while too many writes are unacknowledged; flush() blocks until none
+  // are. They throw LinkLost if no step succeeds within the timeout `patience`. The pipeline
+  // remains usable after Interrupted.
   void add(Write write);
   void send_all() { send(false); }
   void flush() { send(true); }
 
   // The pipeline's own connection, which others may use right after flush().
   Cluster& cluster() { return cluster_; }
-  std::uint64_t confirmed() const { return confirmed_; }  // writes
+  std::uint64_t confirmed() const { return confirmed_; }  // the number of acknowledged writes
   std::uint64_t confirmed_offset() const { return confirmed_offset_; }
   std::size_t unconfirmed() const { return writes_.size(); }
   // Whether an earlier attempt of the oldest step has got no answer, and so may have been executed.
@@ -114,14 +115,14 @@ class Pipeline {
   Duration patience_;
   std::uint64_t confirmed_ = 0;
   std::uint64_t confirmed_offset_ = 0;
-  std::deque<Write> writes_;  // that are not confirmed
-  std::deque<Step> steps_;    // with the first ones of these writes
+  std::deque<Write> writes_;  // all unacknowledged writes
+  std::deque<Step> steps_;    // the batches formed from the front of writes_
   struct {
     std::size_t writes = 0;
     std::size_t bytes = 0;
-  } uncut_;  // in no step yet
+  } uncut_;  // the writes that are not in a step yet
   std::size_t step_writes_max_ = kStepWritesMax;
-  std::size_t stale_replies_ = 0;  // to steps that were taken back
+  std::size_t stale_replies_ = 0;  // replies to cancelled steps, which must be skipped
   bool is_in_doubt_ = false;
   bool is_ordered_ = false;  // the cluster checks the order of the steps
 };

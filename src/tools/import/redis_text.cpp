@@ -34,7 +34,8 @@ std::vector<TextLine> text_lines(std::string_view bytes) {
   return lines;
 }
 
-// SAVE is the only command that has the name of a setting.
+// A line that begins with a command name ends the search. "save" is exempt, as the only name of
+// both a command and a setting.
 TextKind kind_of_text(std::string_view head) {
   constexpr std::string_view kUsualSettings =
       " aclfile appendonly bind daemonize dir include masterauth maxmemory port primaryauth "

@@ -11,7 +11,7 @@
 namespace holdfast::tools::importing {
 
 struct TextLine {
-  std::size_t number = 0;  // from one
+  std::size_t number = 0;  // starting at 1
   std::string text;        // without blanks at its ends
 
   std::string first_word() const;  // in lower case

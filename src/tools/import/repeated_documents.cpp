@@ -13,8 +13,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// Deletes values, but keeps the key and its expiry if they were the root's last ones. For that, the
-// document is put into an array meanwhile. The argument is a path without its "$".
+// A JSON.DEL that keeps the key and its expiry even if the root becomes empty. To do so, it
+// temporarily wraps the document in an array. ARGV[1] is the path without its "$".
 constexpr std::string_view kDeleteButKeepRoot = R"(
 local key, steps, call = KEYS[1], ARGV[1], redis.call
 local size = call('JSON.OBJLEN', key, '$')[1] or call('JSON.ARRLEN', key, '$')[1] or 0
@@ -23,7 +23,7 @@ call('JSON.SET', key, '$', '[' .. call('JSON.GET', key) .. ']')
 call('JSON.DEL', key, '$[0]' .. steps)
 return call('JSON.SET', key, '$', call('JSON.GET', key, '[0]')))";
 
-// Only a path with one step has the root as a parent.
+// Only a path with a single segment selects children of the root, and so can empty it.
 bool may_empty_root(const json::Path& path) {
   bool has_parent = false;
   const json::Document empty = json::Document::of("{}");
@@ -39,21 +39,24 @@ void RepeatedDocuments::add(const Place& place, Args args) {
   if (origin == Origin::kUnknown && has_documents_) note_expiry(args);
   if (origin == Origin::kRedis8 || !is_json_command(args)) return next_.add(place, args);
   has_documents_ = true;
-  // The modules disagree on what a filter matches. RedisJSON 2.4 also applies it to a number.
+  // Warn about a path with a filter, because the JSON modules disagree on what filters match.
+  // RedisJSON 2.4 even applies them to numbers.
   if (args.size() > 2 && args[2].contains("[?")) name_doubt(args);
   if ((is("json.del") || is("json.forget")) && args.size() == 3) return add_deletion(place, args);
   if (origin == Origin::kRedisStack) return next_.add(place, args);
   if (is("json.set") || is("json.mset")) return add_setting(place, args);
   if (is("json.arrtrim") && args.size() == 5) return add_trimming(place, args);
   if (args.size() > 3) name_rounding(args[1], args.subspan(3));
-  // Valkey also clears strings and booleans, and it makes an integer of a whole result.
+  // Warn, because Valkey's JSON.CLEAR also clears strings and booleans, and its arithmetic turns a
+  // result such as 3.0 into an integer.
   if (is("json.clear") || is("json.nummultby") ||
       (is("json.numincrby") && !parse_integer(args.back())))
     name_doubt(args);
   next_.add(place, args);
 }
 
-// Only Redis 8 deletes a key whose root has lost its last child.
+// Redis 8 and Holdfast delete a key whose root becomes empty. Other servers keep it, which a script
+// emulates.
 void RepeatedDocuments::add_deletion(const Place& place, Args args) {
   const auto path = json::Path::parse(args[2]);
   if (!path || !may_empty_root(*path)) return next_.add(place, args);
@@ -65,7 +68,8 @@ void RepeatedDocuments::add_deletion(const Place& place, Args args) {
   next_.add(place, args);
 }
 
-// Valkey removes the expiry with the old root, and adds members below wildcards and filters.
+// Handles JSON.SET and JSON.MSET. Unlike Holdfast, Valkey removes the expiry when the root is
+// replaced, and creates members below wildcards and filters.
 void RepeatedDocuments::add_setting(const Place& place, Args args) {
   next_.add(place, args);
   const std::size_t step = kv::same_word(args[0], "json.mset") ? 3 : args.size();
@@ -81,7 +85,7 @@ void RepeatedDocuments::add_setting(const Place& place, Args args) {
   }
 }
 
-// Valkey does not count negative positions from the end.
+// Rewrites JSON.ARRTRIM for Valkey, which does not count negative indexes from the end.
 void RepeatedDocuments::add_trimming(const Place& place, Args args) {
   if (!args[3].starts_with('-') && !args[4].starts_with('-')) return next_.add(place, args);
   if (origin == Origin::kUnknown) {

@@ -9,9 +9,9 @@
 
 namespace holdfast::tools::importing {
 
-// Repeats JSON commands when no server can be asked for their results, as with an append-only file.
-// Holdfast has the meanings of Redis 8. This stage gives a command the meaning of its origin where
-// it can, and otherwise names the key.
+// Replays JSON commands when the documents can't be fetched from a server, as with an append-only
+// file. Holdfast has the semantics of Redis 8. This stage rewrites a command to behave as on the
+// server that wrote it (`origin`). Where it can't, it warns that the key may differ.
 class RepeatedDocuments : public Destination {
  public:
   RepeatedDocuments(Environment& environment, Destination& next)
@@ -32,7 +32,7 @@ class RepeatedDocuments : public Destination {
   Environment& environment_;
   Destination& next_;
   bool has_documents_ = false;
-  std::set<std::size_t> expiring_;  // hashes of keys; only for an unknown origin
+  std::set<std::size_t> expiring_;  // hashes of the keys with an expiry, if `origin` is unknown
   std::set<std::string> named_;
 };
 

@@ -9,7 +9,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A server sends a line break every second while it prepares a snapshot, and later PING every ten.
+// A live server is never silent for this long: it sends a newline every second while it prepares a
+// snapshot, and afterwards a PING every ten seconds.
 constexpr auto kSilenceMax = 120s;
 constexpr auto kPollTime = 100ms;
 
@@ -60,8 +61,8 @@ std::string ReplicaLink::receive_line() {
   }
 }
 
-// A snapshot from a file has its size before it. One that is made on the way is announced with a
-// random mark, which also ends it.
+// A disk-based snapshot is preceded by its size. A diskless one is preceded by a random marker,
+// which is repeated at its end.
 File ReplicaLink::receive_snapshot() {
   const std::string line = receive_line();
   const std::string mark = line.starts_with("$EOF:") ? line.substr(5) : "";
@@ -91,8 +92,8 @@ void ReplicaLink::start(std::uint64_t offset) {
   receiver_ = environment_.spawn([this](Environment& own) { receive_stream(own); });
 }
 
-// After a snapshot with a mark, the server begins the stream only when it gets an acknowledgement,
-// and it ignores one that comes too early. So they are frequent until the first bytes arrive.
+// After a diskless snapshot, the server starts the stream only when it gets a REPLCONF ACK, and
+// ignores one that comes too early. So ACKs are sent frequently until the first bytes arrive.
 void ReplicaLink::receive_stream(Environment& own) {
   Duration pause = kPollTime;
   Instant sent_at = own.now() - pause;
@@ -111,7 +112,8 @@ void ReplicaLink::receive_stream(Environment& own) {
       link_.send_command({"REPLCONF", "ACK", std::to_string(sent)});
       sent_at = own.now();
     }
-    // A client of the source may be waiting for the next acknowledgement.
+    // Poll faster while an ACK is outstanding, because a client of the source may be waiting for
+    // it.
     buffer_ = link_.receive_bytes(sent < received_ ? 5ms : kPollTime);
   }
 }

@@ -12,13 +12,13 @@
 
 namespace holdfast::tools::importing {
 
-// The source lists the tool as a replica with this port. Nothing listens there, so a sentinel takes
-// this replica for down, and neither promotes it nor waits for it.
+// The source lists the tool as a replica with this port. Nothing listens there, so a sentinel
+// considers the replica down, and neither promotes it nor waits for it.
 inline constexpr const char* kAnnouncedPort = "1";
 
 // A place in the replication stream of a server.
 struct Position {
-  std::string id = {};  // empty: there is none
+  std::string id = {};  // the replication id; empty if there is no position
   std::uint64_t offset = 0;
 };
 
@@ -27,9 +27,9 @@ struct NoSnapshot : Failure {
   using Failure::Failure;
 };
 
-// The connection of a replica to a Redis server. The server drops a replica that does not read. So
-// a task of this class writes the replication stream to a temporary file, where it waits while
-// the snapshot is loaded or the cluster is down. The functions throw LinkLost.
+// A replica's connection to a Redis server. The server drops a replica that does not read, so a
+// background task buffers the replication stream in a temporary file while the snapshot is loaded
+// or the cluster is down. The functions throw LinkLost.
 class ReplicaLink {
  public:
   ReplicaLink(Environment& environment, Link source)
@@ -37,7 +37,7 @@ class ReplicaLink {
 
   struct Answer {
     bool sends_snapshot = false;
-    Position position = {};  // at which the stream begins
+    Position position = {};  // where the stream begins
   };
   // Sends PSYNC, and asks for all that comes after the position. Throws NoSnapshot if the server
   // refuses.
@@ -46,17 +46,17 @@ class ReplicaLink {
 
   // Begins to receive the stream, which starts at this offset.
   void start(std::uint64_t offset);
-  // Returns the next bytes of the stream, or none if there are none within this time. Throws only
-  // after all bytes that have arrived.
+  // Returns the next bytes of the stream, or "" after the timeout `time`. A lost connection throws
+  // only once all buffered bytes have been returned.
   std::string take(std::chrono::milliseconds time);
-  // The same, but it leaves the bytes for take(), and skips so many that it has returned before.
+  // Like take(), but consumes nothing, and starts `skipped` bytes further into the stream.
   std::string peek(std::uint64_t skipped, std::chrono::milliseconds time);
   // Tells the source that the cluster has stored the stream up to this offset.
   void acknowledge(std::uint64_t offset);
 
   struct Lag {
-    std::uint64_t bytes = 0;  // that have arrived, and are not acknowledged
-    Duration time = {};       // since the first of them arrived
+    std::uint64_t bytes = 0;  // received, but not yet acknowledged
+    Duration time = {};       // the age of the oldest unacknowledged byte
   };
   Lag lag();
 
@@ -67,21 +67,21 @@ class ReplicaLink {
   void store(Environment& own, std::string_view bytes);
 
   Environment& environment_;
-  // After start(), only the task uses these two.
+  // After start(), only the task `receiver_` uses link_ and buffer_.
   Link link_;
-  std::string buffer_;  // has arrived, and is not used yet
+  std::string buffer_;  // received bytes that are not processed yet
   std::atomic<std::uint64_t> acknowledged_ = 0;
 
   std::mutex mutex_;  // protects the members below
   File spool_ = File::temporary(environment_);
-  std::uint64_t taken_ = 0;  // bytes of the spool
+  std::uint64_t taken_ = 0;  // how many bytes of spool_ take() has returned
   struct Arrival {
     Instant at;
     std::uint64_t begin = 0;  // offsets in the stream
     std::uint64_t end = 0;
   };
-  std::deque<Arrival> arrivals_;  // that are not acknowledged completely
-  std::uint64_t received_ = 0;    // the offset
+  std::deque<Arrival> arrivals_;  // the received ranges that are not fully acknowledged
+  std::uint64_t received_ = 0;    // the stream offset after the last received byte
   std::unique_ptr<Task> receiver_;
 };
 

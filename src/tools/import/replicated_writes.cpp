@@ -42,7 +42,7 @@ void ReplicatedWrites::preview(std::string_view bytes) {
   if (fetched_) fetched_->preview(bytes);
 }
 
-// A server only watches its replicas with PING and REPLCONF, and sentinels each other with PUBLISH.
+// PING, REPLCONF and the sentinels' hello messages are dropped, because they only serve monitoring.
 void ReplicatedWrites::add(const Place& place, Args args) {
   const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
   const auto is_of = [&](std::string_view module) {
@@ -54,14 +54,15 @@ void ReplicatedWrites::add(const Place& place, Args args) {
   if (!is_of("bf.")) return next().add(place, args);
   if (!is_valkey) return next().add(place, filters_.spelled_out(args));
   if (!translator_.is_selected()) return;
-  // The command would create a filter that lacks the earlier items.
+  // Valkey's Bloom filters can't be imported. Replaying the command would create a filter that
+  // lacks the earlier items.
   const std::string what = "the Bloom filter " + in_quotes(args[1]) + ", which has Valkey's hashes";
   if (!leave_out_(place, what)) throw Failure("Holdfast can't store " + what + kHowToLeaveOut);
 }
 
-// valkey-search has its own defaults for FT.CREATE, and a private command in a cluster. So any of
-// its commands only says that the indexes have changed. Returns false if the source does not show
-// them.
+// Copies all index definitions from the source again. This replaces any valkey-search command,
+// because that module has other defaults for FT.CREATE, and a private command in cluster mode.
+// Returns false if the source does not list its indexes.
 bool ReplicatedWrites::copy_indexes() {
   if (!queries_) return false;
   const auto indexes =

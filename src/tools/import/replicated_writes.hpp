@@ -9,19 +9,19 @@
 
 namespace holdfast::tools::importing {
 
-// Takes the commands of one replication stream, and gives the writer those that have the same
-// effect in Holdfast. For the commands of modules, it asks the source.
+// Translates the commands of one replication stream into equivalent Holdfast commands for the
+// StoreWriter. For module commands, it queries the source.
 class ReplicatedWrites : public Destination {
  public:
   // REQUIRES: the writer has begun the stream.
   ReplicatedWrites(Environment& environment, Source& source, const SourceInfo& about,
                    StoreWriter& writer, const Target& target, const Options& options);
 
-  // Without this call, or if the source does not allow it, JSON commands are repeated as those of a
-  // file are. The arguments are those of FetchedDocuments.
+  // Enables FetchedDocuments, which explains the arguments. Without this call, or if the source
+  // denies DUMP, JSON commands are replayed through RepeatedDocuments.
   void fetch_documents(ReplicaLink& stream, const Position& begin, std::uint64_t& foreseen,
                        std::function<void()> while_waiting);
-  // Must get all bytes of the stream, before add() gets their commands.
+  // Call this with all bytes of the stream, before passing their commands to add().
   void preview(std::string_view bytes);
   // Throws LinkLost, also in the middle of a write.
   void add(const Place& place, Args args) override;

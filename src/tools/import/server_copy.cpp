@@ -10,7 +10,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The count of changes begins again when the server saves a snapshot.
+// Throws Failure if the source was written to since the INFO reply `before`. A save resets the
+// change counter, so after one, a count of zero proves nothing and causes a warning.
 void require_unchanged(Environment& environment, Link& source, const Fields& before) {
   constexpr const char* kChanges = "rdb_changes_since_last_save";
   const Fields after = Fields::of_info(source.call({"INFO", "persistence"}));
@@ -83,7 +84,8 @@ std::vector<std::uint32_t> databases_to_copy(Environment& environment, Link& sou
   return used;
 }
 
-// The old values would overwrite what clients have written since.
+// Rejects a copy from a source that the cluster has already taken over from, because its stale
+// values would overwrite what clients have written since.
 void refuse_after_following(TargetShards& shards, const SourceView& source,
                             std::optional<std::uint32_t> target) {
   const ImportRecord record(Fields::of_pairs(shards.home().call({"IMPORT", "STATUS"})));
@@ -98,8 +100,8 @@ void refuse_after_following(TargetShards& shards, const SourceView& source,
       record.how_to_start_over());
 }
 
-// A copy works like the import of a file, and programs rely on that to refresh a cluster. So it
-// can't be refused only because the cluster has keys.
+// Existing keys cause a warning rather than an error, because scripts repeat a copy to refresh a
+// cluster, as they do with the import of a file.
 void warn_of_replacing(Environment& environment, TargetShards& shards,
                        std::optional<std::uint32_t> target) {
   const std::string field = (target ? "db" + std::to_string(*target) : "") + ":keys=";
@@ -119,7 +121,7 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
   environment.notice(reason +
                      ", so its keys are copied with SCAN and DUMP. Its writers must "
                      "stop: what they write during or after the copy is missing here");
-  std::vector<std::pair<Link, Fields>> masters;  // each with its count of changes
+  std::vector<std::pair<Link, Fields>> masters;  // each with its INFO from before the copy
   for (SourceView::Master& master : source.masters) {
     Link from = master.source.connect();
     Fields before = Fields::of_info(from.call({"INFO", "persistence"}));

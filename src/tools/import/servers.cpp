@@ -16,7 +16,8 @@ namespace holdfast::tools::importing {
 
 namespace {
 
-// A node checks a command when it is queued in a transaction, so nothing needs to be executed.
+// Tests whether the node rejects a command with `code`, without executing it: the node validates
+// the command when it is queued after MULTI.
 bool refuses_with(resp::ErrorCode code, Link& node, const Words& words) {
   if (node.call({"MULTI"}).is_error()) return false;
   const resp::Value reply = node.call(words);
@@ -36,7 +37,7 @@ std::string_view option_behind(std::string_view error) {
   return code == kNoSuchDatabase ? "--databases" : "";
 }
 
-// A server that shows no list of its databases may still have keys.
+// Finds the non-empty databases with SELECT and DBSIZE, for a server whose INFO does not list them.
 std::vector<std::uint32_t> probe_databases(Link& link, const Doubt& doubt) {
   constexpr std::uint32_t kProbedMax = 1024;
   std::vector<std::uint32_t> numbers;
@@ -64,8 +65,8 @@ Fields cache_facts(Cluster& cluster, Attempts attempts = {}) {
   return Fields::of_info(cluster.call({"INFO", "caches", "memory"}, attempts));
 }
 
-// This follows replica::Evictor and DataLimit. A line of INFO CACHES ends with
-// ",budget=…,policy=…,keys=…,bytes=…".
+// Mirrors the thresholds of replica::Evictor and replica::DataLimit. `line` is from INFO CACHES,
+// and ends with ",budget=…,policy=…,keys=…,bytes=…".
 bool is_about_to_evict(const std::string& line, bool is_whole_store, const Fields& facts) {
   const auto number = [&](const std::string& name) {
     return parse_unsigned<std::uint64_t>(part_of_info(line, name)).value_or(0);
@@ -73,13 +74,13 @@ bool is_about_to_evict(const std::string& line, bool is_whole_store, const Field
   const std::uint64_t budget = number("budget");
   if (number("keys") == 0) return false;
   if (budget != 0 && !is_whole_store) return number("bytes") > budget - budget / 10;
-  // The whole store has no budget while the cluster follows a server.
+  // During --follow, a whole-store cache reports no budget, so derive the limit from maxmemory.
   const std::uint64_t limit =
       budget != 0 ? budget : replica::DataLimit::share_of(facts.number("maxmemory"));
   return limit > 0 && std::max(number("bytes"), facts.number("used_memory_data_estimate")) > limit;
 }
 
-// Returns the line of a cache that is about to evict, or an empty one.
+// Returns the INFO CACHES line of a cache that is about to evict, or an empty string.
 std::string find_full_cache(const Fields& facts) {
   for (std::size_t number = 0;; ++number) {
     std::string line = facts.text("cache" + std::to_string(number));
@@ -133,7 +134,8 @@ std::optional<std::string> setting_of(Link& link, const std::string& name) {
 std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial, const Doubt& doubt) {
   std::vector<std::uint32_t> numbers;
   const resp::Value info = link.call({"INFO", "keyspace"});
-  is_info_partial |= text_in(info).contains(":keys=0,");  // other shards may have keys there
+  // A database listed with no keys may have keys in other shards.
+  is_info_partial |= text_in(info).contains(":keys=0,");
   if (is_info_partial || !text_in(info).contains("# Keyspace")) return probe_databases(link, doubt);
   const Fields keyspace = Fields::of_info(info);
   for (const auto& [name, counts] : keyspace.fields) {
@@ -177,7 +179,7 @@ Link connect(Cluster& cluster) {
   return std::move(cluster.take_node().value().link);
 }
 
-// A new cluster puts its newest rules in force shortly after its first election.
+// Waits up to 5 s, because a new cluster enables its newest features only after its first election.
 bool has_feature(Environment& environment, Link& node, kv::Feature feature) {
   const auto end = environment.now() + stretched(std::chrono::seconds(5));
   for (;;) {
@@ -195,7 +197,8 @@ Target examine_target(Environment& environment, Link& node) {
   };
   if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
   target.databases = number_of("databases").value_or(target.databases);
-  // A user who may not write this key gets another error, and may still write the imported ones.
+  // Probe the permission for IMPORT with a dummy key. A denial of that key has a different error
+  // code and is ignored, because the user may still be allowed to write the imported keys.
   target.takes_import_commands = has_feature(environment, node, kv::feature::kImport) &&
                                  !refuses_with(resp::ErrorCode::kNoPermission, node,
                                                {"IMPORT", "RESTORE", "0", "key", "0", ""});
@@ -213,7 +216,7 @@ void check_limits(Link& node, const Target& target, const LargestParts& largest)
                kv::feature::kDocuments))
     throw Failure(
         "the input has JSON documents or Bloom filters. Upgrade all nodes to 0.5.0 first");
-  // A user who may not read settings has only the default of the limit.
+  // Skip this check if CONFIG GET is denied, because `value_bytes_max` is then only the default.
   if (largest.longest_value > target.value_bytes_max && setting_of(node, "proto-max-bulk-len")) {
     throw Failure(largest.place_of_longest_value + " has a value of " +
                   std::to_string(largest.longest_value) + " bytes, and the cluster takes " +

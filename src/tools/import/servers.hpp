@@ -11,7 +11,7 @@
 #include "tools/common/terminal.hpp"
 #include "tools/import/destination.hpp"
 
-// The questions that an import asks its source and the cluster.
+// Queries that an import sends to its source and to the cluster.
 namespace holdfast::tools::importing {
 
 using client::Server;
@@ -33,15 +33,16 @@ bool lacks_command(const resp::Value& reply);
 std::string part_of_info(const std::string& line, const std::string& name);
 // Returns nullopt if the server does not show the setting.
 std::optional<std::string> setting_of(Link& link, const std::string& name);
-// Returns those that have keys. `doubt` is told if the server may hide further ones.
+// databases_of() returns the non-empty databases. It calls `doubt` with a warning if the server may
+// be hiding more.
 using Doubt = std::function<void(const std::string&)>;
 std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial = false,
                                         const Doubt& doubt = {});
-// Whether the server has keys in this database, or without one, in any.
+// Whether the server has keys in `database`, or in any database if that is nullopt.
 bool has_keys(Link& link, std::optional<std::uint32_t> database);
-// Returns the sorted sources in a reply to FUNCTION DUMP, or none if it is an error.
+// Returns the sorted source texts of the libraries in a FUNCTION DUMP reply; none for an error.
 Words libraries_in(const resp::Value& reply);
-// Selects the database, and passes all its keys in groups. Some may come twice.
+// Selects the database, and passes all its keys to `take` in batches. A key may appear twice.
 void scan(Link& link, std::uint32_t database, const std::function<void(const Words& keys)>& take);
 
 // Tries each node once, and prefers the leader, which need not forward commands.
@@ -53,7 +54,7 @@ Target examine_target(Environment& environment, Link& node);
 // Throws Failure if the input has something above the node's limits.
 struct LargestParts;
 void check_limits(Link& node, const Target& target, const LargestParts& largest);
-// Adds the name of the setting to an error of the cluster that comes from a limit.
+// If `error` comes from one of the cluster's limits, appends the option that sets this limit.
 std::string with_remedy(const std::string& error);
 
 // Notices if a cluster with caches evicts keys during an import, because data is missing then.
@@ -62,13 +63,14 @@ class EvictionCheck {
   // Notes how many keys each node has evicted so far.
   EvictionCheck(Environment& environment, Cluster& cluster);
 
-  // Throws Failure if keys were evicted since then, or if a cache is so full that they will be. A
-  // cluster that follows a server evicts only after the switch-over. With caches, this call takes
-  // about a second, and asks all nodes. REQUIRES: the cluster has confirmed the writes.
+  // Throws Failure if keys were evicted since construction, or if a cache is so full that they will
+  // be. (With --follow, eviction starts only after the switch-over.) If the cluster has caches,
+  // this takes about a second and queries all nodes.
+  // REQUIRES: the cluster has acknowledged the writes.
   void check();
 
  private:
-  // Each node counts from its own start. A node that does not answer is left out.
+  // Returns each reachable node's number of evicted keys since that node started.
   std::map<std::string, std::uint64_t> count_evicted();
 
   Environment& environment_;
@@ -76,7 +78,8 @@ class EvictionCheck {
   std::map<std::string, std::uint64_t> before_;  // by address
 };
 
-// The part of that check for a cluster that follows. Unless a cache looks full, it costs one INFO.
+// Throws Failure if a cache is so full that it will evict after the switch-over. Costs a single
+// INFO unless a cache looks full.
 void require_room_in_caches(Environment& environment, Cluster& cluster, Attempts attempts);
 
 }  // namespace holdfast::tools::importing

@@ -28,7 +28,8 @@ void require_known_type(unsigned type, std::uint64_t offset) {
                 "than Redis up to 8.8 and Valkey up to 9.1");
 }
 
-// Redis reads -1 as no expiry, and any other time up to zero as one that has passed.
+// Converts an RDB expiry to StoredKey::expires_ms. As in Redis, -1 means no expiry, and any other
+// time up to zero has already passed.
 std::uint64_t expiry_of(std::int64_t ms) {
   return ms == -1 ? 0 : static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 1));
 }
@@ -42,7 +43,7 @@ std::optional<unsigned> snapshot_version(std::string_view header) {
 std::string describe_stored_indexes(RdbInput& in) {
   Words names;
   std::string text;                    // the last string
-  std::vector<std::uint64_t> numbers;  // that have followed it
+  std::vector<std::uint64_t> numbers;  // the numbers after `text`
   std::optional<std::uint64_t> count;
   for (auto field = kv::read_module_field(in); field != kv::ModuleField::kEnd;
        field = kv::read_module_field(in)) {
@@ -63,8 +64,9 @@ std::string describe_stored_indexes(RdbInput& in) {
   return fmt::format("the search indexes ({})", fmt::join(names, ", "));
 }
 
-// Modules such as RedisGraph write a count of zero into each snapshot. The first number of a record
-// only says whether it stands before or after the keys.
+// Returns whether a module's record has anything but zeros; modules such as RedisGraph write a zero
+// count into every snapshot. The first number is ignored: it only says whether the record comes
+// before or after the keys.
 bool has_module_content(RdbInput& in) {
   bool has_content = false;
   bool is_first = true;
@@ -126,10 +128,10 @@ void SnapshotReader::read_records(std::string_view file) {
       was_unnamed = false;
       continue;
     }
-    // The bytes after an unknown opcode need not be a key.
+    // Check the type first, because the bytes after an unknown opcode may not be a key name.
     require_known_type(opcode, key_.place.offset);
     key_.name = in_.string();
-    // A run of zeros reads as the empty key, again and again.
+    // Two empty key names in a row mean corruption: that is how a run of zero bytes parses.
     if (std::exchange(was_unnamed, key_.name.empty()) && key_.name.empty()) in_.fail();
     read_value(opcode);
   }

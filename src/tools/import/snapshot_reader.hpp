@@ -14,7 +14,7 @@ struct StoredKey {
   Place place = {};
   std::string name = {};
   std::uint64_t expires_ms = 0;  // Unix time; zero: never
-  unsigned version = 0;          // of the RDB format
+  unsigned version = 0;          // the RDB format version
 };
 
 // The parts of an input that come closest to the limits of a cluster.
@@ -23,7 +23,7 @@ struct LargestParts {
   std::uint64_t longest_value = 0;  // bytes of a string or an element
   std::string place_of_longest_value;
   std::uint64_t highest_database = 0;
-  bool has_documents = false;  // or Bloom filters
+  bool has_documents = false;  // the input has JSON documents or Bloom filters
 
   void note_key(std::string_view key) {
     if (key.size() > longest_key.size()) longest_key = key;
@@ -52,7 +52,8 @@ class SnapshotReader {
   SnapshotReader(Input& input, SnapshotSink* sink, const LeaveOut& leave_out,
                  LargestParts& largest);
 
-  // The keys of other databases are neither measured nor reported as unsupported.
+  // If set, keys of other databases are neither counted in LargestParts nor reported as
+  // unsupported.
   std::optional<std::uint32_t> only_database;
 
   // Reads up to the end of the checksum. REQUIRES: is_snapshot(input).
@@ -71,7 +72,7 @@ class SnapshotReader {
 
  private:
   void read_records(std::string_view file);
-  // Returns false if the byte is the type of a value.
+  // Returns false if `opcode` is not a known opcode, and so should be the type byte of a value.
   bool read_opcode(unsigned opcode);
   void read_auxiliary();
   void read_module_data();
@@ -86,8 +87,8 @@ class SnapshotReader {
   const LeaveOut& leave_out_;
   LargestParts& largest_;
   ValueReader values_;
-  StoredKey key_;         // the next one, as far as it is known
-  std::string metadata_;  // the modules that have attached data to that key
+  StoredKey key_;         // the key being read, filled in as its records arrive
+  std::string metadata_;  // the names of the modules that have attached data to key_
   std::string indexes_;
   std::uint64_t database_ = 0;
   Origin origin_ = Origin::kUnknown;

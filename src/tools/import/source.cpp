@@ -12,7 +12,8 @@ namespace {
 constexpr Duration kSentinelTime = std::chrono::seconds(3);
 constexpr Duration kSourceConnectTime = std::chrono::seconds(10);
 
-// A user may lack the right to a command that only informs, and a hosted server may hide it.
+// Sends an optional query, which an ACL or a hosted server may deny. Returns such an error as the
+// reply, and throws only for transient errors and failed logins.
 resp::Value ask_if_allowed(Link& server, const Words& words) {
   resp::Value reply = server.call(words);
   if (const std::string* error = error_in(reply)) {
@@ -22,18 +23,20 @@ resp::Value ask_if_allowed(Link& server, const Words& words) {
   return reply;
 }
 
-// For a server that has refused CLUSTER INFO with `refusal`. HELLO needs no permission.
+// Whether a server that has rejected CLUSTER INFO with `refusal` is certainly standalone. Falls
+// back to HELLO, which needs no permission.
 bool is_surely_no_cluster(Link& server, const Fields& info, const resp::Value& refusal) {
   if (info.text("cluster_enabled") == "1") return false;
   const std::string* error = error_in(refusal);
   if (error != nullptr && error->contains("cluster support disabled")) return true;
   std::string mode = info.text(info.fields.contains("server_mode") ? "server_mode" : "redis_mode");
   if (mode.empty()) mode = Fields::of_pairs(server.call({"HELLO", "2"})).text("mode");
-  // A proxy may know neither modes nor CLUSTER, so no cluster client can be using it.
+  // A proxy that reports no mode and lacks CLUSTER counts too: no cluster client could use it.
   return mode == "standalone" || (mode.empty() && !info.fields.empty() && lacks_command(refusal));
 }
 
-// Warns of what the named server can't vouch for. Throws Failure if all masters are needed.
+// Warns if the server's data may be incomplete or stale. Throws Failure if the import needs all
+// masters, but can't find out whether there are more.
 void weigh_doubts(Environment& environment, Link& link, const SourceInfo& about,
                   const Options& options) {
   if (about.may_be_shard) {
@@ -69,7 +72,7 @@ bool SourceInfo::has_passed(const Position& earlier) const {
   return has_history(earlier.id) && earlier.offset < info.number("second_repl_offset");
 }
 
-// It sends no PING, to which a server that can't save its data answers MISCONF.
+// Avoids PING, because a server that can't save its data answers it with MISCONF.
 SourceInfo ask_about(Link& server) {
   const resp::Value info = ask_if_allowed(server, {"INFO"});
   SourceInfo about{
@@ -85,7 +88,7 @@ SourceInfo ask_about(Link& server) {
     const Fields cluster = Fields::of_info(reply);
     about.may_be_shard = cluster.fields.empty() && !is_surely_no_cluster(server, about.info, reply);
     about.is_shard = cluster.number("cluster_size") > 1;
-    // A node of Holdfast serves all keys, whichever one leads, except at its port for shards.
+    // Except at its shard port, a Holdfast node serves all keys, so treat it as a single server.
     const bool forwards =
         about.is_holdfast() && !is_error(server.call({"EXISTS", ""}), resp::ErrorCode::kMoved);
     about.is_cluster = about.is_shard || (!cluster.fields.empty() && !forwards);
@@ -133,7 +136,8 @@ Link Source::connect() {
     return link;
   }
   if (!has_sentinel()) {
-    // The login may be meant only for the master, because many sentinels have no password.
+    // Connect without credentials first, and tolerate a failed AUTH at a sentinel: many sentinels
+    // have no password, and the credentials may be only for the master.
     const Server without_login{server_.address, {.tls = server_.access.tls}};
     Link link = routes_.open(*environment_, without_login, kSourceConnectTime);
     const Words login = server_.access.auth_command();
@@ -162,7 +166,7 @@ Link Source::connect_again() {
   return routes_.open(*environment_, server_, kSourceConnectTime, {announced().host});
 }
 
-// A server that fails to write the file only closes the connection.
+// A server that fails to save the snapshot just closes the connection, so check INFO for the cause.
 File Source::receive_snapshot(ReplicaLink& replica) {
   try {
     return replica.receive_snapshot();
@@ -223,7 +227,8 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
           flags.contains("_down") || flags.contains("failover")};
 }
 
-// Only the two masters of a move know of it before its end, and the receiver may have no slots yet.
+// Throws if this master is moving slots. It is asked directly, because only the two masters
+// involved know of an unfinished move, and the receiver may have no slots yet.
 void Source::require_settled() {
   if (!cluster_) return;
   Link link = connect_again();
@@ -237,8 +242,8 @@ bool Source::is_failing_over() {
   return master.is_in_doubt || master.node.announced != announced();
 }
 
-// A master that hangs or is cut off keeps its connections, so only others tell of its end. The task
-// also ends by MustStartOver, which the next connect() throws again.
+// Polls the sentinels or the other nodes, because a hung or partitioned master does not close its
+// connections. MustStartOver also ends the task, and the next connect() throws it again.
 std::unique_ptr<Task> Source::watch_for_failover() {
   if (!has_failovers()) return nullptr;
   return environment_->spawn([this, source = *this](Environment& own) mutable {
@@ -246,7 +251,8 @@ std::unique_ptr<Task> Source::watch_for_failover() {
       own.pause(std::chrono::seconds(1));
       try {
         const Master master = source.find_master();
-        cluster_ = source.cluster_;  // a replica that has joined since may be the only survivor
+        // Keep the updated node list, because a newly added replica may be the only survivor.
+        cluster_ = source.cluster_;
         if (master.node.announced != source.announced()) return;
         source.require_settled();
       } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the master may still be well

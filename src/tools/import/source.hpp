@@ -11,7 +11,7 @@
 
 namespace holdfast::tools::importing {
 
-// A switch-over makes the source refuse writes by giving this setting this value.
+// A switch-over makes the source reject writes by setting kFenceSetting to kFenceValue; see Fence.
 inline constexpr const char* kFenceSetting = "min-replicas-to-write";
 inline constexpr const char* kFenceValue = "1000000";
 
@@ -21,49 +21,51 @@ struct SourceInfo {
   bool is_empty = false;               // false if that is not known
   bool is_cluster = false;             // it is a node of a Redis Cluster
   bool is_shard = false;               // it has only a part of the keys of a Redis Cluster
-  bool may_be_shard = false;           // it refuses to tell
-  std::optional<bool> is_fenced = {};  // nullopt if it refuses CONFIG
+  bool may_be_shard = false;           // it rejects CLUSTER INFO, so `is_shard` is unknown
+  std::optional<bool> is_fenced = {};  // whether kFenceValue is set; nullopt if CONFIG is denied
   Product product = {};
 
   Position position() const;
-  // Whether the server writes the replication stream with this id, or one that continues it.
+  // Whether `id` is the server's current or previous replication id.
   bool has_history(const std::string& id) const;
   // Whether the server's data includes all writes up to this position.
   bool has_passed(const Position& earlier) const;
   // Before Redis 7, scripts can write although min-replicas-to-write is not met.
   bool has_unchecked_scripts() const { return info.maybe_number("redis_version").value_or(7) < 7; }
-  // The fence of a server before Redis 7 makes it a replica of port 0, which does not count.
+  // A replica of port 0 does not count: that is how Fence blocks writes before Redis 7.
   bool is_replica() const { return info.number("master_port") != 0; }
-  // A server before Redis 7 lacks FUNCTION and has no functions, but a hosted one may hide it.
+  // Whether INFO reports function libraries. This distinguishes a hosted server that hides FUNCTION
+  // from a server before Redis 7, which has no functions.
   bool counts_functions() const { return info.number("number_of_libraries") > 0; }
   bool is_holdfast() const { return info.text("server_name") == "holdfast"; }
-  // Such a node may serve the keys of several shards, while its INFO counts only those of its own.
+  // Whether INFO may miss keys: a Holdfast node may serve all shards' keys, but counts only its
+  // own.
   bool is_partial() const { return is_holdfast() && !is_cluster; }
 };
 
 // Throws LinkLost if the server is loading its data, or is a replica that has lost its master.
 SourceInfo ask_about(Link& server);
 
-// Returns the name under which the cluster remembers a source. It has no password.
+// Returns the URL, without a password, under which the cluster records a source.
 std::string url_of_source(const Server& named, const std::string& sentinel_master);
 
-// A server from which data comes. The user names it, a sentinel that knows it, or any node of its
-// Redis Cluster.
+// A server to import from. The user gives its address, or that of a sentinel that monitors it, or
+// that of any node of its Redis Cluster.
 class Source {
  public:
   Source(Environment& environment, const Server& named, const Options& options);
   // Stands for whichever master of the Redis Cluster has these slots.
   Source(const Source& named, SourceCluster cluster, SlotSet slots);
-  // Lets another task use this object.
+  // Rebinds this object to the environment of another task.
   void use(Environment& environment) { environment_ = &environment; }
 
   // Connects to the server that has the data now.
   Link connect();
   // Opens a further connection to the server of the last connect().
   Link connect_again();
-  // Like ask_about(). It also throws LinkLost if a master of a Redis Cluster has resigned.
+  // Like ask_about(), but also throws LinkLost if a Redis Cluster master has become a replica.
   SourceInfo examine(Link& link) const;
-  const Server& server() const { return server_; }              // of the last connect()
+  const Server& server() const { return server_; }              // the server of the last connect()
   const Address& announced() const { return node_.announced; }  // it changes only by a failover
   const SlotSet& slots() const { return slots_; }  // empty unless there are several masters
   // These two are for messages.
@@ -76,12 +78,12 @@ class Source {
   bool has_sentinel() const { return !sentinels_.empty(); }
   bool is_of_cluster() const { return cluster_.has_value(); }
   bool has_failovers() const { return has_sentinel() || cluster_; }
-  // Whether the sentinels or the Redis Cluster name another server than server(), or may be about
-  // to. Throws Failure if slots move.
+  // Whether the sentinels or the Redis Cluster report a master other than server(), or a failover
+  // may be imminent. Throws Failure if slots are moving.
   bool is_failing_over();
-  // Returns a task that ends when they name another server or when slots move, or null without
+  // Starts a task that ends when the source fails over or moves slots. Returns null unless
   // has_failovers().
-  // REQUIRES: while the task exists, only has_sentinel() is called.
+  // REQUIRES: while the task exists, only has_sentinel() is called on this object.
   std::unique_ptr<Task> watch_for_failover();
 
  private:
@@ -98,7 +100,7 @@ class Source {
   Environment* environment_;
   SourceRoutes routes_;
   Server server_;
-  SourceCluster::Node node_;  // the same server, as the source announces it
+  SourceCluster::Node node_;  // server_, with the address that the source announces
   std::string master_;
   std::string url_;
   std::vector<Server> sentinels_;  // the one that has answered last comes first
@@ -106,18 +108,20 @@ class Source {
   SlotSet slots_;
 };
 
-// All servers of a source at one moment: one, or the masters of a Redis Cluster by their slots.
+// All servers of a source at one moment: a single server, or a Redis Cluster's masters in slot
+// order.
 struct SourceView {
   struct Master {
     Source source;
-    std::optional<Link> link;  // it is there until somebody takes it
+    std::optional<Link> link;  // open until a caller moves it out or resets it
     SourceInfo about;
   };
 
   // The names of the masters in IMPORT BEGIN. That of a single server is empty.
   Words names() const;
   bool is_empty() const;
-  // The masters are read at different moments, so a key that has moved meanwhile may be missed.
+  // Throws Failure if the source has moved slots. The masters are read at different moments, so a
+  // moved key may have been missed.
   void require_unmoved_slots();
 
   std::string url;
@@ -128,7 +132,7 @@ struct SourceView {
 // moves slots.
 SourceView look_at_source(Environment& environment, const Server& named, const Options& options);
 
-// The next two are for the parts of a source that are no data: its users, settings and replicas.
+// The next two functions deal with a source's users, settings and replicas rather than its data.
 
 // Creates the users of all masters in the cluster; see create_users().
 void copy_users(Environment& environment, SourceView& source, Cluster& cluster);

@@ -13,8 +13,8 @@ namespace {
 
 constexpr Duration kClusterNodeTime = std::chrono::seconds(3);
 
-// An item of CLUSTER SLOTS has the host, the port, the id, and since Redis 7 further names. A node
-// that has no host of the preferred kind gives "?" or none.
+// Parses a node in CLUSTER SLOTS: host, port, id, and since Redis 7 a map of other names. The host
+// is "?" or empty if the node has no endpoint of the preferred type.
 std::optional<SourceCluster::Node> cluster_node_in(const resp::Value& item, const Link& asked) {
   const auto& parts = items_in(item);
   if (parts.size() < 2) return std::nullopt;
@@ -59,8 +59,9 @@ SourceCluster::SourceCluster(SourceRoutes routes, Link& named)
       named_ids_(ask_for_own_ids(named)),
       nodes_{Node{named.address()}} {}
 
-// Containers often announce addresses of their own network, and publish their ports at the host.
-// The named address may lead to any node, so it comes first only if there is one master.
+// Returns the addresses to try for `node`, in order. Containers often announce internal addresses,
+// but publish their ports on the host that the user has given. The user's address may lead to any
+// node, so it precedes the announced one only if there is a single master.
 std::vector<Address> SourceCluster::addresses_of(const Node& node) const {
   const Address& named = routes_.named().address;
   if (node.ids.empty() && node.announced == named) return {named};
@@ -105,7 +106,8 @@ Link SourceCluster::open(Environment& environment, const Node& node) {
   std::rethrow_exception(failure);
 }
 
-// The named address keeps no id, because any node may answer there.
+// Adds or updates a node. The address that the user has given never gets a node id, because any
+// node may answer there.
 void SourceCluster::remember(const Node& node) {
   const auto known = std::ranges::find(nodes_, node.announced, &Node::announced);
   if (known == nodes_.end()) {
@@ -115,7 +117,8 @@ void SourceCluster::remember(const Node& node) {
   }
 }
 
-// During a failover, a node may hear that the old master has resigned before it hears of the new.
+// Unserved slots are a transient error, because during a failover a node may learn of the old
+// master's demotion before it learns of the new master.
 const SourceCluster::Master& SourceCluster::Layout::master_of(const SlotSet& slots) const {
   const auto found = std::ranges::find(masters, slots, &Master::slots);
   if (found != masters.end()) return *found;
@@ -125,7 +128,7 @@ const SourceCluster::Master& SourceCluster::Layout::master_of(const SlotSet& slo
       slots.text()));
 }
 
-// Each row has the first slot, the last slot, the master, and its replicas.
+// Each row of CLUSTER SLOTS has the first slot, the last slot, the master, and its replicas.
 SourceCluster::Layout SourceCluster::ask_node(Link& node) {
   const Fields about = Fields::of_info(node.demand({"CLUSTER", "INFO"}, kClusterNodeTime));
   const resp::Value rows = node.demand({"CLUSTER", "SLOTS"}, kClusterNodeTime);
@@ -154,8 +157,8 @@ SourceCluster::Layout SourceCluster::ask_node(Link& node) {
   return layout;
 }
 
-// A node that is cut off still names the old master. It also calls the cluster down, so then the
-// others are asked.
+// Prefers a node that reports cluster_state:ok. A partitioned node may still list an old master,
+// but it also reports the cluster as down.
 SourceCluster::Layout SourceCluster::ask(Environment& environment) {
   std::optional<Layout> doubtful;
   std::exception_ptr failure;

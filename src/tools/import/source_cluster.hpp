@@ -20,7 +20,7 @@ class SourceCluster {
   struct Node {
     Address announced;
     std::string hostname = {};
-    Words ids = {};  // a proxy may stand for several nodes; empty if they are not known
+    Words ids = {};  // cluster node ids: several for a proxy, none if unknown
   };
   struct Master {
     Node node;
@@ -39,7 +39,8 @@ class SourceCluster {
   // `named` is connected to the server that the user has named.
   SourceCluster(SourceRoutes routes, Link& named);
 
-  // Throws Failure if no node answers. It learns the other nodes for later calls.
+  // Returns the current masters, and remembers all nodes for later calls. Throws Failure if no node
+  // answers.
   Layout ask(Environment& environment);
   // Tries the addresses at which the node may be, until the server there has the node's id.
   Link open(Environment& environment, const Node& node);
@@ -55,7 +56,7 @@ class SourceCluster {
   Words named_ids_;
   bool has_one_master_ = false;
   std::vector<Node> nodes_;                 // the one that has answered last comes first
-  std::map<std::string, Address> reached_;  // by the announced address
+  std::map<std::string, Address> reached_;  // announced address -> the address that last worked
 };
 
 // Whether this node of a Redis Cluster says that it is the master of all slots, and moves none.

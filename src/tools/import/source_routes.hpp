@@ -18,11 +18,12 @@ class SourceRoutes {
  public:
   SourceRoutes(Server named, AddressMap map) : named_(std::move(named)), map_(std::move(map)) {}
 
-  const Server& named() const { return named_; }  // by the user
+  const Server& named() const { return named_; }  // the server that the user has given
   // Returns `announced` itself if the map does not have it.
   Address mapped(const Address& announced) const;
-  // Connects and logs in, each within `time`. Servers announce IP addresses, while certificates are
-  // made for names. So the certificate may also be one for the named server, or for one of `names`.
+  // Connects and logs in, each within `time`. Servers announce IP addresses, but certificates are
+  // issued for host names. So a certificate for the host of named(), or one of `names`, is accepted
+  // too.
   Link open(Environment& environment, const Server& server, Duration time, Words names = {});
 
  private:
@@ -30,7 +31,7 @@ class SourceRoutes {
 
   Server named_;
   AddressMap map_;
-  std::map<std::string, std::string> certified_;  // by address: the name that has matched last
+  std::map<std::string, std::string> certified_;  // address -> last matching certificate name
 };
 
 }  // namespace holdfast::tools::importing

@@ -26,7 +26,8 @@ void give_spanning_advice(Environment& environment, Cluster& home, const std::st
            : " The data gets into another database only by an import with --target-database."));
 }
 
-// Reads are not in the stream, so only the names of their commands are known.
+// Lists the multi-key read commands in INFO commandstats. Reads are not replicated, so their keys
+// are unknown.
 kv::SpanningExamples reads_of_several_keys(Link& server) {
   const Fields called = Fields::of_info(server.call({"INFO", "commandstats"}));
   kv::SpanningExamples examples;
@@ -61,7 +62,8 @@ void SpanningWrites::add(Args args, std::uint32_t database) {
   }
 }
 
-// An older store refuses the note, and then only this process has warned.
+// An older store rejects IMPORT NOTE. That is ignored: the switch-over just won't repeat the
+// warning.
 void SpanningWrites::report() {
   const Attempts patiently{.patience = Attempts::kForever};
   const kv::SpanningExamples& examples = seen_.examples();

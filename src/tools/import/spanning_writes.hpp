@@ -9,18 +9,18 @@
 
 namespace holdfast::tools::importing {
 
-// Finds the writes in a source's stream that a store with shards would refuse from its application.
-// The import itself gets them in by splitting them.
+// Detects cross-slot writes in a source's stream, which a sharded store would reject from the
+// application after the switch-over. The import itself applies them by splitting them.
 class SpanningWrites {
  public:
   SpanningWrites(Environment& environment, TargetShards& shards)
       : environment_(environment), shards_(shards) {}
 
-  // Takes each command of the stream, with MULTI and EXEC. `database` is the store's.
+  // Call this for each command of the stream, including MULTI and EXEC. `database` is the target's.
   void add(Args args, std::uint32_t database);
   bool has_news() const { return examples_size() > reported_size_; }
-  // Tells the user, and leaves the examples with the home shard for the switch-over.
-  // REQUIRES: no step is under way.
+  // Warns the user, and stores the examples in the home shard, so that the switch-over can repeat
+  // the warning. REQUIRES: no writes are in flight.
   void report();
 
  private:

@@ -23,7 +23,8 @@ struct FailedCommand {
   bool is_executed = false;  // the error is the command's own, and does not come from a limit
 };
 
-// A command is refused when it is queued, or EXEC names its number after its error.
+// Finds the command that made a step fail. Either it was rejected when it was queued, or the error
+// of EXEC contains its number.
 FailedCommand find_failed_command(const Pipeline::Step& step) {
   for (const Pipeline::Command* command : step.sent) {
     if (command != nullptr && !command->error.empty()) return {command, command->error};
@@ -110,7 +111,8 @@ Pipeline::Verdict StepWriter::settle(const Pipeline::Step& step, Pipeline::Write
       describe_command(failed.command != nullptr ? failed.command : first) +
       (stream_.empty() ? " in the snapshot" : " after offset " + std::to_string(stored_offset())) +
       " has failed: " + with_remedy(failed.error);
-  // The source may have dropped an index before the tool asked for it, but after this change.
+  // Skip a change to an unknown index. The source may have dropped the index after this change, but
+  // before the tool queried the definitions.
   if (failed.is_executed && text.starts_with("FT.") && code == kUnknownIndex &&
       lenient_ != confirmed + 1) {
     lenient_ = confirmed + 1;

@@ -9,23 +9,23 @@
 
 namespace holdfast::tools::importing {
 
-// The cluster no longer takes the steps of this process.
+// The import has ended, so the cluster accepts no more writes from this process.
 struct ImportEnded : Failure {
   using Failure::Failure;
 };
 
-// Sends the writes of one master to one cluster that follows it. IMPORT STEP guards the steps; see
-// kv/request/import_commands.cpp. It waits for the cluster as long as that takes. A write that
-// fails is thrown as Failure, and the cluster stays just before it.
+// Sends the writes of one master to one shard for --follow. IMPORT STEP ensures that each batch is
+// applied once and in order; see kv/request/import_commands.cpp. Retries without a timeout. If a
+// write fails, Failure is thrown, and the stored position stays just before that write.
 class StepWriter : Pipeline::Guard {
  public:
-  // `begun` is the reply to IMPORT BEGIN, and `master` an index in it. With `skips_errors`, a
-  // command that fails because of the data is only reported.
+  // `begun` is the reply to IMPORT BEGIN, and `master` an index into `begun.masters`. With
+  // `skips_errors`, a command that fails because of the data is logged and skipped.
   StepWriter(Environment& environment, Cluster& cluster, const ImportRecord& begun,
              std::size_t master, bool skips_errors);
 
-  // The later writes belong to the replication stream with this id. If it is empty, they copy a
-  // snapshot, and each command is a write of its own. A write that has not ended is forgotten.
+  // Sets the replication id for the following writes. An empty id means that they copy a snapshot,
+  // and each command is a separate write. Discards commands added since the last end_write().
   void use_stream(const std::string& id);
   // Until the next use_stream(), each step tells the cluster which snapshot it copies.
   void name_snapshot(const Position& position, const DatabaseChoice& databases);
@@ -41,7 +41,7 @@ class StepWriter : Pipeline::Guard {
   std::uint64_t stored_offset() const {
     return pipeline_.confirmed() == 0 ? first_offset_ : pipeline_.confirmed_offset();
   }
-  // The one that is selected after the last whole write.
+  // The database that is selected after the last complete write.
   std::uint32_t database() const { return database_; }
 
  private:

@@ -17,7 +17,8 @@ int StoreImporter::run(const std::function<void()>& produce) {
   return run_from(importers_.begin(), produce);
 }
 
-// The first shard is the innermost, so it ends and reports first.
+// Nests the Importer::run() calls of all shards around `produce`. The first shard is the innermost,
+// so it finishes and reports first.
 int StoreImporter::run_from(Importers::iterator first, const std::function<void()>& produce) {
   int exit_code = 0;
   const std::function<void()> with_first = [&] { exit_code = first->run(produce); };
@@ -45,8 +46,8 @@ void StoreImporter::add(const Place& place, Args args) {
   if (is(kv::parse_call(args).args, "exec")) end_transaction();
 }
 
-// As in Redis, a malformed command discards its whole transaction. The home shard then gets only
-// such commands between MULTI and EXEC, so that it names the errors.
+// As in Redis, a malformed command discards its whole transaction. In that case only MULTI, the
+// malformed commands and EXEC are sent, to the home shard, so that the errors get reported.
 void StoreImporter::end_transaction() {
   const auto queued = std::exchange(transaction_, {});
   const auto is_malformed = [](const auto& command) {

@@ -7,8 +7,8 @@
 
 namespace holdfast::tools::importing {
 
-// An Importer for a store with any number of shards; its functions are those of that class. Each
-// shard gets its commands in their order. With several, a transaction of the input is not atomic.
+// Runs an Importer for each shard, and has the same interface. Each shard gets its commands in
+// input order. With several shards, a transaction of the input is not atomic.
 class StoreImporter : public Destination {
  public:
   StoreImporter(Environment& environment, Cluster& cluster);
@@ -31,7 +31,7 @@ class StoreImporter : public Destination {
   TargetShards shards_;
   Importers importers_;
   std::uint32_t database_ = 0;
-  std::vector<std::pair<Place, Words>> transaction_;  // from its MULTI on
+  std::vector<std::pair<Place, Words>> transaction_;  // the open transaction, from its MULTI on
 };
 
 }  // namespace holdfast::tools::importing

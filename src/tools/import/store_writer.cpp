@@ -95,14 +95,16 @@ void StoreWriter::add(const Place& place, Args args) {
       args[0], in_quotes(args[1])));
 }
 
-// Only the home shard has other databases than 0.
+// Skips writes that the shard already has. Only the home shard (index 0) has databases other than
+// 0.
 void StoreWriter::add_to(std::size_t shard, const Place& place, Args args) {
   if (offset_ < first_offsets_[shard]) return;
   writers_[shard].add({place, shard == 0 ? database_ : 0}, args);
 }
 
-// Each master has its own copy of the functions and indexes, and clients change all of them. So
-// only the master of slot 0 counts. A master that gets a slot sends its keys, which shows the move.
+// Functions and indexes are taken only from the master of slot 0, because clients apply the same
+// changes to every master. A key outside this master's slots reveals that the source has moved
+// slots.
 bool StoreWriter::passes_from_cluster(const Place& place, Args args) {
   const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
   if (is("function") || kv::same_word(args[0].substr(0, 3), "ft.")) return slots_.contains(0);
@@ -166,7 +168,7 @@ void StoreWriter::flush_slot(const Place& place, std::uint16_t slot, bool in_all
 }
 
 void StoreWriter::end_write(std::uint64_t offset) {
-  // The note comes first, so that a store which has this write also has the note.
+  // Report cross-slot examples first, so that a store that has this write also has its IMPORT NOTE.
   if (spanning_.has_news()) {
     flush();
     spanning_.report();
@@ -177,7 +179,7 @@ void StoreWriter::end_write(std::uint64_t offset) {
   }
 }
 
-// The shards sync their steps at the same time.
+// Sends to all shards before waiting for any, so that they sync in parallel.
 void StoreWriter::flush() {
   for (StepWriter& writer : writers_) writer.send();
   for (StepWriter& writer : writers_) writer.flush();

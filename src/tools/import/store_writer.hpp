@@ -15,38 +15,40 @@ namespace holdfast::tools::importing {
 // own position, so after a failure some are ahead. The stream is then repeated from the earliest
 // position, and each shard gets only the writes after its own.
 //
-// The home shard is the first to enter a copy, and the last to leave it. So if it has a position,
-// all shards have one.
+// The home shard (shard 1) is the first to begin copying a snapshot, and the last to finish. So if
+// it has a stream position, all shards have one.
 class StoreWriter : public Destination {
  public:
-  // `begun` are the shards' replies to IMPORT BEGIN, and `master` is an index in them. `slots` are
-  // that master's, or empty if it is the only one. For `skips_errors`, see StepWriter.
+  // `begun` has the shards' replies to IMPORT BEGIN, and `master` is an index into their `masters`.
+  // `slots` are the master's slots, or empty for a single master. For `skips_errors`, see
+  // StepWriter.
   StoreWriter(Environment& environment, TargetShards& shards, const ImportRecords& begun,
               std::size_t master, SlotSet slots, const Target& target, bool skips_errors);
 
   // Deletes the master's data. The commands up to end_copy() rebuild it from this snapshot.
   void begin_copy(const Position& snapshot, const DatabaseChoice& databases);
   void end_copy(const Position& snapshot);
-  // The next write begins at this position. REQUIRES: the stream leads through all positions().
+  // The next write begins at `position`. REQUIRES: all positions() lie on the stream from there on.
   void begin_stream(const Position& position);
 
   void add(const Place& place, Args args) override;
-  // Is told about a request of the source's application that is not added as it is.
+  // Checks a command for cross-slot keys (see SpanningWrites). Use it for commands that bypass
+  // add().
   void note_request(Args args);
-  // Adds the commands after which the cluster has these indexes.
+  // Adds the commands that make the cluster's indexes equal to `wanted`.
   void set_indexes(const kv::IndexDefinitions& wanted, const DatabaseChoice& databases);
   // The commands that were added since the last call are one write, which ends at this offset.
   void end_write(std::uint64_t offset);
   // Returns when all shards have stored all writes.
   void flush();
 
-  std::vector<Position> positions() const;  // that the shards have stored
-  std::uint64_t stored_offset() const;      // the earliest of them
-  // The one that the stream has selected.
+  std::vector<Position> positions() const;  // each shard's stored position
+  std::uint64_t stored_offset() const;      // the lowest offset in positions()
+  // The database that the stream has currently selected.
   std::uint32_t database() const { return database_; }
 
  private:
-  // Returns false if the command is not for the shards, or was replaced.
+  // Filters a command from a Redis Cluster master. Returns false if it was dropped or replaced.
   bool passes_from_cluster(const Place& place, Args args);
   kv::IndexDefinitions present_indexes(std::optional<std::uint32_t> database);
   void drop_indexes(const Place& place);
@@ -62,8 +64,8 @@ class StoreWriter : public Destination {
   std::uint32_t databases_;
   bool names_snapshots_;
   std::deque<StepWriter> writers_;
-  std::vector<std::uint64_t> first_offsets_;  // each shard has the writes up to this one already
-  std::uint64_t offset_ = 0;                  // at which the next write begins
+  std::vector<std::uint64_t> first_offsets_;  // each shard's stored offset when the stream began
+  std::uint64_t offset_ = 0;                  // the stream offset at which the next write begins
   std::uint32_t database_ = 0;
 };
 

@@ -16,9 +16,9 @@ using StoredNumbers = std::span<const std::uint64_t>;
 constexpr std::uint64_t kStoredTag = 0x08;
 constexpr std::uint64_t kStoredVector = 0x10;
 
-// The numbers are the size of a vector, the algorithm, the type, the dimensions and the metric.
-// Those of HNSW end with M, EF_CONSTRUCTION and EF_RUNTIME. From version 2.8 on, HNSW has the
-// number 2, and two further numbers before its type.
+// `numbers` has the vector's size in bytes, the algorithm, the element type, the dimensions and the
+// metric. For HNSW it ends with M, EF_CONSTRUCTION and EF_RUNTIME. Since RediSearch 2.8, HNSW is
+// algorithm 2, and two more numbers precede the element type.
 search::VectorFormat stored_vector_format(StoredNumbers numbers) {
   using enum search::Metric;
   constexpr std::array kMetrics{kL2, kInnerProduct, kCosine};
@@ -35,7 +35,7 @@ search::VectorFormat stored_vector_format(StoredNumbers numbers) {
   return format.bytes() == numbers[0] ? format : search::VectorFormat();
 }
 
-// The numbers are the type, the options, the position for sorting, and those of the type.
+// `numbers` has the field's type, its option flags, its sort index, and then type-specific values.
 search::Field stored_field(StoredNumbers numbers) {
   constexpr std::uint64_t kUnnormalized = 0x20;
   constexpr std::uint64_t kCaseSensitive = 0x01;
@@ -84,8 +84,9 @@ Words StoredIndexes::strings() const {
   return {distinct.begin(), distinct.end()};
 }
 
-// An index begins with its name, its flags and the number of its fields. A field has its name, and
-// then 1 and its path, or 0. A tag field ends with its separator.
+// In the record, an index begins with its name, its flags and its number of fields. Each field has
+// its name, followed by 1 and a path, or by 0 if it has no path. A tag field ends with its
+// separator.
 std::optional<search::Field> StoredIndexes::find_field(const std::string& index,
                                                        const std::string& name) const {
   auto item = std::ranges::find_if(items_, [&](const Item& one) {

@@ -12,13 +12,13 @@
 namespace holdfast::tools::importing {
 
 // The record that RediSearch puts before the keys of a snapshot. Its format keeps changing, so it
-// is used only for what the server does not tell.
+// is used only for details that FT.INFO does not show.
 class StoredIndexes {
  public:
   StoredIndexes() = default;
   explicit StoredIndexes(const File& snapshot);
 
-  // Returns all of its strings. In any version of the format, the aliases are among them.
+  // Returns all strings in the record. In every version of the format, they include the aliases.
   Words strings() const;
   // Returns a field with those options that FT.INFO lacks before RediSearch 2.8.10. In later
   // versions, the result has no meaning.
@@ -27,7 +27,7 @@ class StoredIndexes {
  private:
   struct Item {
     std::string text;                         // up to its first zero byte
-    std::vector<std::uint64_t> numbers = {};  // that follow it
+    std::vector<std::uint64_t> numbers = {};  // the numbers between `text` and the next string
   };
 
   std::vector<Item> items_;

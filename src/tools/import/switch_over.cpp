@@ -53,12 +53,12 @@ std::string describe_positions(const Positions& positions) {
                                : fmt::format("at all {} masters", positions.size());
 }
 
-// Hands the right to write from the source to the cluster. The cluster is opened only behind the
-// fences of all masters, at offsets that were read behind them. The pause only spares the writers
-// errors, so it does no harm if it runs out.
+// Transfers the right to write from the source to the cluster. The cluster is opened for writes
+// only after all masters reject writes (see Fence), and it has reached the offsets read after that.
+// CLIENT PAUSE only spares the writers errors, so it is safe if the pause times out.
 //
-// The home shard decides: it is opened when all shards have those offsets, and then any process may
-// open the others.
+// Opening the home shard (shard 1) is the commit point. It happens once all shards have reached
+// those offsets. After that, any process may open the other shards.
 class SwitchOver {
  public:
   SwitchOver(Environment& environment, SourceView& source, TargetShards& shards)
@@ -87,7 +87,7 @@ class SwitchOver {
   SourceView& source_;
   TargetShards& shards_;
   std::deque<Fence> fences_;  // one for each master
-  bool may_be_open_ = false;  // the cluster, now or when a delayed command arrives
+  bool may_be_open_ = false;  // the cluster may accept writes, now or after a delayed IMPORT END
 };
 
 Positions SwitchOver::source_positions() {
@@ -142,7 +142,8 @@ Positions SwitchOver::stop_writers(Instant end) {
   for (Fence& fence : fences_) is_paused = fence.pause(kPauseMax + 1s) && is_paused;
   if (is_paused) catch_up(kPauseMax);
   require_same_servers();
-  // Redis looks at the fence before the pause, so each wait from here on rejects writers.
+  // Redis checks min-replicas-to-write before CLIENT PAUSE, so from here on writers get errors
+  // instead of waiting.
   for (Fence& fence : fences_) fence.raise();
   catch_up(is_paused ? 2s : kPauseMax);
   if (fences_.front().has_unchecked_scripts()) {
@@ -150,12 +151,13 @@ Positions SwitchOver::stop_writers(Instant end) {
     catch_up(1s);
   }
   for (Fence& fence : fences_) fence.save();
-  // A slot or a master may have changed hands before the last fence stood.
+  // Check again: a slot move or a failover may have happened before the last master was fenced.
   if (source_.masters.front().source.is_of_cluster()) require_same_servers();
   return last;
 }
 
-// IMPORT END can't be called back. So once it may be under way, the only way is forward.
+// IMPORT END can't be undone. Once it may be in flight, the source must stay fenced, and the
+// command is retried.
 void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   const Words words = import_end_words(last);
   Cluster& home = shards_.home();
@@ -171,7 +173,8 @@ void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   } catch (const Failure& failure) {
     may_be_open_ = true;
     if (home.group().may_be_executed()) throw;
-    // The cluster also refuses the position if `holdfast import --end` has opened it.
+    // This error also occurs if `holdfast import --end` has opened the cluster. In that case
+    // active_import() throws, and `may_be_open_` stays true.
     if (failure.error().code == resp::ErrorCode::kImportBehind) active_import(shards_, until(end));
     may_be_open_ = false;
     throw;
@@ -254,7 +257,7 @@ int SwitchOver::run() {
   return 0;
 }
 
-// The import of a file may have been killed while it held deadlines back.
+// Restores the expiries that a killed file import has left in the far future; see HeldDeadlines.
 void release_held_deadlines(Cluster& shard) {
   Link node = connect(shard);
   for (const std::uint32_t database : databases_of(node)) {
@@ -272,7 +275,7 @@ void release_held_deadlines(Cluster& shard) {
 }  // namespace
 
 void require_switchable(const SourceInfo& about) {
-  // Its fence would need REPLICAOF, which a Redis Cluster refuses.
+  // Blocking scripts before Redis 7 needs REPLICAOF, which a Redis Cluster rejects.
   if (about.is_cluster && about.has_unchecked_scripts()) {
     throw Failure(
         "a Redis Cluster before version 7 can't be made to refuse the writes of scripts. Follow "

@@ -10,12 +10,14 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// Returns nothing if the cluster is no shard. A node tells of shards by its own state, which is old
-// while it starts or lags. The read waits until it is up to date.
+// Returns the shard map, or nullopt for an unsharded cluster. A starting or lagging node has a
+// stale map, so IMPORT STATUS is sent first: as a linearizable read, it waits for the node to catch
+// up.
 std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts attempts) {
   return cluster.run(attempts, [](Cluster::Node& node) -> std::optional<client::ShardMap> {
     const resp::Value read = node.link.call({"IMPORT", "STATUS"});
-    // An old version or a user without this command can't follow a server, or switch over.
+    // Ignore a permanent error (old release, no permission): following and switching over are then
+    // impossible anyway.
     if (read.is_error() && resp::classify_error(*error_in(read)).is_passing())
       node.link.throw_if_error(read, "IMPORT");
     if (!client::shard_in(node.link.call({"RAFT", "ID"}))) return std::nullopt;
@@ -23,7 +25,7 @@ std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts a
   });
 }
 
-// Only a shard itself is sure to know its newest slots.
+// Asks a shard for its own slots, because the other shards' maps may be stale.
 TargetShards::OwnSlots ask_for_own_slots(Cluster& shard) {
   const auto map = ask_for_present_map(shard, {});
   const auto* own = map ? map->find(shard.shard()) : nullptr;
@@ -35,7 +37,7 @@ TargetShards::Layout ask_for_shards(Environment& environment, Cluster& entry, At
   if (!entry.group().cluster()) entry.run({}, [](Cluster::Node&) {});
   const std::optional<client::ShardMap> map = ask_for_present_map(entry, attempts);
   if (!map) return {{entry.group()}, {SlotSet(SlotSpan())}, entry.access()};
-  // Only the home shard is sure to know all others.
+  // Get the map again from the home shard (shard 1), which alone is certain to know all shards.
   Store known(environment, entry, *map);
   Store store(environment, entry,
               ask_for_present_map(known.at(kHomeShard), attempts).value_or(*map));

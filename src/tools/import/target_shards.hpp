@@ -10,8 +10,8 @@
 
 namespace holdfast::tools::importing {
 
-// The shards that get an import, with the home shard at index 0. A cluster without shards counts as
-// a store with one. Not thread-safe: give each task its own, made from layout().
+// The target shards of an import, with the home shard (shard 1) at index 0. An unsharded cluster
+// counts as one shard. Not thread-safe: give each task its own instance, made from layout().
 class TargetShards {
  public:
   struct OwnSlots {
@@ -25,14 +25,14 @@ class TargetShards {
     client::Access access;
   };
 
-  // Asks `entry`, which may be any shard, for the others. Throws Failure.
+  // Discovers all shards through `entry`, which may be any of them. Throws Failure.
   TargetShards(Environment& environment, Cluster& entry, Attempts attempts = {});
   TargetShards(Environment& environment, Layout layout);
   Layout layout();
-  // Pauses all moves while this object exists, and learns where the slots have come to rest.
+  // Pauses all slot moves while this object exists, and then refreshes each shard's slots.
   void hold_slots(Environment& environment);
-  // Throws Failure if a slot has moved since hold_slots(). A hold needs a permission, and ends if
-  // the tool stalls, so a scan of the shards must be followed by this check.
+  // Throws Failure if a slot has moved since hold_slots(). Call it after scanning the shards,
+  // because the hold has no effect without the permission for it, and expires if the tool stalls.
   void require_unmoved_slots();
 
   std::size_t size() const { return clusters_.size(); }
@@ -47,15 +47,15 @@ class TargetShards {
     return database == 0 && size() > 1 ? owner_of_slot(key_slot(key)) : 0;
   }
 
-  // Gives a command, or its parts, to the shards that it concerns. Returns false, and gives
-  // nothing, if it needs keys of several shards at once.
+  // Passes a command, split if necessary, to `take` for each shard that it affects. Returns false
+  // without calling `take` if the command spans shards and can't be split.
   using Take = std::function<void(std::size_t shard, const Place&, Args)>;
   [[nodiscard]] bool route(const Place& place, Args args, std::uint32_t database,
                            const Take& take) const;
 
  private:
-  // For a command whose words from `head` on are groups of `width`, each of which begins with a
-  // key.
+  // Splits a command such as MSET by shard. After the first `head` words, its arguments must be
+  // groups of `width` words that each begin with a key.
   void split(const Place& place, Args args, std::size_t head, std::size_t width,
              std::uint32_t database, const Take& take) const;
 

@@ -55,7 +55,7 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> na
   return std::ranges::any_of(names, [&](auto name) { return same_word(word, name); });
 }
 
-// The size of words for the limit of a command.
+// Returns how many bytes `words` count toward the size limit of a command.
 std::size_t size_in_command(Args words) {
   constexpr std::size_t kOverhead = 32;
   std::size_t size = 0;
@@ -63,7 +63,8 @@ std::size_t size_in_command(Args words) {
   return size;
 }
 
-// The first argument is shown only for commands of Redis and of modules, where it is a key.
+// Names an unsupported command. The first argument is shown only for Redis and module commands,
+// where it is a key.
 std::string describe_unknown(Args args) {
   const bool is_known = args[0].contains('.') || !frontend::find_redis_command(args[0]).empty();
   return "the command " + name_unknown_command(args[0]) +
@@ -85,7 +86,7 @@ void Translator::add(const Place& place, Args args) {
     words[0].remove_prefix(1);
     return add(place, words);
   }
-  // Redis sends a DEL for each document that it drops with an index.
+  // Drop only the index: Redis replicates a separate DEL for each document deleted with it.
   if (args.size() == 3 && same_word(args[0].substr(0, 3), "ft.") && args[2] == "_FORCEKEEPDOCS")
     return next_.add_words(place, {"FT._DROPINDEXIFX", args[1]});
   const frontend::ClientCall call = frontend::resolve(args);
@@ -122,7 +123,8 @@ void Translator::add_index(const Place& place, Args args) {
     next_.add(place, args);
 }
 
-// With FPHA, Redis 8.8 rounds the numbers in arrays. Holdfast would keep them as they were given.
+// Treats the FPHA option of JSON.SET as unsupported. Redis 8.8 rounds the numbers in arrays for it,
+// whereas Holdfast would store them unrounded.
 void Translator::add_document(const Place& place, Args args) {
   Views words(args.begin(), args.end());
   const auto option = std::find_if(words.begin() + 4, words.end(),
@@ -132,7 +134,7 @@ void Translator::add_document(const Place& place, Args args) {
   next_.add(place, words);
 }
 
-// The chunks of Redis have up to 16 MiB, which may be more than the cluster takes.
+// Splits a BF.LOADCHUNK, because Redis's chunks of up to 16 MiB may exceed the cluster's limit.
 void Translator::add_filter_chunk(const Place& place, Args args) {
   const std::uint64_t end = parse_unsigned<std::uint64_t>(args[2]).value_or(0);
   const std::size_t size = std::min(target_.value_bytes_max, kPartBytesMax);
@@ -144,8 +146,8 @@ void Translator::add_filter_chunk(const Place& place, Args args) {
   next_.add_words(place, {args[0], args[1], args[2], rest});
 }
 
-// Redis replaces the "~" of a trimming by the exact result, but leaves its LIMIT, which no client
-// may send then.
+// Removes LIMIT from an exact XADD or XTRIM. Redis replicates "~" as "=" but keeps the LIMIT, and
+// that combination is an error when a client sends it.
 void Translator::add_trimming(const Place& place, Args args) {
   Views words(args.begin(), args.begin() + 2);
   bool is_exact = false;
@@ -175,7 +177,8 @@ void Translator::add_trimming(const Place& place, Args args) {
 }
 
 void Translator::add_field_expiry(const Place& place, const kv::Call& call) {
-  // Valkey takes later times than Redis and Holdfast. This one is in the year 4199.
+  // Cap the expiry at this time (year 4199), because Valkey allows later ones than Redis and
+  // Holdfast.
   constexpr std::uint64_t kLatestMs = (std::uint64_t{1} << 46) - 1;
   const IntegerText latest(kLatestMs);
   Views words(call.args.begin(), call.args.end());
@@ -184,7 +187,7 @@ void Translator::add_field_expiry(const Place& place, const kv::Call& call) {
       deadline->number > kLatestMs) {
     words[deadline->at] = latest.view();
   }
-  // Redis 8.4 also takes the condition after the fields.
+  // Redis 8.4 also accepts NX, XX, GT or LT after the fields. Move that word in front of FIELDS.
   if (call.row->name == "hpexpireat" && same_word(words[3], "fields") &&
       parse_unsigned<std::size_t>(words[4]) == words.size() - 6) {
     std::rotate(words.begin() + 3, words.end() - 1, words.end());
@@ -256,7 +259,8 @@ void Translator::add_part(const StoredKey& key, const ValuePart& part) {
   const std::string rounding = describe_rounding(key.name, *text);
   if (!rounding.empty() && rounded_keys_.insert(key.name).second) environment_.notice(rounding);
   if (!is_cbor_document(part.bytes)) return add_value(key, part);
-  // The cluster would give the arrays of FPHA more digits than the source shows.
+  // Convert a CBOR document to text here. Otherwise the cluster would give its low-precision floats
+  // (JSON.SET … FPHA) more digits than the source shows.
   std::string as_text;
   kv::put_rdb_collection(kv::to_content(json::Document::parse(*text).value()), as_text);
   add_value(key, {as_text, text->size()});
@@ -266,7 +270,8 @@ void Translator::add_value(const StoredKey& key, const ValuePart& part) {
   constexpr std::uint64_t kBatchBytes = 128 << 10;
   constexpr std::uint32_t kBatchKeys = 500;
   const std::uint64_t bytes = std::max<std::uint64_t>(part.bytes.size(), part.unpacked);
-  // Held deadlines of fields may make a value longer.
+  // Leave a margin, because the value may grow when HeldDeadlines shifts the expiries of hash
+  // fields.
   const std::uint64_t room = part.bytes.size() / 4;
   const bool fits = target_.takes_import_commands &&
                     std::max(part.bytes.size() + room, part.unpacked) <= target_.value_bytes_max;
@@ -294,7 +299,8 @@ void Translator::add_value(const StoredKey& key, const ValuePart& part) {
                   {"IMPORT", "APPEND", std::to_string(key.version), key.name, part.bytes});
 }
 
-// This way needs only commands that Redis has too, and each element is an argument of its own.
+// The fallback for IMPORT APPEND: rebuilds the value with ordinary Redis commands, in which each
+// element is a separate argument.
 void Translator::add_as_plain_commands(const StoredKey& key, const ValuePart& part) {
   constexpr std::int64_t kBytesMax = INT32_MAX;
   const auto entry = kv::load_rdb_value(key.name, part.bytes, key.version, kBytesMax);
@@ -319,7 +325,8 @@ void Translator::add_as_plain_commands(const StoredKey& key, const ValuePart& pa
   }
 }
 
-// The last command counts as the key, so there is one even if the key never expires.
+// Finishes a key that was sent in parts. The final command counts the key in the statistics, so a
+// key without an expiry gets a PERSIST.
 void Translator::end_key(const StoredKey& key) {
   if (!std::exchange(unfinished_key_, std::nullopt)) return;
   if (key.expires_ms == 0) return next_.add_words(key.place, {"PERSIST", key.name});

@@ -28,7 +28,7 @@ class Translator : public Destination, public SnapshotSink {
   void add(const Place& place, Args args) override;
   // Adds a key with the payload of DUMP. Returns false if its checksum is wrong.
   bool add_dumped(StoredKey key, std::string_view payload);
-  // Passes on the keys that wait for others. Deletes a key of which only a part has arrived.
+  // Sends the current batch of keys. Deletes a key whose value has only partly arrived.
   void flush();
   bool is_selected() const { return database_.is_selected(); }  // see OneDatabase
 
@@ -62,8 +62,8 @@ class Translator : public Destination, public SnapshotSink {
     std::string words = {};
     std::uint64_t bytes = 0;  // without compression
   } keys_;
-  std::optional<std::string> unfinished_key_;  // some of its parts were passed on
-  std::set<std::string> rounded_keys_;  // that were named, so that a busy key is named only once
+  std::optional<std::string> unfinished_key_;  // a key whose value is only partly sent
+  std::set<std::string> rounded_keys_;  // keys with a rounding warning, so that each gets only one
 };
 
 }  // namespace holdfast::tools::importing

@@ -29,7 +29,7 @@ Words words_between_blanks(std::string line) {
   return words;
 }
 
-// Leaves out the words that only some versions print, and that grant nothing.
+// Normalizes ACL rules for comparison. Drops words that grant nothing and only some versions print.
 std::set<std::string> essence_of(const Words& rules) {
   std::set<std::string> essence;
   for (std::string rule : rules) {
@@ -151,7 +151,7 @@ std::string without_secrets(const std::string& error) {
     return before + std::string(kRedacted);
   const std::size_t close = rest.rfind("': ");
   if (!before.ends_with("SETUSER modifier ") || close == std::string::npos) return error;
-  // A selector in parentheses has several words.
+  // Check each word of the quoted modifier, because it may be a selector with several rules.
   const bool has_secret =
       std::ranges::any_of(words_between_blanks(rest.substr(0, close)), [](std::string word) {
         std::erase_if(word, [](char c) { return c == '(' || c == ')'; });

@@ -16,20 +16,21 @@ UserRules users_in(const resp::Value& acl_list);
 // Returns the users of an ACL file or a redis.conf. If it has mistakes, this names their lines, and
 // throws Failure.
 UserRules users_in_file(Environment& environment, std::string_view bytes, TextKind kind);
-// Returns the names, in quotes, of the users that both have, but with other passwords or rights.
+// Returns the quoted names of the users that are in both maps with different passwords or rights.
 Words differing_users(const UserRules& wanted, const UserRules& present);
 
 // Creates the users that the cluster lacks, and returns those that it had before. Throws Failure if
 // any is refused.
 UserRules create_users(Environment& environment, const UserRules& users, Cluster& cluster);
-// Does that with the users of a file, and prints the outcome. Unless `only_missing` is set, it
-// throws Failure if the cluster's users then differ from these.
+// Calls create_users() with the users of a file, and prints the outcome. Throws Failure if an
+// existing user has different rules, unless `only_missing` is set.
 void import_users(Environment& environment, const UserRules& users, Cluster& cluster,
                   bool only_missing);
 
-// Returns an error reply without those quoted words of its command that may be passwords.
+// Redacts possible passwords from an error reply that quotes the command's arguments.
 std::string without_secrets(const std::string& error);
-// Names a command that Holdfast lacks. The line may as well be a password, or a setting with one.
+// Quotes the name of an unknown command, or redacts it if it does not look like a command name: the
+// input line may be a password, or a setting that contains one.
 std::string name_unknown_command(std::string_view name);
 
 }  // namespace holdfast::tools::importing

@@ -36,7 +36,8 @@ std::string_view RdbInput::fetch(std::uint64_t size) {
 }
 
 void RdbInput::pass(std::uint64_t size) {
-  // No server has longer elements or listpacks, so a greater length must not fill the memory.
+  // No server writes larger elements or listpacks. Reject a greater length before it exhausts
+  // memory.
   constexpr std::uint64_t kCopiedBytesMax = 1 << 30;
   if (copy != nullptr && size > kCopiedBytesMax) fail();
   while (size > 0) size -= fetch(std::clamp<std::uint64_t>(input_.peek().size(), 1, size)).size();
@@ -102,7 +103,7 @@ void ValueReader::read_string() {
   }
 }
 
-// From here on, `head` counts the items of the present part.
+// `head.count` is the total number of items on entry, and is reused to count the current part's.
 void ValueReader::read_collection(kv::RdbHead head) {
   bool is_whole = true;
   for (std::uint64_t left = std::exchange(head.count, 0); left > 0; --left, ++head.count) {
@@ -127,7 +128,7 @@ void ValueReader::read_collection(kv::RdbHead head) {
   give_groups(head.type);
 }
 
-// The value is never split. A filter that is too large for one command is sent in chunks.
+// A module's value is never split here. A later stage sends an oversized Bloom filter in chunks.
 void ValueReader::read_module_value() {
   const kv::ModuleId id{in_.length()};
   const bool is_document = id.type() == kv::Type::kJson;
@@ -147,7 +148,7 @@ void ValueReader::read_module_value() {
   kv::put_rdb_length(id.bits, head);
   outcome_.longest = std::min<std::uint64_t>(sizes->longest_element, kv::kFilterChunkBytes);
   if (is_document) {
-    // The limits hold for the depth and the compact text, which only decoding reveals.
+    // Decode the document, because the limits apply to its depth and the size of its compact text.
     const auto entry = kv::load_rdb_value({}, head + bytes_, 0, json::Document::kBytesMax);
     if (!entry) {
       outcome_ = {.left_out = "the document (malformed, above 1 GiB, or deeper than 128 levels)"};
@@ -185,7 +186,7 @@ void ValueReader::give_items(const kv::RdbHead& head, bool is_whole) {
     kv::put_rdb_head(head, bytes);
     return give(bytes, is_whole);
   }
-  // A part of a stream needs counters that only decoding can find.
+  // Decode and re-encode a partial stream, because it needs its own counters to be a valid value.
   kv::RdbReader reader(bytes_, kAnyStringBytes);
   kv::Content part = kv::make_content(kv::Type::kStream);
   for (std::uint64_t i = 0; i < head.count; ++i) kv::read_rdb_item(head, reader, &part);
@@ -208,7 +209,8 @@ void ValueReader::give_groups(unsigned type) {
   std::size_t size = 0;
   for (const auto& named : rest.groups) {
     const ConsumerGroup& group = named.second;
-    // Returns the group within a part that has room for one more record.
+    // Reserves space for one more record, and returns the group's copy in `part`. A full part is
+    // emitted first.
     const auto room_for = [&](std::string_view name) -> ConsumerGroup& {
       if (size >= part_bytes_) {
         give(part);

@@ -21,10 +21,10 @@ class RdbInput final : public kv::RdbReader {
   // Skips data in the format in which modules write.
   void pass_module_data();
 
-  std::string* copy = nullptr;  // gets all bytes that are read
+  std::string* copy = nullptr;  // if set, all bytes that are read are appended to it
 
  private:
-  // For keys, names and the sources of scripts. A greater length is damage.
+  // The maximum size of a key, a name or a script. A greater length is treated as corruption.
   static constexpr std::size_t kStringBytesMax = 64 << 20;
 
   std::string_view fetch(std::uint64_t size) override;  // the result is valid until the next call
@@ -51,7 +51,8 @@ class ValueReader {
     bool is_of_module = false;
   };
 
-  // A part has about `part_bytes`, or one element more. If `take` is empty, values are skipped.
+  // A part exceeds `part_bytes` by about one element at most. If `take` is empty, values are
+  // skipped.
   ValueReader(RdbInput& in, std::size_t part_bytes, TakePart take)
       : in_(in), part_bytes_(part_bytes), take_(std::move(take)) {}
 
@@ -64,7 +65,7 @@ class ValueReader {
   void read_collection(kv::RdbHead head);
   void read_module_value();
   void pass_array();
-  // These pass on the bytes that were read since the last part.
+  // These pass the bytes read since the previous part to `take_`.
   void give(const std::string& head, bool is_whole);
   void give_items(const kv::RdbHead& head, bool is_whole);
   void give_groups(unsigned type);
