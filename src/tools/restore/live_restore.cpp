@@ -137,7 +137,8 @@ class LiveRestore {
         targets_.size() == 1 ? "the cluster" : fmt::format("{} shards", targets_.size())));
   }
 
-  // The home shard comes first, so that no other process can commit what is being dropped.
+  // Aborts the home shard (shard 1) first, so that no other process can commit the restore while
+  // the remaining shards drop their data.
   bool abort() {
     if (is_committed() && std::ranges::any_of(targets_, [&](const RestoreTarget& target) {
           return target.is_restoring() &&
@@ -189,7 +190,7 @@ class LiveRestore {
                 : "it has keys, feeds, indexes or functions"));
   }
 
-  // Says what the users of the backup will mean for the logins of the store.
+  // Tells the operator how the backup's users will affect the logins to the store.
   void prepare_users(const kv::Users& users) {
     if (users.all().empty()) return;
     const bool has_default = users.find(kv::kDefaultUser) != nullptr;
@@ -214,7 +215,8 @@ class LiveRestore {
     return attempt;
   }
 
-  // A client may have written since the check, or a move may have begun.
+  // Closes all shards to clients. A shard may refuse, because a client has written since
+  // expect_empty(), or a slot move has begun. A newly begun restore is then aborted.
   void close_store(const RestoreSource& source) {
     const std::string stored = home().state().text("source");
     const bool was_closed = home().is_restoring();
@@ -255,7 +257,7 @@ class LiveRestore {
 
   Environment& environment_;
   importing::TargetShards shards_;
-  std::deque<RestoreTarget> targets_;  // in the same order
+  std::deque<RestoreTarget> targets_;  // in the same order as shards_
   std::uint64_t number_ = 0;           // see RestoreSource
 };
 

@@ -30,7 +30,7 @@ class StateFileWriter {
     return out_;
   }
 
-  // Each pair is a run of its own.
+  // The snapshot format groups pairs into counted runs. This writes each pair as a run of length 1.
   void add(std::uint32_t database, const kv::Pair& pair) {
     next(database == 0 ? kv::ChunkKind::kKeys : kv::ChunkKind::kOtherKeys, database);
     const bool is_string = pair.type == kv::Type::kString;
@@ -88,8 +88,8 @@ MergedStore::MergedStore(Environment& environment, const StoreBackup& backup,
   }
   header_.feeds = backup.feeds().encoded();
   header_.shards.clear();
-  header_.runaways.clear();  // its format depends on the rules, in which the shards may differ
-  // Each shard had its own position in the source of an import, so the import can't go on.
+  header_.runaways.clear();  // its format depends on the version, which may differ between shards
+  // Drop an active import. It can't resume, because each shard had its own position in the source.
   if (header_.import.is_active()) header_.import = {};
 }
 
@@ -104,7 +104,8 @@ void MergedStore::add_numbers(const StoreBackup::Part& part) {
         std::max(state.databases[0].last, part.shards.slots.last_handover().revision));
   raise(header_.databases[0].all_changed, state.databases[0].all_changed);
   raise(header_.last_session_id, state.last_session_id);
-  // A missing shard has given out long ids of sessions, too.
+  // Raise the session id to the time-based floor, so that it also exceeds the ids issued by a shard
+  // that is missing from the backup.
   if (part.shards.has_several())
     raise(header_.last_session_id, kv::floor_at(state.cluster_time_ms));
 }
@@ -119,7 +120,7 @@ void MergedStore::add_script(const StoreBackup::Part& part, const kv::ScriptSour
   }
 }
 
-// A session is valid for the slots for which it was valid at any shard.
+// Merges one shard's copy of a session. The result is valid for the union of the copies' slots.
 void MergedStore::add_session(const StoreBackup::Part& part, const kv::Session& session) {
   const auto [found, is_new] = sessions_.try_emplace(session.id);
   kv::Session& merged = found->second;

@@ -8,24 +8,26 @@
 
 namespace holdfast::tools {
 
-// The state of a backup as a single cluster would have it. Only the keys stay in the file. Errors
-// are thrown as Failure.
+// Merges the shards of a backup into the state of a single cluster. Keys and values stay in the
+// file; everything else is held in memory. Errors are thrown as Failure.
 class MergedStore {
  public:
-  // Reads and verifies the whole backup, which must outlive this object. `survey` gets each pair.
+  // Reads and verifies the whole backup, which must outlive this object. Calls `survey` for each
+  // key-value pair.
   MergedStore(Environment& environment, const StoreBackup& backup, const PairVisitor& survey = {});
 
   std::uint64_t id() const { return backup_.id(); }
   const kv::StateHeader& header() const { return header_; }
   // The views are valid while this object exists. The libraries come last.
   std::vector<kv::ScriptSource> scripts() const;
-  // Returns what the owner of these slots needs of the sessions, the one idle longest first.
+  // Returns the sessions that are valid for any of `slots`, without the recorded replies for other
+  // slots. The least recently used session comes first.
   std::vector<kv::Session> sessions_for(const SlotSet& slots) const;
-  // Reads the backup again, and shows the progress of this activity.
+  // Reads the backup again and visits each key-value pair. `activity` labels the progress bar.
   void for_each_pair(Environment& environment, std::string_view activity,
                      const PairVisitor& visit) const;
 
-  // Writes the backup of a cluster without shards to an empty draft.
+  // Writes the merged state to the empty file `draft`, as the backup of an unsharded cluster.
   void save(Environment& environment, storage::SnapshotDraft& draft) const;
 
  private:
@@ -35,7 +37,7 @@ class MergedStore {
 
   const StoreBackup& backup_;
   kv::StateHeader header_;
-  std::map<std::string, Index> scripts_;  // by source; see kv::ScriptSource::used
+  std::map<std::string, Index> scripts_;  // source text -> kv::ScriptSource::used
   std::vector<std::string> libraries_;
   std::map<std::uint64_t, kv::Session> sessions_;
   std::uint64_t pair_bytes_ = 0;

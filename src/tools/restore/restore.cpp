@@ -24,8 +24,9 @@ Failure lacks_shard(const RestoreOptions& options) {
   return Failure(fmt::format("{} has no shard {}", options.file, options.shard.value()));
 }
 
-// Reads the backup twice, so that nothing is created from a damaged one. `whole` identifies
-// the backup or moment of which the file is a part, or is zero.
+// Verifies the backup first, so that nothing is created from a corrupt one. If the file is one
+// shard of a larger backup or of an archive's restore point, `whole` identifies that; otherwise it
+// is zero.
 BackupSummary restore_file(Environment& environment, storage::File& file, const std::string& name,
                            const RestoreOptions& options, std::uint64_t whole = 0) {
   BackupSummary backup = or_throw(read_backup(file, name));
@@ -52,7 +53,7 @@ BackupSummary restore_file(Environment& environment, storage::File& file, const 
   return backup;
 }
 
-// Makes the folder of one shard, or else that of a single cluster with all the data.
+// Creates a data directory for the shard given by --shard, or else for one cluster with all data.
 BackupSummary restore_folder(Environment& environment, const StoreBackup& backup,
                              const RestoreOptions& options) {
   for (const StoreBackup::Part& part : backup.parts()) {
@@ -105,19 +106,20 @@ BackupSummary restore_shard_of_archive(Environment& environment, const RestoreOp
                       archive.has_shards() ? checksum(options.replay.until) : 0);
 }
 
-// A large number may also be Unix time, which does not change its meaning either.
+// Whether --until names a log entry, and so means the same whenever it is evaluated. A large number
+// may be a Unix time instead, which is just as stable.
 bool names_entry(const std::string& until) {
   return until.find_first_not_of("0123456789") == std::string::npos || until.contains('/');
 }
 
-// A time such as "10m ago" means another moment for each node.
+// Makes a relative --until such as "10m ago" absolute, so that all nodes restore the same moment.
 std::string lasting_until(Environment& environment, const std::string& text) {
   if (names_entry(text)) return text;
   const Moment moment = read_moment_option(environment, "--until", text, Index());
   return moment.index ? text : moment.to_string();
 }
 
-// Replaces a time such as "10m ago" by the one that it means now.
+// Makes a relative --until in `options` absolute, and returns how the restore point was chosen.
 RestoreSource::Choice fix_moment(Environment& environment, RestoreOptions& options) {
   if (!is_archive(environment, options.file)) return {};
   std::string& until = options.replay.until;
@@ -198,7 +200,7 @@ int restore_to_store(Environment& environment, const Endpoints& endpoints,
 
 int restore(Environment& environment, const RestoreOptions& options) {
   if (bucket::is_url(options.data)) throw BadValue("--data must be a folder on a disk");
-  // A repeated command ends here, before its spool takes room on the disk of a running node.
+  // Fail early on a rerun, before temporary files use up disk space of a node that may be running.
   if (exists(environment.disk(), storage::identity_path(options.data))) {
     throw Failure(options.data +
                   " is not empty: it has a node's data. Name an empty folder, or one that does "

@@ -23,8 +23,8 @@ struct RestoreOptions {
   std::vector<std::string> skipped_users = {};  // only for a running store
 };
 
-// These also know the owners of files, pipes, devices and the standard streams of the process. The
-// first one makes the folder of a node, and the second one fills a running store.
+// restore() creates a node's data directory, and restore_to_store() loads a running store. Both use
+// the operating system directly, for file ownership, pipes, devices and the standard streams.
 int restore(Environment& environment, const RestoreOptions& options);
 int restore_to_store(Environment& environment, const Endpoints& endpoints,
                      const RestoreOptions& options);
@@ -34,7 +34,8 @@ int load_into_store(Environment& environment, const Endpoints& endpoints, const 
                     const RestoreOptions& options, RestoreSource::Choice choice = {});
 int abort_restore(Environment& environment, const Endpoints& endpoints);
 
-// Warns unless new revisions are both short and above all earlier ones.
+// Warns if key revisions after the restore will have too many digits for Lua, or may not exceed all
+// revisions that clients have seen.
 void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers);
 // Says how many search indexes were restored, if there are any.
 void mention_indexes(Environment& environment, const kv::StateHeader& state);

@@ -6,8 +6,8 @@
 namespace holdfast::tools {
 namespace {
 
-// From the lowest bit on: zero, whether it is an end, 20 bits of the id, and 41 bits of the time or
-// of the cluster.
+// The number for an archive: bit 0 is zero, bit 1 is set for a restore to the archive's end, the
+// next 20 bits come from the backup id, and the next 41 hold the --until time or the cluster id.
 constexpr std::uint64_t kSourceKindMask = 3;
 constexpr std::uint64_t kSourceIsTime = 0;
 constexpr std::uint64_t kSourceIsEnd = 2;

@@ -6,14 +6,15 @@
 
 namespace holdfast::tools {
 
-// The number by which a store remembers what is being restored into it.
+// The number that a store records to identify the backup being restored into it.
 //
-// A backup is known by StoreBackup::id(), which is odd. But the same command may mean another
-// moment of an archive each time: "10m ago" moves, and so does the end. So the number of such a
-// moment is even, and has the time or the archive beside a part of the id.
+// For a backup, it is StoreBackup::id(), which is odd. For an archive, a rerun of the same command
+// may select different data, because "10m ago" and the archive's end both move. The number is then
+// even, and combines part of the id with the chosen time or the archive's cluster id.
 class RestoreSource {
  public:
-  // How the user has chosen a moment. Both are zero for a backup, and for an entry.
+  // How the user has chosen the restore point in an archive. Both fields are zero for a plain
+  // backup, and if --until names a log entry.
   struct Choice {
     std::uint64_t until_ms = 0;
     std::uint64_t end_of_cluster = 0;  // without --until: the id of the archive's first cluster
@@ -26,7 +27,7 @@ class RestoreSource {
   static std::uint64_t number_in(std::string_view stored);
   bool has_same_data(std::string_view stored) const;
   bool is_later_end_than(std::string_view stored) const;
-  // Returns words such as " with --until '…'" that repeat a restore, or none if it needs none.
+  // Returns the " with --until '…'" needed to repeat the restore `number`, or "" if none is needed.
   static std::string option_to_repeat(std::uint64_t number);
 
  private:

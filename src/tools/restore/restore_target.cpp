@@ -37,7 +37,8 @@ std::string RestoreTarget::name() const {
   return cluster_.shard() ? fmt::format("shard {}", cluster_.shard().value()) : "the cluster";
 }
 
-// A cluster that has just begun raises its rules within seconds.
+// If the cluster has not enabled live restores yet, this retries by throwing LinkLost, because a
+// new cluster enables its newest features within seconds.
 void RestoreTarget::refresh() {
   constexpr std::string_view kRemedy =
       "Upgrade all nodes to 0.5.0, or restore into data folders with --data";
@@ -72,7 +73,7 @@ void RestoreTarget::check_limits(const RestoreNeeds& needs) {
   }
 }
 
-// A node needs its disk for the log and for a snapshot.
+// The data counts twice for disk space: once in the log, and once in a snapshot.
 void RestoreTarget::check_room(const RestoreNeeds& needs) {
   const auto view = health::decode_view(text_in(demand({"RAFT", "HEALTH", "RAW"})));
   if (!view) throw Failure(name() + " gives a malformed reply to RAFT HEALTH");
@@ -106,7 +107,8 @@ void RestoreTarget::prepare(std::uint64_t attempt, std::uint64_t backup) {
   is_skipping_ = state_.number("records") > 0;
 }
 
-// A request may have at least twice max-value-bytes.
+// Sends a batch once it exceeds half of max-value-bytes, so that it fits even with a large last
+// record. The size limit of a request is at least twice max-value-bytes.
 Writer RestoreTarget::next_record(kv::RestoreRecord kind) {
   constexpr std::uint64_t kRequestBytes = 512 << 10;
   if (unsent_.size() > std::min(kRequestBytes, value_bytes_max_ / 2)) send_records();

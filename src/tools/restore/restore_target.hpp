@@ -8,10 +8,10 @@
 
 namespace holdfast::tools {
 
-// The part of a backup that one shard is to hold.
+// Adds up the memory, disk space and limits that one shard needs for its part of a backup.
 class RestoreNeeds {
  public:
-  // Holds one value in memory, to measure it as a node would. Throws Damage if it is malformed.
+  // Builds each value in memory to measure it as a node would. Throws Damage if it is malformed.
   void add(std::uint32_t database, const kv::Pair& pair);
 
   std::uint64_t memory_bytes = 0;
@@ -23,7 +23,8 @@ class RestoreNeeds {
   kv::Content unfinished_;
 };
 
-// The records that a shard has from an earlier run are not the first ones of this run.
+// Thrown if a restore can't resume, because the records that a shard has from an earlier run are
+// not a prefix of this run's records.
 struct OtherRecords : Failure {
   OtherRecords() : Failure("the store has loaded this backup in another order") {}
 };
@@ -41,14 +42,15 @@ class RestoreTarget {
   void refresh();
   // Whether commit() keeps the logins of the store's replicated users.
   bool keeps_logins() const { return kv::has(rules_, kv::feature::kLoginsOfBoth); }
-  // Makes `default` such a user. Until then, its password is only in the settings of the nodes.
+  // Makes `default` a replicated user. Until then, its password is only in the nodes' settings.
   void store_default_user() { demand({"ACL", "SETUSER", std::string(kv::kDefaultUser)}); }
 
   // These throw if the shard's settings, or the memory or disk of a member, don't suffice.
   void check_limits(const RestoreNeeds& needs);
   void check_room(const RestoreNeeds& needs);
 
-  // Closes the shard to clients. If it has this attempt already, its records are not sent again.
+  // Closes the shard to clients. If the shard has already begun `attempt`, the records that it has
+  // loaded are not sent again.
   void prepare(std::uint64_t attempt, std::uint64_t backup);
   // Returns the writer for one more record. This and finish() may throw OtherRecords.
   Writer next_record(kv::RestoreRecord kind);
@@ -69,7 +71,7 @@ class RestoreTarget {
   std::string attempt_;
   std::string unsent_;
   std::uint64_t records_ = 0;   // including the unsent ones
-  std::uint64_t checksum_ = 0;  // of the others
+  std::uint64_t checksum_ = 0;  // covers all records before `unsent_`
   bool is_skipping_ = false;
 };
 
