@@ -39,7 +39,7 @@ Nodes::Nodes(Environment& environment, Cluster& cluster, const WatchOptions& opt
       prefix_(options.prefix),
       select_{"SELECT", std::to_string(options.database)},
       patience_(timeout) {
-  // A request that is under way is not abandoned, because it might create the feed after its drop.
+  // Stop only between requests. An abandoned FEED CREATE might execute after the final FEED DROP.
   cluster_.while_waiting([this](const Address* awaited) {
     if (awaited == nullptr) stop_if_output_is_closed();
   });
@@ -68,7 +68,7 @@ std::vector<resp::Value> Nodes::exchange(const MakeCommands& make_commands) {
     std::vector<resp::Value> replies;
     for (const Words& words : commands) {
       const resp::Value& reply = replies.emplace_back(node.link.receive(kReplyTime));
-      // A new cluster puts its newest rules in force shortly after its first election.
+      // Retry, because a new cluster enables its newest features only after its first election.
       if (is_error(reply, resp::ErrorCode::kNotInForce)) throw LinkLost(*error_in(reply));
       if (is_error(reply, resp::ErrorCode::kMoved) && cluster_.shard())
         throw SlotMoved(*error_in(reply));
@@ -175,7 +175,7 @@ std::vector<Fields> FeedReader::list_feeds() {
   return feeds;
 }
 
-// These two return the number of the feed's last entry.
+// create_feed() and find_feed() return the number of the feed's last entry.
 std::uint64_t FeedReader::create_feed() {
   try {
     Words words{"FEED",   "CREATE", key_,   options_.prefix, "MAXLEN",
@@ -187,7 +187,7 @@ std::uint64_t FeedReader::create_feed() {
   } catch (const Failure& failure) {
     const resp::ErrorCode code = failure.error().code;
     if (code != resp::ErrorCode::kNoPermission && code != resp::ErrorCode::kNoKeyPermission) {
-      // The rules of 0.3.0 have no MAXBYTES, and call it a syntax error.
+      // Retry once without MAXBYTES, which release 0.3.0 rejects as a syntax error.
       if (is_created_ || code != resp::ErrorCode::kOther || !std::exchange(limits_bytes_, false))
         throw;
       return create_feed();
@@ -238,11 +238,11 @@ Words FeedReader::read_command(std::size_t count, Instant wait_end) const {
   return words;
 }
 
-// All attempts share one wait. Otherwise a slot that keeps moving, or a connection that keeps
-// breaking, would begin the wait anew for ever, and the feed would not be renewed.
+// All retries share one BLOCK deadline. Otherwise repeated slot moves or connection failures could
+// restart the wait forever, and the feed's TTL would not be renewed.
 resp::Value FeedReader::read_entries() {
   const Instant wait_end = environment_.now() + kWaitForEntries;
-  // Entries with large values may not fit into one reply together.
+  // Ask for fewer entries if large values make the reply too long.
   for (std::size_t count = 1000;; count /= 10) {
     try {
       return node_.call([&] { return read_command(count, wait_end); });
@@ -257,7 +257,7 @@ std::vector<Change> FeedReader::read() {
   if (end_ < position_) throw FeedGap("the cluster has gone back to earlier data");
   const resp::Value reply = read_entries();
   const auto& streams = items_in(reply);
-  // The stream was deleted or trimmed, and nothing has been added since.
+  // If expected entries are absent, the stream was deleted or trimmed, with nothing added since.
   if (streams.empty() && (is_behind() || is_inside_request())) {
     throw FeedGap("changes are missing in the feed");
   }

@@ -12,7 +12,7 @@
 
 namespace holdfast::tools::watching {
 
-// A key as a change has left it, or as a scan has found it.
+// The state of a key after a change, or as found by the initial scan.
 struct Change {
   std::string event;
   std::string key;
@@ -23,17 +23,17 @@ struct Change {
   std::uint64_t more = 0;  // further changes by the same request
 };
 
-// The feed does not tell all that has happened, so the reader must begin again with the state.
+// Thrown if the feed is missing changes, so that the watch must scan all keys again.
 struct FeedGap : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Sends the commands of a watch to any node, which needs no rights of an operator. With shards,
-// it follows the slot of the prefix when that moves.
+// Sends the commands of a watch to any node, without needing admin permissions. With shards, it
+// switches to the new owner when the prefix's slot moves.
 class Nodes {
  public:
-  // `timeout` is for the first answer. Once a node has served, a call goes on until it is
-  // interrupted, or throws OutputClosed.
+  // `timeout` applies only until the first successful reply. After that, a call retries until it is
+  // interrupted or throws OutputClosed.
   Nodes(Environment& environment, Cluster& cluster, const WatchOptions& options, Duration timeout);
   ~Nodes();
   Nodes(const Nodes&) = delete;
@@ -44,12 +44,14 @@ class Nodes {
   // Throws FeedGap if another cluster has taken the place of the old one, as after a restore.
   // REQUIRES: the commands may be executed several times.
   std::vector<resp::Value> call_all(const std::vector<Words>& commands);
-  resp::Value call(const Words& words);  // it also throws if the reply is too long
-  // The same for a command that is made anew for each attempt.
+  resp::Value call(const Words& words);  // unlike call_all(), throws if the reply is too long
+  // Like call() above, but rebuilds the command for each attempt.
   resp::Value call(const std::function<Words()>& make_command);
-  // For a command without keys, which a shard also answers after it has given the slot away.
+  // Sends a keyless command to the shard that owns the prefix. Such a command never gets MOVED, so
+  // ownership is checked before and after it.
   resp::Value call_at_owner(const Words& words);
-  // Tries each node at most once, even if the output is closed. Returns false if none has served.
+  // For cleanup: tries each node at most once, even if the output is closed. Returns false on
+  // failure.
   bool try_last_call(const Words& words);
 
  private:
@@ -69,7 +71,7 @@ class Nodes {
   Duration patience_;
 };
 
-// Reads the feed of --feed, or one that it creates and drops itself.
+// Reads the change feed given by --feed, or else a temporary feed that it creates and drops itself.
 class FeedReader {
  public:
   FeedReader(Environment& environment, Nodes& node, const WatchOptions& options);
@@ -83,14 +85,14 @@ class FeedReader {
   void note_end();
   bool is_behind() const { return position_ < end_; }
   bool is_inside_request() const { return !unfinished_.empty(); }
-  // Must be called every few seconds unless read() is, so that an own feed does not expire.
+  // Renews the TTL of a temporary feed. Call either this or read() every few seconds.
   void keep_alive();
-  // Waits a moment for changes under the prefix, and returns those of whole requests.
-  // Throws FeedGap.
+  // Waits briefly for changes under the prefix. The changes made by one request are always returned
+  // together. Throws FeedGap.
   std::vector<Change> read();
 
-  // Whether this key is the stream of a feed, whose changes are in no feed. It knows those at the
-  // last begin_now(), and those of all watches.
+  // Whether `key` is the stream of a feed; no feed reports changes to such keys. Recognizes the
+  // feeds that existed at the last begin_now(), and the temporary feeds of all watches.
   bool is_stream(const std::string& key) const;
 
  private:
@@ -109,7 +111,7 @@ class FeedReader {
   std::uint64_t position_ = 0;  // the number of the last entry that was read
   std::uint64_t end_ = 0;
   Instant renewed_;
-  std::vector<Change> unfinished_;  // of a request whose last entry has not been read
+  std::vector<Change> unfinished_;  // changes of a request whose last entry is not read yet
   std::set<std::string> streams_;
 };
 

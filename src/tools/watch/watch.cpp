@@ -21,8 +21,8 @@ namespace {
 
 namespace utf = boost::locale::utf;
 
-// Returns a string of JSON, or one that redis-cli reads. JSON has no string for bytes that are not
-// UTF-8, so these become an object.
+// Quotes `bytes` as a JSON string, or in redis-cli's syntax. JSON strings must be valid UTF-8, so
+// other bytes become the object {"hex":"…"}.
 std::string as_string(std::string_view bytes, bool json) {
   std::string text = "\"";
   for (std::string_view rest = bytes; !rest.empty();) {
@@ -107,7 +107,7 @@ std::string pattern_for(std::string_view prefix) {
   return pattern + "*";
 }
 
-// Returns no words for a stream, a filter or a missing key.
+// Returns the command that reads the key's value; empty for a stream, Bloom filter or missing key.
 Words command_for_value(const Change& change) {
   const std::string most = std::to_string(kElementsMax);
   const std::string beyond = std::to_string(kElementsMax + 1);
@@ -156,7 +156,8 @@ class KeyWatcher {
         if (std::exchange(has_printed, false)) printer_.print_mark("reset");
         printer_.flush();
       } catch (const HasShards&) {
-        // The watch begins again at the owner of its keys.
+        // The store has shards, so watch_prefix() restarts the watch at the shard that owns the
+        // keys.
         if (has_printed && has_one_owner(options_)) printer_.print_mark("reset");
         printer_.flush();
         throw;
@@ -167,8 +168,8 @@ class KeyWatcher {
  private:
   using Keys = std::map<std::string, Change>;
 
-  // Keys change while they are scanned. The feed has all those changes, so with them the result is
-  // the state at one moment.
+  // Prints a consistent snapshot of the keys. They may change during the scan, so the feed's
+  // entries from that period are applied on top of the scan's result.
   void print_state() {
     feed_.begin_now();
     Keys keys = scan();
@@ -244,8 +245,8 @@ class KeyWatcher {
     }
   }
 
-  // A value belongs to a change only if the key still has the revision of the change afterwards.
-  // Otherwise the change stays without a value, and the feed has a later one.
+  // A fetched value is used only if the key still has the change's revision after the read.
+  // Otherwise the change gets no value, and the feed will deliver a newer change.
   void fetch_some_values(std::span<Change* const> changes) {
     feed_.keep_alive();
     std::vector<Words> commands;

@@ -12,7 +12,7 @@ struct WatchOptions {
   std::uint32_t database = 0;
   std::string feed;  // the key of an existing feed; empty: the watch creates its own
   bool json = false;
-  std::string feed_suffix = {};  // ends the key of its own feed
+  std::string feed_suffix = {};  // appended to the key of the feed that the watch creates
 };
 
 // Prints the keys with a prefix, and then their changes, until it is interrupted or the output is
