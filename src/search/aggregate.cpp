@@ -70,7 +70,7 @@ Row Aggregation::load(const Loader& loader, const Hit& hit) const {
   return row;
 }
 
-// The steps may have replaced loaded properties.
+// Loads the remaining properties of `row`. Existing values win, because a step may have set them.
 void Aggregation::load_rest(const Loader& loader, DocumentId id, Row& row) const {
   Row whole = load(loader, {id, row.score});
   budget_.spend(price::kLookup + row.properties.size() * whole.properties.size() * price::kStep);
@@ -122,7 +122,8 @@ Part Aggregation::run(const Corpus& corpus, const Scope& scope, const Paging& pa
   return part;
 }
 
-// Returns the rows whose documents this shard has, each with its place in the page as its order.
+// Loads those rows of a cursor's page whose documents are in this shard. Row::order is set to each
+// row's position in the page.
 Part Aggregation::load_page(const Corpus& corpus, const Scope& scope, const Loader& loader,
                             const Part& page) const {
   Part part;
@@ -178,7 +179,7 @@ void Aggregation::merge(Part& parts, std::uint64_t margin) const {
   const GroupBy* begun = shared_step<GroupBy>(parts);
   if (begun == nullptr) std::ranges::sort(rows, {}, &Row::key);
   parts.keep_nearest();
-  // The total counts the rows after the last GROUPBY, before any were cut off.
+  // `parts.total` is the number of rows after the last GROUPBY, before SORTBY or LIMIT drops any.
   bool is_cut = false;
   for (const Step& step : std::span(pipeline_.steps).subspan(parts.nearest ? 0 : row_steps_)) {
     if (const auto* order = std::get_if<Arrange>(&step)) {

@@ -9,23 +9,24 @@
 
 namespace holdfast::search {
 
-// FT.AGGREGATE. Each shard runs the first APPLY and FILTER steps, and its share of the step after
-// them: subtotals of groups, or its first rows. With KNN, all steps wait for the merge.
+// FT.AGGREGATE. Each shard runs the leading APPLY and FILTER steps, and a partial version of the
+// next step: subtotals for GROUPBY, or its top rows for SORTBY and LIMIT. The rest runs in merge().
+// With KNN, all steps run in merge().
 //
-// The rows first have only the properties that the steps use. The others are loaded for the rows
-// that remain.
+// At first, rows have only the properties that the steps use. The other properties are loaded at
+// the end, for the rows that remain.
 class Aggregation {
  public:
   Aggregation(Words words, Budget& budget);
 
-  // These are as in Ranking.
+  // The common interface of search commands; see Ranking.
   Plan plan() const;
   bool uses_fields_from(std::size_t first, const Definition& definition) const;
   Part run(const Corpus& corpus, const Scope& scope, const Paging& paging, bool is_alone) const;
   void merge(Part& parts, std::uint64_t margin = 0) const;
   static void write(const Part& result, resp::ReplyWriter& out) { write_rows(result, {}, out); }
 
-  // Whether the rows lack properties until they are loaded.
+  // Whether some requested properties are only loaded after all steps have run.
   bool loads_late() const;
 
  private:
@@ -41,7 +42,7 @@ class Aggregation {
   // Runs an APPLY or a FILTER, and returns whether the row stays.
   bool transform(const Step& step, Row& row) const;
   void arrange(const Arrange& step, const Window& window, std::vector<Row>& rows) const;
-  // Returns the step that the shards share, if it has this type.
+  // Returns the step that each shard starts and merge() completes, or null unless it is a T.
   template <class T>
   const T* shared_step(const Part& part) const {
     return part.nearest || row_steps_ == pipeline_.steps.size()
@@ -51,7 +52,7 @@ class Aggregation {
 
   Budget& budget_;
   Pipeline pipeline_;
-  std::size_t row_steps_ = 0;  // the APPLY and FILTER steps at the beginning
+  std::size_t row_steps_ = 0;  // the number of leading APPLY and FILTER steps
 };
 
 }  // namespace holdfast::search

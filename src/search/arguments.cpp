@@ -56,7 +56,7 @@ std::uint64_t Arguments::count(std::string_view what, std::uint64_t min, std::ui
 
 double Arguments::number(std::string_view what, double min, double max) {
   const auto value = parse_number(word(what));
-  // Versions of the standard library differ in whether they accept subnormal numbers.
+  // Subnormal numbers are rejected, because only some versions of the standard library parse them.
   if (value && *value >= min && *value <= max && std::fpclassify(*value) != FP_SUBNORMAL)
     return *value;
   refuse("Bad arguments for ", what,

@@ -11,15 +11,15 @@
 
 namespace holdfast::search {
 
-// Ends a command from within a parser or a search. The module's public functions catch it, and
-// return its text as the error.
+// The exception that aborts a command during parsing or searching. The module's public functions
+// catch it, and return its text as the error reply.
 struct Refusal : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Returns the beginning of a user's text, in a form that is safe in an error.
+// Truncates and escapes user input, so that an error message can quote it.
 std::string excerpt(std::string_view text);
-// Throws a Refusal with the excerpt of `subject` between the two other texts.
+// Throws a Refusal with the text `before` + excerpt(subject) + `after`.
 [[noreturn]] void refuse(std::string_view before, std::string_view subject = {},
                          std::string_view after = {});
 [[noreturn]] void refuse_unsupported(std::string_view kind, std::string_view name);
@@ -29,7 +29,7 @@ bool is_keyword(std::string_view word, std::string_view keyword);
 // Accepts a plus sign and infinities, but not NaN.
 std::optional<double> parse_number(std::string_view text);
 
-// Reads the arguments of a command from left to right. `what` names a value in the error.
+// Reads the arguments of a command from left to right. `what` is the name to use in error messages.
 class Arguments {
  public:
   explicit Arguments(Words words) : rest_(words) {}
@@ -42,7 +42,7 @@ class Arguments {
   std::uint64_t count(std::string_view what, std::uint64_t min = 0, std::uint64_t max = INT64_MAX);
   double number(std::string_view what, double min, double max);
   Words words(std::string_view what, std::uint64_t count);
-  // Reads a count, and so many words.
+  // Reads a count, followed by that many words.
   Words list(std::string_view what);
 
  private:

@@ -12,15 +12,15 @@ struct TooMuchWork : Refusal {
   explicit TooMuchWork(std::uint64_t least)
       : Refusal("ERR the search needs too much work; use a more selective query"), needed(least) {}
 
-  std::uint64_t needed;  // at least
+  std::uint64_t needed;  // a lower bound on the search's work, in nanoseconds
 };
 
-// Prices in nanoseconds of an ordinary processor.
+// The estimated costs of operations, in nanoseconds on a typical processor.
 namespace price {
-inline constexpr std::uint64_t kStep = 5;       // to the next element of an array or a leaf
+inline constexpr std::uint64_t kStep = 5;       // advancing to the next element of an array or leaf
 inline constexpr std::uint64_t kValue = 60;     // making, comparing or fetching a small value
-inline constexpr std::uint64_t kLookup = 400;   // in a tree or a document
-inline constexpr std::uint64_t kTextByte = 10;  // splitting text into words
+inline constexpr std::uint64_t kLookup = 400;   // one lookup in a tree or a document
+inline constexpr std::uint64_t kTextByte = 10;  // tokenizing one byte of text
 }  // namespace price
 
 // Counts the work and the memory of one search, and throws at their limits.

@@ -57,7 +57,7 @@ class Column {
   }
 
  private:
-  // With its count of owners, a page fits into one of the allocator's size classes.
+  // Not 256, so that a page plus its reference count fits into one of the allocator's size classes.
   static constexpr DocumentId kPageSize = 255;
   using Page = std::array<T, kPageSize>;
 

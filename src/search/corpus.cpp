@@ -17,7 +17,7 @@ OrderedNumber key_term(std::string_view key) {
   return OrderedNumber(checksum(key));
 }
 
-// Short strings need no memory of their own.
+// Estimates the heap memory of a key. A short key is stored inside its std::string.
 std::uint64_t key_memory(std::string_view key) {
   return key.size() < 16 ? 0 : key.size() + 8;
 }

@@ -16,8 +16,8 @@ namespace holdfast::search {
 
 // The documents of an index, and their postings. A copy takes constant time for each field.
 //
-// A document is erased by a mark. Its postings stay until clean_up() comes to them, so searches
-// must skip them, also in their statistics.
+// Erasing a document only marks it as erased. Its postings stay until clean_up() removes them, so
+// searches must skip them, and must exclude them from the statistics for scoring.
 class Corpus {
  public:
   explicit Corpus(Definition definition);
@@ -30,7 +30,7 @@ class Corpus {
   std::uint64_t go_on(std::uint64_t work_max);
   bool has_garbage() const { return erased_.size() > 0 || !jobs_.garbage.empty(); }
   std::uint64_t clean_up(std::uint64_t work_max);
-  // Returns a copy without the fields of hashes that have expired, or null if there are none.
+  // Returns a copy from which expired hash fields are removed, or null if no field has expired.
   std::unique_ptr<Corpus> without_expired_fields(std::uint64_t now_ms, Budget& budget) const;
   bool destroy_part();
 
@@ -39,19 +39,19 @@ class Corpus {
   const Selector& selector(std::size_t field) const { return schema_->selectors[field]; }
   const FieldIndex& field(std::size_t field) const { return fields_[field]; }
 
-  DocumentId end() const { return end_; }  // all ids are lower
+  DocumentId end() const { return end_; }  // one past the highest document id
   bool is_visible(DocumentId id, const Scope& scope) const {
     return records_[id].state == State::kIndexed && records_[id].is_in(scope);
   }
-  // Whether every document that is not erased or left out is visible.
+  // Whether all indexed documents are certain to be visible: none has a TTL, and no slot is hidden.
   bool hides_none(const Scope& scope) const {
     return totals_.expiring == 0 && (scope.hidden == nullptr || scope.hidden->empty());
   }
-  // The erased documents that may still have postings, under the empty term.
+  // The erased documents that may still have postings. This is a set of ids: every term is "".
   const Postings& erased() const { return erased_; }
   bool is_erased(DocumentId id) const { return records_[id].state == State::kErased; }
   std::optional<DocumentId> find(std::string_view key) const;
-  // These four require a document with postings.
+  // REQUIRES, for the next four functions: the document has postings.
   std::string_view key(DocumentId id) const { return records_[id].content->key; }
   const Source& source(DocumentId id) const { return records_[id].content->source; }
   std::uint32_t words(DocumentId id) const { return records_[id].words; }
@@ -59,14 +59,14 @@ class Corpus {
 
   struct Census {
     std::uint64_t indexed = 0;
-    std::vector<std::uint64_t> failed;  // for each field
+    std::vector<std::uint64_t> failed;  // the number of indexing failures for each field
   };
   Census census(const Scope& scope, Budget& budget) const;
   std::vector<std::string> some_keys(std::size_t count, const Scope& scope) const;
 
   std::uint64_t size() const { return keys_.size() - failures_.count; }
   std::uint64_t total_words() const { return totals_.words; }
-  std::uint64_t table_bytes() const;  // of memory, without the fields
+  std::uint64_t table_bytes() const;  // the memory usage, excluding the FieldIndexes
   const Failures& failures() const { return failures_; }
 
  private:
@@ -100,14 +100,14 @@ class Corpus {
     std::uint64_t expiring = 0;
     std::uint64_t key_bytes = 0;
   };
-  // The work under way. A copy has none.
+  // The incremental work in progress. A copy of the Corpus starts without any.
   struct Jobs {
     Jobs() = default;
     Jobs(const Jobs&) {}
 
     DocumentUpdate update;
-    std::uint64_t expires_ms = 0;  // of the document in `update`
-    DocumentUpdate removal;        // of an erased document's postings
+    std::uint64_t expires_ms = 0;  // the expiry time of the document in `update`
+    DocumentUpdate removal;        // removes the postings of an erased document
     collection::Garbage garbage;
   };
 
@@ -116,7 +116,7 @@ class Corpus {
   }
   DocumentId add_record(std::string_view key);
   void free_record(DocumentId id);
-  // Takes a document out of the totals. Its new state must be set next.
+  // Subtracts a document from the totals. The caller must then set the record's new state.
   Record& withdraw(DocumentId id);
   void note_failure(Content& content, DocumentUpdate::Failure failure);
   bool go_on(DocumentUpdate& job, std::uint64_t& work, std::uint64_t work_max);
@@ -125,10 +125,10 @@ class Corpus {
   std::vector<FieldIndex> fields_;
   Column<Record> records_;
   DocumentId end_ = 0;
-  Column<DocumentId> vacant_;  // a stack with vacancies() ids
+  Column<DocumentId> vacant_;  // a stack of free ids, whose size is vacancies()
   Postings erased_;
-  Postings keys_;            // the terms are hashes of the keys
-  Postings field_expiries_;  // the terms are each hash's earliest expiry
+  Postings keys_;            // maps the checksum of a key to its document
+  Postings field_expiries_;  // the hashes with field TTLs, sorted by their earliest expiry
   Totals totals_;
   Failures failures_;
   Jobs jobs_;

@@ -15,7 +15,7 @@ namespace holdfast::search {
 namespace {
 
 constexpr std::size_t kFieldsMax = 1024;
-constexpr std::size_t kListedMax = 1024;  // prefixes, or stop words
+constexpr std::size_t kListedMax = 1024;  // the maximum number of prefixes, and of stop words
 constexpr std::size_t kDefinitionBytesMax = 256 << 10;
 constexpr std::uint32_t kDimensionsMax = 32768;
 
@@ -28,7 +28,7 @@ constexpr std::string_view kVamana = "SVS-VAMANA";
 constexpr std::array<std::string_view, 6> kVamanaOptions{
     "COMPRESSION",        "GRAPH_MAX_DEGREE",   "CONSTRUCTION_WINDOW_SIZE",
     "SEARCH_WINDOW_SIZE", "TRAINING_THRESHOLD", "REDUCE"};
-// These options only save memory in Redis. They have the order of FT.INFO.
+// These options save memory in Redis, and have no effect here. FT.INFO lists them in this order.
 constexpr std::array<std::string_view, 5> kSavings{"NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL",
                                                    "MAXTEXTFIELDS"};
 constexpr std::array<std::string_view, 2> kElementNames{"FLOAT32", "FLOAT64"};
@@ -43,7 +43,7 @@ struct FieldFlag {
   unsigned types;
 };
 
-// The rows have the order of FT.INFO.
+// FT.INFO lists the flags in this order.
 constexpr std::array<FieldFlag, 8> kFieldFlags{{
     {"CASESENSITIVE", &Field::is_case_sensitive, bit_of(FieldType::kTag)},
     {"SORTABLE", &Field::is_sortable, ~bit_of(FieldType::kVector)},
@@ -97,7 +97,8 @@ VectorFormat take_vector_format(Arguments& outer, Syntax syntax) {
   return format;
 }
 
-// A field may have the name of an option, as in `title TEXT weight NUMERIC`.
+// Whether the words start a new field rather than an option. This needs lookahead, because a field
+// may be named like an option, as in `title TEXT weight NUMERIC`.
 bool begins_field(Words words) {
   const auto is_type = [&](std::size_t at) {
     return at < words.size() && std::ranges::any_of(kFieldTypeNames, [&](std::string_view type) {
@@ -168,7 +169,7 @@ void take_fields(Arguments& in, Definition& definition, IfFieldExists if_exists,
     }
     if (definition.fields.size() > kFieldsMax) refuse("Schema is limited to 1024 fields");
   }
-  // Snapshots store these words, so they must be within the limit too.
+  // Snapshots store the definition as words_of() returns it, so that form must fit the limit too.
   check_definition_size(words_of(definition));
 }
 
@@ -229,7 +230,7 @@ void add_field_words(const Field& field, std::vector<std::string>& words) {
       add({"M", std::to_string(format.edges), "EF_CONSTRUCTION",
            std::to_string(format.ef_construction)});
   }
-  // Redis expects the options of a type before those that all types have.
+  // Redis expects type-specific options before the generic ones.
   std::vector<std::string_view> flags = field.flags();
   std::ranges::stable_partition(flags, [](std::string_view flag) {
     return flag != "SORTABLE" && flag != "UNF" && flag != "NOINDEX";

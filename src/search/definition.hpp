@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-// The definition of an index. Replicas parse definitions when they apply the log, so a change in
-// what these functions accept needs new rules for log entries.
+// The definition of an index. Replicas parse definitions when they apply the log, so changing what
+// these functions accept needs a new version of the rules for log entries.
 
 namespace holdfast::search {
 
@@ -29,7 +29,7 @@ struct VectorFormat {
   std::uint32_t dimensions = 0;
   bool is_double = false;
   Metric metric = Metric::kCosine;
-  // These four are only reported, because every search is exact.
+  // The next four options appear in FT.INFO but have no effect, because vector searches are exact.
   bool is_vamana = false;
   bool is_hnsw = false;
   std::uint32_t edges = 16;
@@ -42,7 +42,7 @@ struct VectorFormat {
 
 struct Field {
   std::string identifier;  // a field of a hash, or a JSON path
-  std::string name;        // in queries
+  std::string name;        // the name by which queries refer to the field
   FieldType type = FieldType::kTag;
   std::string separator;  // one character; empty if tags are not split
   double weight = 1;
@@ -51,8 +51,8 @@ struct Field {
   bool is_sortable = false;
   bool is_unnormalized = false;  // UNF: sorting respects case
   bool is_unstemmed = false;
-  bool is_unindexed = false;     // NOINDEX: no query finds it
-  bool has_suffix_trie = false;  // is only reported
+  bool is_unindexed = false;     // NOINDEX: conditions on this field match nothing
+  bool has_suffix_trie = false;  // WITHSUFFIXTRIE: appears in FT.INFO, but has no effect
   bool indexes_empty = false;
   bool indexes_missing = false;
 
@@ -66,13 +66,14 @@ struct Definition {
   KeyType on = KeyType::kHash;
   std::vector<std::string> prefixes;  // never empty; "" covers all keys
   double score = 1;
-  std::optional<std::vector<std::string>> stop_words;  // nullopt: the English ones
+  std::optional<std::vector<std::string>> stop_words;  // nullopt means the English defaults
   const char* language = english();                    // see find_language()
-  std::vector<std::string_view> savings;               // NOHL and the like, which are only reported
+  // Redis's options for saving memory, such as NOHL. They appear in FT.INFO, but have no effect.
+  std::vector<std::string_view> savings;
   std::vector<Field> fields;
 
   static const char* english();
-  // Whether FT.ALTER could have made this definition of the other one.
+  // Whether this definition equals `other` with more fields appended, as after FT.ALTER.
   bool extends(const Definition& other) const;
   bool covers(std::string_view key) const;
   // Returns the position in `fields`.
@@ -80,8 +81,9 @@ struct Definition {
   bool operator==(const Definition&) const = default;
 };
 
-// These parse the arguments of FT.CREATE and FT.ALTER. An error is the whole text of the reply.
-// Release 0.5.0 has neither other languages than English nor the options that only tune Redis.
+// The functions below parse the arguments of FT.CREATE and FT.ALTER. An error is the full text of
+// the reply. kWithoutTuning is the syntax of release 0.5.0, which rejects Redis's tuning options
+// and all languages but English.
 enum class Syntax : bool { kWithoutTuning, kWithTuning };
 std::expected<Definition, std::string> parse_definition(Words words,
                                                         Syntax syntax = Syntax::kWithTuning);

@@ -13,8 +13,8 @@ void add_figure(Row& row, std::string_view name, double amount) {
   row.set(name, number_in(row.get(name)).value_or(0) + amount);
 }
 
-// Writes Redis's fields in Redis's order, because libraries read them by position. Figures about
-// structures that Holdfast lacks are zero.
+// Writes the reply to FT.INFO with Redis's fields in Redis's order, because client libraries read
+// them by position. Statistics about structures that Holdfast lacks are zero.
 class DescriptionWriter {
  public:
   DescriptionWriter(const Definition& definition, const Row& figures, resp::ReplyWriter& out)

@@ -7,7 +7,7 @@
 
 namespace holdfast::search {
 
-// FT.INFO. Its functions are as in Ranking. A shard's result has one row, with its figures.
+// FT.INFO, with the same interface as Ranking. Each shard returns one row with its statistics.
 class Description {
  public:
   Description(Words words, Budget& budget);
@@ -22,7 +22,7 @@ class Description {
   Budget& budget_;
 };
 
-// FT.TAGVALS. A result has one row for each tag, as its key.
+// FT.TAGVALS. The result has one row for each tag, with the tag in Row::key.
 class TagValues {
  public:
   TagValues(Words words, Budget& budget);

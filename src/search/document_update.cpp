@@ -15,7 +15,7 @@ bool DocumentUpdate::Version::read(const Field& field, const Selector& selector,
   const bool is_good = selector.read(source, field, values, bytes_left);
   work += meter.work() + price::kValue * (2 + values.items.size()) + (before - bytes_left) / 2;
   if (is_good || bytes_left < 0 || !field.is_unindexed || field.is_sortable) return is_good;
-  values.clear();  // Redis does not look at such a field
+  values.clear();  // like Redis, ignore a bad value in a NOINDEX field that is not SORTABLE
   return true;
 }
 

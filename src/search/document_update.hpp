@@ -17,22 +17,23 @@ namespace holdfast::search {
 // the old values again.
 class DocumentUpdate {
  public:
-  // The first field whose value does not suit it. The document then gets no postings.
+  // Identifies the first field with an invalid or oversized value. Such a document is not indexed.
   struct Failure {
     std::size_t field;
     bool is_too_large;
   };
 
-  // An empty source stands for a document without postings.
+  // `old` is empty if the document has no postings yet. `now` is empty to remove its postings.
   void begin(DocumentId id, Source old, Source now);
   bool is_under_way() const { return is_under_way_; }
-  // Goes on until `work` reaches `work_max`. Returns true if the update is complete.
+  // Continues the update, and adds its cost to `work` until that reaches `work_max`. Returns true
+  // if the update is complete.
   bool go_on(std::span<const Field> schema, std::span<const Selector> selectors,
              std::span<FieldIndex> fields, std::uint64_t& work, std::uint64_t work_max);
 
-  // These describe a complete update.
+  // The results of the update, valid once go_on() has returned true.
   DocumentId id() const { return id_; }
-  std::int64_t words() const { return words_; }  // by which the document has become longer
+  std::int64_t words() const { return words_; }  // the change in the document's word count
   std::optional<Failure> failure() const { return failure_; }
   Source take_source() { return std::exchange(now_.source, {}); }
 
@@ -50,9 +51,9 @@ class DocumentUpdate {
   Version old_;
   Version now_;
   std::vector<FieldValues> new_values_;
-  FieldValues old_values_;          // of the field that is being changed
-  std::size_t fields_read_ = 0;     // of the new version
-  std::size_t fields_changed_ = 0;  // begins when all are read
+  FieldValues old_values_;          // the old values of the field that is being updated
+  std::size_t fields_read_ = 0;     // progress of phase 1, which reads the new values
+  std::size_t fields_changed_ = 0;  // progress of phase 2, which updates the postings
   std::optional<FieldIndex::Change> change_;
   std::int64_t words_ = 0;
   std::optional<Failure> failure_;

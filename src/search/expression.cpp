@@ -14,7 +14,7 @@ struct Expression::Operation {
   std::string_view name;
   std::size_t arity;
   Value (*apply)(const Value* operands);
-  int precedence = 0;  // of a binary operator
+  int precedence = 0;  // only for binary operators
   bool takes_null = false;
   std::uint64_t work = price::kValue;
 };
@@ -101,7 +101,7 @@ void Expression::parse_binary(Scanner& in, int precedence_min) {
         std::ranges::find_if(kOperators, [&](const Operation& each) { return in.sees(each.name); });
     if (next == std::end(kOperators) || next->precedence < precedence_min) break;
     in.expect(next->name);
-    // Only powers group from the right.
+    // Only `^` is right-associative.
     parse_binary(in, std::min(next->precedence + 1, kPowerPrecedence));
     steps_.emplace_back(next);
   }

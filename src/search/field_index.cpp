@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::uint64_t kPostingWork = 5 * price::kLookup;
 
-// Removes all occurrences of `term` from the beginning of sorted ones, and returns them.
+// Removes the leading occurrences of `term` from the sorted `terms`, and returns them.
 std::span<const Occurrence> take_all(std::span<const Occurrence>& terms, std::string_view term) {
   std::size_t count = 0;
   while (count < terms.size() && terms[count].term == term) ++count;
@@ -57,8 +57,8 @@ bool FieldIndex::try_recall(DocumentId id, FieldValues& old) const {
   return true;
 }
 
-// All old terms go before the new ones come. If the old ones are few enough for one step, the
-// postings that stay the same are left alone.
+// Processes one batch of terms. All old terms are removed before new ones are added. But if the old
+// terms fit into a single batch, unchanged postings are left alone.
 void FieldIndex::update_terms(Change& change, const FieldValues& old, const FieldValues& now,
                               std::uint64_t& work) {
   const bool is_text = field_.type == FieldType::kText;

@@ -17,29 +17,31 @@ namespace holdfast::search {
 // The postings of one field. A copy takes constant time.
 class FieldIndex {
  public:
-  // All must live as long as this object and its copies.
+  // REQUIRES: all arguments outlive this object and its copies.
   FieldIndex(const Field& field, const Tokenizer& tokenizer, const char* language)
       : field_(field), tokenizer_(tokenizer), language_(language) {}
 
-  // The replacement of a document's values, and how far it has come.
+  // The state of an incremental update of one document's values in this field.
   struct Change {
     DocumentId id = 0;
     const FieldValues* old = nullptr;  // null stands for a document that is not in the index
     const FieldValues* now = nullptr;
     TermReader old_terms = {};
     TermReader new_terms = {};
-    std::int64_t words = 0;  // by which the document has become longer
+    std::int64_t words = 0;  // the change in the document's word count so far
   };
   // Does at most about a millisecond of the change, and adds the nanoseconds to `work`. Returns
   // true if the change is complete.
   bool step(Change& change, std::uint64_t& work);
-  // Fills the empty `old` for a Change. Returns false if it must be read from the document instead.
+  // Recovers the values for Change::old from the index itself. Returns false if the caller must
+  // read them from the document instead. REQUIRES: `old` is empty.
   bool try_recall(DocumentId id, FieldValues& old) const;
   // Returns false if nothing was left to discard.
   bool discard_part(collection::Garbage& garbage);
 
   const Postings& postings() const { return postings_; }
-  const Postings& missing() const { return missing_; }  // has only the empty term
+  // The documents that lack this field (INDEXMISSING), all stored under the term "".
+  const Postings& missing() const { return missing_; }
   // Returns the words with this stem, except the stem itself.
   std::vector<std::string_view> inflections(std::string_view stem) const;
   double first_number(DocumentId id) const { return numbers_[id]; }  // NaN if there is none
@@ -57,12 +59,13 @@ class FieldIndex {
 
   using Terms = std::span<const Occurrence>;
 
-  // Returns whether the terms must change too.
+  // Updates everything but the terms' postings. Returns whether update_terms() must run as well.
   bool update_columns(const Change& change, const FieldValues& old, const FieldValues& now);
   void update_vectors(DocumentId id, const FieldValues& now);
   void update_terms(Change& change, const FieldValues& old, const FieldValues& now,
                     std::uint64_t& work);
-  // The occurrences have the same term. With `appends`, the stored positions stay before them.
+  // Writes the posting for `occurrences`, which all have the same term. If `appends` is set, their
+  // positions are added to the stored ones instead of replacing them.
   void post(Terms occurrences, DocumentId id, bool appends, std::uint64_t& work);
   void update_vocabulary(std::string_view term, bool is_added, std::uint64_t& work);
 
@@ -71,12 +74,12 @@ class FieldIndex {
   const char* language_;
   Postings postings_;
   Postings missing_;
-  Postings stems_;  // the terms are a stem, a zero byte, and a word
+  Postings stems_;  // maps stems to words; each term is stem + '\0' + word
   Column<double> numbers_;
   Column<Vectors> vectors_;
-  std::uint64_t lists_ = 0;  // documents with several values
+  std::uint64_t lists_ = 0;  // the number of documents with several values in this field
   std::uint64_t terms_ = 0;
-  std::uint64_t copied_bytes_ = 0;  // of vectors
+  std::uint64_t copied_bytes_ = 0;  // the memory of all Vectors::copy blobs
 };
 
 }  // namespace holdfast::search

@@ -38,8 +38,8 @@ class Groups {
   void add(const Row& row);
   std::vector<Row> results() const;
 
-  // A shard sends subtotals: the keys, and then a value and a count for each reducer. For one that
-  // keeps values, so many of these follow.
+  // Returns a shard's partial results. Each row has the group's keys, then a value and a count per
+  // reducer. For COUNT_DISTINCT and TOLIST, the count is followed by that many distinct values.
   std::vector<Row> subtotals() const;
   void add_subtotal(const Row& row);
 

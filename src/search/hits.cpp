@@ -6,7 +6,7 @@
 namespace holdfast::search {
 namespace {
 
-// Finds ascending ids in a list of hits.
+// Looks up ids in Hits by galloping search. REQUIRES: find() is called with ascending ids.
 class HitFinder {
  public:
   explicit HitFinder(const Hits& hits) : rest_(hits) {}

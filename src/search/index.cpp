@@ -24,7 +24,7 @@ Index Index::clone() const {
 std::uint64_t Index::put(std::string_view key, Source source, std::uint64_t expires_ms,
                          std::uint64_t work_max) {
   const WorkMeter meter;
-  // A large document arrives from another shard in pieces.
+  // Incomplete JSON is not indexed. It occurs while a large document arrives from another shard.
   const json::Block* text = source.document().blocks();
   const bool is_whole = text != nullptr && text->nesting.change == 0 && !text->after.is_in_string;
   if (definition().on == KeyType::kJson ? is_whole : source.hash().count() > 0)
@@ -65,7 +65,8 @@ std::uint64_t Index::size() const {
 std::uint64_t Index::bytes() const {
   std::uint64_t fields = 0;
   for (std::size_t i = 0; i < definition().fields.size(); ++i) fields += corpus_->field(i).bytes();
-  // If garbage counted, a full cache would evict further keys while it is being freed.
+  // Exclude the share of erased documents. Otherwise a full cache would keep evicting keys while
+  // the postings of those already evicted are still being freed.
   if (const std::uint64_t erased = corpus_->erased().size())
     fields = fields / (size() + erased) * size();
   return corpus_->table_bytes() + fields;

@@ -13,16 +13,16 @@ namespace holdfast::search {
 class Corpus;
 class Source;
 
-// The documents that are left out because a field has a wrong value.
+// Statistics on the documents that could not be indexed because a field has an invalid value.
 struct Failures {
-  std::uint64_t count = 0;  // of such documents that exist now
+  std::uint64_t count = 0;  // the number of failed documents that still exist
   std::string last_error;
   std::string last_key;
   std::size_t last_field = 0;
 };
 
-// One index of one shard. It shares the memory of each document with the keyspace, so a search
-// needs nothing else. None of its work reaches the caller's WorkMeter.
+// One search index of one shard. It holds a shared copy of each document, so a search never
+// accesses the keyspace. Its work is not counted by the caller's WorkMeter.
 class Index {
  public:
   explicit Index(Definition definition);
@@ -34,17 +34,17 @@ class Index {
   // index changes. REQUIRES: !is_busy(), as for a search.
   Index clone() const;
 
-  // The next functions stop about a millisecond after `work_max`, and return their work in
-  // nanoseconds, roughly.
+  // put(), go_on() and clean_up() return their estimated work in nanoseconds. They stop when it
+  // reaches `work_max`, which they may overshoot by about a millisecond.
 
-  // Adds or replaces the document of a key. An empty source, or one of the other KeyType, removes
-  // it. `expires_ms` is zero for never. REQUIRES: !is_busy().
+  // Adds or replaces the document of a key. Removes the document if `source` is empty or has the
+  // wrong KeyType for this index. `expires_ms` is zero for never. REQUIRES: !is_busy().
   std::uint64_t put(std::string_view key, Source source, std::uint64_t expires_ms,
                     std::uint64_t work_max = UINT64_MAX);
   // Whether put() has left work for go_on().
   bool is_busy() const;
   std::uint64_t go_on(std::uint64_t work_max);
-  // A removed document leaves its postings behind. They only take memory, until this frees them.
+  // Frees the postings of removed documents. Until then they take memory, but affect no result.
   std::uint64_t clean_up(std::uint64_t work_max);
   bool has_garbage() const;
 
@@ -53,8 +53,8 @@ class Index {
   bool destroy_part();
 
   const Definition& definition() const;
-  std::uint64_t size() const;   // documents, including expired and hidden ones
-  std::uint64_t bytes() const;  // of memory, without garbage and what the keyspace shares
+  std::uint64_t size() const;   // all documents, even if expired or in a hidden slot
+  std::uint64_t bytes() const;  // memory usage, excluding garbage and data shared with the keyspace
   const Failures& failures() const;
   const Corpus& corpus() const { return *corpus_; }
 

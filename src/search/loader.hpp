@@ -15,7 +15,7 @@
 
 namespace holdfast::search {
 
-// Reads one property of documents: a distance, a field of the schema, or any other field or path.
+// Reads one property from documents: a vector distance, a schema field, or any other field or path.
 class PropertyReader {
  public:
   PropertyReader(const Corpus& corpus, const Query& query, std::string_view source, Budget& budget);
@@ -25,8 +25,8 @@ class PropertyReader {
 
   enum class Form : std::uint8_t {
     kStored,
-    kTyped,       // a number is no string
-    kNormalized,  // also, the text of a SORTABLE field is in lower case
+    kTyped,       // numbers are returned as doubles rather than as strings
+    kNormalized,  // like kTyped, but the text of a SORTABLE field is in lower case
   };
   Value read(DocumentId id, Form form) const;
   // Returns the value by which SORTBY orders the document. REQUIRES: is_known().
@@ -41,7 +41,7 @@ class PropertyReader {
   const Corpus& corpus_;
   Budget& budget_;
   std::optional<std::size_t> field_;
-  std::optional<Selector> selector_;  // for a source that is not in the schema
+  std::optional<Selector> selector_;  // set for a field or path that is not in the schema
   std::optional<Distances> distances_;
   double radius_ = HUGE_VAL;
 };
@@ -51,7 +51,7 @@ class Loader {
  public:
   Loader(const Corpus& corpus, const Query& query, Budget& budget);
 
-  // The properties have the order of these calls. A repeated name is ignored.
+  // Adds a property to load. Rows list their properties in this order. A repeated name is ignored.
   void add(const Selection& selection, PropertyReader::Form form);
   // Adds all other fields of a hash, or a whole JSON document as `$`.
   void add_rest();
@@ -72,7 +72,7 @@ class Loader {
   const Corpus& corpus_;
   const Query& query_;
   Budget& budget_;
-  std::optional<PropertyReader> distance_;  // of KNN
+  std::optional<PropertyReader> distance_;  // reads the KNN distance; empty without KNN
   std::vector<Wanted> wanted_;
   bool loads_hash_ = false;
 };

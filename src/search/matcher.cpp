@@ -27,14 +27,14 @@ void measure_distances(const Corpus& corpus, const NearVector& near, const Hits&
   }
 }
 
-// Evaluates conditions. A conjunction begins with its most selective operand, and the others only
-// examine the documents that are left. So its cost follows the matches, not the size of the index.
+// Evaluates conditions. A conjunction starts with its most selective operand, and later operands
+// examine only the remaining documents. So the cost depends on the matches, not on the index size.
 class Matcher {
  public:
   Matcher(const Corpus& corpus, const Scope& scope, const char* language, Budget& budget)
       : corpus_(corpus), scope_(scope), budget_(budget), terms_(corpus, language, budget) {}
 
-  // The result may have documents that are not visible.
+  // The result may include erased, expired or hidden documents; find_matches() removes them.
   Hits evaluate(const Condition& condition, const Hits* within) {
     budget_.spend(price::kValue);
     if (within != nullptr && within->empty()) return {};
@@ -49,7 +49,7 @@ class Matcher {
   using Kind = Combination::Kind;
   using Ranges = std::vector<Postings::Range>;
 
-  // This estimate is for conditions that should come last.
+  // A huge cost estimate, for conditions that should be evaluated last.
   static constexpr std::uint64_t kEverything = std::uint64_t{1} << 40;
 
   static std::uint64_t size_of(const Ranges& ranges) {
@@ -119,7 +119,8 @@ class Matcher {
     return hits;
   }
 
-  // Finds the terms that `accepts`, in the ranges or in the documents, whichever is cheaper.
+  // Returns the documents with a term for which accepts(term) is true. It either scans the postings
+  // in `ranges` or reads the documents in `within`, whichever is cheaper.
   template <class Accepts>
   Hits match_values(std::size_t field, const Ranges& ranges, const Hits* within,
                     const Accepts& accepts) {
@@ -194,7 +195,8 @@ class Matcher {
     return hits;
   }
 
-  // Counts the hits that the caller holds meanwhile, because each level of a query has its own.
+  // Like evaluate(), but charges the caller's `held` hits to the memory budget meanwhile, because
+  // each nesting level of a query keeps its own list of hits.
   Hits evaluate_beside(const Hits& held, const Condition& condition, const Hits* within) {
     budget_.hold(held.size() * sizeof(Hit));
     Hits hits = evaluate(condition, within);

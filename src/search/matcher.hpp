@@ -16,12 +16,12 @@ namespace holdfast::search {
 // Returns the visible documents that match a query; for KNN only the nearest ones.
 Hits find_matches(const Corpus& corpus, const Query& query, const Scope& scope, Budget& budget);
 
-// Returns the nanoseconds that the distance to these vectors takes, mostly to wait for memory.
+// Estimates the nanoseconds for computing the distance to `vectors`. Memory access dominates.
 constexpr std::uint64_t distance_work(std::string_view vectors) {
   return price::kValue / 2 + vectors.size() / 10;
 }
 
-// Keeps the first `count` of the values that it is offered.
+// Keeps the `count` smallest values passed to offer(), according to `Less`.
 template <class T, class Less>
 class Best {
  public:

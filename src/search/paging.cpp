@@ -28,7 +28,7 @@ Loading::Loading(const Paging& paging, bool is_alone) {
   for (const Row& row : paging.rows.rows) keys_->insert(row.key);
 }
 
-// The total comes first, and then the rows, so a page needs no look at the other rows.
+// Writes the total before the rows, so that a page can be read without decoding the other rows.
 std::string encode_cursor(const Part& result) {
   std::string bytes;
   Writer out(bytes);
@@ -38,7 +38,7 @@ std::string encode_cursor(const Part& result) {
 }
 
 std::string next_cursor_page(std::string_view rows, std::size_t& offset, std::uint64_t count) {
-  // This runs on the node's thread.
+  // The size of a page is limited, because decoding it blocks the node's event loop.
   constexpr std::size_t kPageBytesMax = 2 << 20;
   Paging page{.kind = Paging::Kind::kCursorPage};
   page.rows.total = Reader(rows).u64();

@@ -9,9 +9,9 @@
 
 #include "search/rows.hpp"
 
-// A page is cut first, and its documents are loaded last. If the page comes from several shards or
-// from a cursor, that takes several requests, which the client's node sends. Each has the client's
-// command and an encoded Paging.
+// A search first selects the rows of a result page, and only then loads their documents. With
+// several shards or a cursor, the client's node sends several requests for that. Each request
+// carries the client's command and an encoded Paging, which says what to do.
 
 namespace holdfast::search {
 
@@ -19,19 +19,19 @@ struct Paging {
   enum class Kind : std::uint8_t {
     kWhole,       // one request does everything
     kLatePage,    // the shards load only the documents of `rows`
-    kOpenCursor,  // the result is all rows, without the fields that no step uses
-    kCursorPage,  // `rows` are some of those, and get these fields now
+    kOpenCursor,  // returns all rows, with only the fields that the pipeline's steps use
+    kCursorPage,  // loads the remaining fields of `rows`, which are one page of a cursor
   };
 
   Kind kind = Kind::kWhole;
-  std::uint8_t round = 0;  // of kLatePage: so many requests have come before
+  std::uint8_t round = 0;  // for kLatePage, the number of earlier requests
   Part rows = {};
 
   std::string encode() const;
-  static Paging decode(std::string_view bytes);  // may throw a Refusal; no bytes mean kWhole
+  static Paging decode(std::string_view bytes);  // may throw a Refusal; empty input gives kWhole
 };
 
-// Tells a shard which of its rows get the contents of their documents.
+// Tells a shard for which result rows it must load the documents.
 class Loading {
  public:
   // `is_alone` says that the result will not be merged with those of other shards.
@@ -40,11 +40,12 @@ class Loading {
   bool wants(std::string_view key) const { return !keys_ || keys_->contains(key); }
 
  private:
-  std::optional<std::set<std::string_view>> keys_;  // into the Paging; nullopt for all
+  // The keys to load, as views into the Paging. nullopt means all keys.
+  std::optional<std::set<std::string_view>> keys_;
 };
 
-// Returns the Paging for the next rows of a cursor. `rows` is the result of kOpenCursor, and
-// `offset` is zero at first. No rows are left when it has reached the size of `rows`.
+// Returns the encoded Paging for a cursor's next page. `rows` is the result of kOpenCursor.
+// `offset` starts at zero and is advanced; the cursor is exhausted when it reaches rows.size().
 std::string next_cursor_page(std::string_view rows, std::size_t& offset, std::uint64_t count);
 std::string encode_cursor(const Part& result);
 

@@ -51,7 +51,7 @@ class PipelineParser {
     } else if (in_.take("WITHCURSOR")) {
       take_cursor(pipeline_.cursor.emplace());
     } else if (Arguments ahead = in_; ahead.take("SCORER") && ahead.take("TFIDF")) {
-      // redis-py always sends this, although the scores are not used.
+      // Accept SCORER TFIDF, because redis-py always sends it, even when the scores are not used.
       in_ = ahead;
       wants_tfidf_ = true;
     } else {

@@ -42,7 +42,7 @@ struct Pipeline {
   QueryText query;
   std::vector<Selection> loaded;
   std::vector<std::string> implied;         // properties that the steps use without a LOAD
-  std::set<std::string, std::less<>> used;  // by the steps, up to the first GROUPBY
+  std::set<std::string, std::less<>> used;  // properties that steps read, up to the first GROUPBY
   bool is_grouped = false;
   std::optional<CursorOptions> cursor;
   bool loads_all = false;

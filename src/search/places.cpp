@@ -71,7 +71,7 @@ std::vector<std::pair<std::string, std::string>> Circle::cover() const {
   const double width =
       std::asin(std::sin(height * kDegree) / std::cos(center.latitude * kDegree)) / kDegree;
   for (int band = first; band <= last; ++band) {
-    // A circle may cross the date line.
+    // Also try the center shifted by 360 degrees, because the circle may cross the date line.
     for (const double middle : {center.longitude - 360, center.longitude, center.longitude + 360}) {
       if (std::abs(middle) - width <= 180)
         ranges.emplace_back(band_prefix(band, middle - width), band_prefix(band, middle + width));

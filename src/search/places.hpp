@@ -18,7 +18,7 @@ struct Place {  // in degrees
 // Reads "longitude,latitude".
 std::optional<Place> parse_place(std::string_view text);
 
-// Terms are sorted by bands of latitude, and within each band by longitude.
+// Encodes a place as an index term. These terms sort by latitude band, and then by longitude.
 std::string place_term(const Place& place);
 Place place_of_term(std::string_view term);
 
@@ -27,7 +27,7 @@ struct Circle {
   double radius_m = 0;
 
   bool contains(const Place& place) const;
-  // Returns the first and the last prefix of ranges of terms that cover the circle.
+  // Returns ranges of index terms that cover the circle, each as its first and last term prefix.
   std::vector<std::pair<std::string, std::string>> cover() const;
 };
 

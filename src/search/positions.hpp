@@ -7,22 +7,22 @@
 
 namespace holdfast::search {
 
-// Reads the places of a word in a field of a document, in rising order. The first word is at 1.
+// Reads the positions of a word in a document's field, in ascending order. Positions start at 1.
 //
-// The bytes begin with the number of places, or 255 if there are more. The distances between the
-// places follow, each in groups of 7 bits.
+// The first byte is the number of positions, capped at 255. The deltas between the positions follow
+// as varints.
 class Positions {
  public:
   explicit Positions(std::string_view bytes) : rest_(bytes.substr(1)) {}
 
-  // REQUIRES: the position is higher than all others in `bytes`, of which `last` is the highest.
+  // REQUIRES: `last` is the highest position in `bytes`, and position > last.
   static void append(std::string& bytes, std::uint32_t last, std::uint32_t position);
   static std::uint8_t count_in(std::string_view bytes) {
     return static_cast<std::uint8_t>(bytes[0]);
   }
 
   std::uint32_t current() const { return current_; }
-  // Goes on to the first place that is not before `wanted`. Returns false if there is none.
+  // Advances to the first position >= `wanted`. Returns false if there is none.
   bool skip_to(std::uint32_t wanted) {
     for (unsigned shift = 0; shift > 0 || current_ < wanted; rest_.remove_prefix(1)) {
       if (rest_.empty()) return false;

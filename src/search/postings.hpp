@@ -19,15 +19,15 @@ struct Posting {
   std::string_view payload;  // the Positions of a word; empty for other terms
 };
 
-// Returns 8 bytes that are sorted as the numbers are.
+// Encodes a number in 8 bytes whose lexicographic order is the numeric order.
 std::string number_term(double number);
 double number_of_term(std::string_view term);
 
-// Pairs of a term and a document, sorted in that order. A copy takes constant time, and counting a
-// range takes O(log n). REQUIRES: no term begins with another term and a zero byte.
+// A set of (term, document) pairs, sorted by term and then by id. A copy takes constant time, and
+// counting a range takes O(log n). REQUIRES: no term has another term plus '\0' as a prefix.
 class Postings {
  public:
-  // Positions in the order of the postings.
+  // A half-open range of indexes into the sorted postings.
   struct Range {
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
@@ -39,10 +39,10 @@ class Postings {
   Postings(const Postings& other) : tree_(other.tree_.clone()) {}
   Postings& operator=(const Postings&) = delete;
 
-  // Adds or replaces a pair. Returns whether no document has had the term before.
+  // Adds or replaces a pair. Returns true if the term is new.
   // REQUIRES: a term with a payload has no zero byte.
   bool put(std::string_view term, DocumentId id, std::string_view payload = {});
-  // Returns whether it has erased the last pair with this term. The pair may be absent.
+  // Erases the pair if it exists. Returns true if that was the last pair with this term.
   bool erase(std::string_view term, DocumentId id);
   void discard(collection::Garbage& garbage) { tree_.discard(garbage); }
 
@@ -52,18 +52,18 @@ class Postings {
   std::optional<std::string_view> payload(std::string_view term, DocumentId id) const;
 
   Range of(std::string_view term) const;
-  // The range also has all terms that begin with `last`.
+  // Returns the postings with terms from `first` to `last`, including terms that start with `last`.
   Range between(std::string_view first, std::string_view last) const;
   Range starting_with(std::string_view prefix) const { return between(prefix, prefix); }
 
-  // Calls visit(posting), until that returns false if it returns anything.
+  // Calls visit(posting) for each posting in the range. `visit` may return false to stop early.
   template <class Visit>
   void visit(Range range, const Visit& visit) const {
     tree_.visit(range.begin, range.size(), collection::Direction::kForward,
                 [&](const collection::Cell& cell) { return visit(decode(cell)); });
   }
   void visit_terms(Range range, const std::function<void(std::string_view, Range)>& visit) const;
-  // Returns the first document with this term that `accepts`.
+  // Returns the first document with this term for which accepts(id) is true.
   template <class Accepts>
   std::optional<DocumentId> find(std::string_view term, const Accepts& accepts) const {
     for (collection::Cursor at = seek(term); is_at(at, term); at.next()) {
@@ -75,9 +75,9 @@ class Postings {
  private:
   using Tree = collection::Tree<collection::Order::kSorted>;
 
-  // A cell has the term, a zero byte, the id with its highest byte first, the payload, and a byte
-  // with the size of the payload.
-  static constexpr std::uint8_t kLongPayload = UINT8_MAX;  // stands for this size or more
+  // A posting is stored as the term, a zero byte, the big-endian id, the payload, and one byte with
+  // the size of the payload.
+  static constexpr std::uint8_t kLongPayload = UINT8_MAX;  // the size byte is capped at this value
   static std::string encode(const Posting& posting);
   static Posting decode(const collection::Cell& cell) {
     const std::string_view bytes = cell.text();

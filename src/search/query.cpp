@@ -61,7 +61,7 @@ class QueryParser {
     return Condition{Combination{kind, std::move(operands)}};
   }
 
-  // FILTER and GEOFILTER have the words of a range in a query.
+  // ANDs each FILTER and GEOFILTER to the query. Their arguments are parsed like `@field:[…]`.
   void add_filters() {
     if (text_.filters.empty()) return;
     Combination all{Kind::kAll, {}};
@@ -95,7 +95,7 @@ class QueryParser {
         [&] { return !in_.at_end() && !in_.sees(")") && !in_.sees("|") && !in_.sees("=>"); });
   }
 
-  // Punctuation without a meaning separates words, as it does in documents.
+  // Skips punctuation that is not query syntax. It only separates words, as it does in documents.
   void skip_punctuation() {
     while (!in_.at_end() && !in_.sees("=>")) {
       const char c = in_.rest()[0];
@@ -218,12 +218,12 @@ class QueryParser {
     const bool has_sign = in_.take("-");
     const bool is_parameter = in_.sees("$");
     const std::string text = values_.word_or_parameter();
-    // The words of documents lose their backslashes too.
+    // Strip backslashes from a parameter, as the tokenizer does for the words of documents.
     std::string term = term_of(is_parameter ? without_backslashes(text) : text);
     if (has_sign) term.insert(term.begin(), '-');
     HasTerm::Match match = match_for(has_star, in_.take_adjacent('*'));
     if (match == HasTerm::Match::kExact) {
-      // A parameter must not make its condition disappear.
+      // Drop a stop word, unless it came from a parameter, which must never remove a condition.
       if (!is_parameter && tokenizer_.is_stop_word(term)) return std::nullopt;
       if (!text_.is_verbatim) match = HasTerm::Match::kStem;
     }
@@ -253,7 +253,7 @@ class QueryParser {
   Budget& budget_;
   Scanner in_;
   QueryValues values_;
-  FieldList fields_;  // in which words are searched at this place of the query
+  FieldList fields_;  // the fields in which a word at the current parse position is searched
   Query query_;
 };
 

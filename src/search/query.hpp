@@ -22,7 +22,7 @@ using FieldList = std::vector<std::size_t>;
 
 struct Condition;
 
-// Without operands, kAll matches every document, and kAny none. The others have one operand.
+// With no operands, kAll matches every document, and kAny none. kNot and kOptional are unary.
 struct Combination {
   enum class Kind : std::uint8_t { kAll, kAny, kNot, kOptional };
 
@@ -62,9 +62,9 @@ struct IsMissing {
 
 struct NearVector {
   std::size_t field = 0;
-  std::string_view vector;  // a parameter of the command
+  std::string_view vector;  // points into the command's PARAMS
   double radius = HUGE_VAL;
-  std::string name;  // of the distance in the results; may be empty
+  std::string name;  // the result property that shows the distance; may be empty
 };
 
 struct Condition {
@@ -75,17 +75,17 @@ struct Condition {
 struct Query {
   Condition filter;
   std::optional<std::uint64_t> nearest;  // the k of KNN
-  std::vector<NearVector> distances;     // that the results show; that of KNN is the last
-  const char* language = nullptr;        // of the words
-  std::size_t fields_end = 0;            // the query uses no field from this position on
+  std::vector<NearVector> distances;     // the distances in the results; the KNN distance is last
+  const char* language = nullptr;        // for stemming the query's words
+  std::size_t fields_end = 0;            // one past the highest Definition::fields index in use
 };
 
 struct QueryText {
   std::string_view text;
   std::map<std::string_view, std::string_view> parameters;
-  // The words after each FILTER and GEOFILTER. The first one names a field.
+  // The arguments of each FILTER and GEOFILTER option, starting with the name of the field.
   std::vector<Words> filters;
-  const char* language = nullptr;  // null: that of the index
+  const char* language = nullptr;  // null means the language of the index
   unsigned dialect = 1;
   bool is_verbatim = false;
 };

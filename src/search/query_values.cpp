@@ -21,7 +21,7 @@ constexpr std::array<std::string_view, 8> kTuningOptions{
 constexpr std::array<std::pair<std::string_view, double>, 4> kUnitsM{
     {{"m", 1}, {"km", 1000}, {"mi", 1609.34}, {"ft", 0.3048}}};
 
-// Returns the first number within an excluded bound, or NaN if there is none.
+// Makes an exclusive bound inclusive: returns the next double towards `inwards`, or NaN if none.
 double next_inside(double bound, double inwards) {
   return bound == inwards ? std::nan("") : std::nextafter(bound, inwards);
 }
@@ -155,7 +155,7 @@ std::string QueryValues::tag_text() {
   return text;
 }
 
-// A parameter may have the backslashes of a query, or be the tag itself. So it matches both tags.
+// Clients may pass a tag parameter escaped, as in a query, or verbatim. So both readings match.
 void QueryValues::add_tag(const FieldList& fields, bool keeps_case,
                           std::vector<Condition>& choices) {
   const auto add = [&](std::string_view text, HasTerm::Match match) {

@@ -24,23 +24,24 @@ class QueryValues {
   std::optional<std::size_t> field();
   // Reads `@name`, which must exist.
   std::size_t known_field();
-  // Returns false if a condition of this type matches nothing in the field.
+  // Whether the field is indexed and has this type. A wrong type throws a Refusal, except for
+  // non-vector conditions in dialect 1.
   bool check_type(std::size_t field, FieldType type) const;
-  std::size_t fields_end() const { return fields_end_; }  // see Query
+  std::size_t fields_end() const { return fields_end_; }  // see Query::fields_end
 
   Condition term(const FieldList& fields, std::string text, HasTerm::Match match,
                  unsigned edits = 0);
   Condition phrase(const FieldList& fields, std::vector<std::string> terms);
-  // Reads `w'…'` if that follows.
+  // Reads a wildcard pattern, `w'…'`, if one comes next.
   std::optional<std::string> pattern();
   // Reads the number after `==`, `<`, `<=`, `>` or `>=`.
   Condition comparison(std::size_t field, std::string_view sign);
-  // Each begins after the opening bracket, and reads the closing one.
+  // The next four functions start after the opening bracket, and consume the closing one.
   Condition tags(std::optional<std::size_t> field);
   Condition range(std::optional<std::size_t> field);
   Condition missing();
   NearVector nearest(std::uint64_t& count);
-  // Reads `=>{…}` if that follows.
+  // Reads an attribute list, `=>{…}`, if one comes next.
   void attributes(Condition& condition);
 
  private:
@@ -62,7 +63,7 @@ class QueryValues {
 };
 
 Condition no_document();
-// Returns how a term with these asterisks matches.
+// Returns the kind of match for `term`, `term*`, `*term` or `*term*`.
 HasTerm::Match match_for(bool has_star_before, bool has_star_after);
 
 }  // namespace holdfast::search

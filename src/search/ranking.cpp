@@ -16,10 +16,11 @@ template <class NumberOf>
 void keep_lowest(Hits& hits, std::uint64_t count, Budget& budget, const NumberOf& number_of) {
   if (hits.size() / 2 <= count) return;
   budget.spend(hits.size() * 2 * price::kStep);
-  // In a loop without branches, the cache misses overlap.
+  // Fetch the numbers in a separate loop without branches, so that the cache misses overlap.
   std::vector<double> numbers(hits.size());
   for (std::size_t i = 0; i < hits.size(); ++i) numbers[i] = std::min(HUGE_VAL, number_of(hits[i]));
-  // Values such as times tend to follow the ids, and rising numbers change the heap least.
+  // Values such as timestamps tend to be ordered by id. Starting at the end with the lower number
+  // then needs the fewest heap updates.
   const bool is_rising = numbers.front() <= numbers.back();
   Best<double, std::less<>> lowest(count, {}, budget);
   for (std::size_t i = 0; i < hits.size(); ++i)
@@ -97,7 +98,8 @@ std::vector<Ranking::Ranked> Ranking::rank(const Corpus& corpus, const Query& qu
   Best<Ranked, decltype(is_before)> best(count, is_before, budget_);
   std::uint64_t held = 0;
   for (std::size_t i = 0; i < hits.size(); ++i) {
-    // Values such as times tend to grow with the ids, so this direction changes the heap least.
+    // Values such as timestamps tend to grow with the ids, so going backwards for a descending sort
+    // needs the fewest heap updates.
     const Hit& hit = hits[is_descending_ ? hits.size() - 1 - i : i];
     Value order = sorter ? sorter->order(hit.id) : Value(-hit.score);
     if (i < count) budget_.check_room(held += sizeof(Ranked) + bytes_in(order));
@@ -106,7 +108,7 @@ std::vector<Ranking::Ranked> Ranking::rank(const Corpus& corpus, const Query& qu
   return best.take_sorted();
 }
 
-// As in Redis, the distances come first, and then the field of SORTBY.
+// As in Redis, a row lists the vector distances first, and then the SORTBY field.
 Loader Ranking::make_loader(const Corpus& corpus, const Query& query) const {
   using enum PropertyReader::Form;
   Loader loader(corpus, query, budget_);
@@ -137,11 +139,12 @@ Part Ranking::run(const Corpus& corpus, const Scope& scope, const Paging& paging
   Hits hits = find_matches(corpus, query, scope, budget_);
   part.total = hits.size();
   part.nearest = query.nearest;
-  // Only the merge can tell which of a shard's neighbours are among the nearest of the store.
+  // With KNN, keep all of this shard's neighbours: only merge() can tell which are nearest overall.
   std::vector<Ranked> best =
       rank(corpus, query, std::move(hits), query.nearest ? part.total : window_.end());
   if (is_alone) window_.cut(best);
-  // In another order, a neighbour can move up because those before it are not among the nearest.
+  // If KNN results are sorted by distance, rows beyond the page need not be loaded. In any other
+  // order, such a row can still move into the page when merge() drops more distant rows before it.
   const bool is_nearest_first =
       query.nearest && !is_descending_ && (!sort_by_ || *sort_by_ == query.distances.back().name);
   const std::uint64_t possible = is_nearest_first ? window_.end() : best.size();

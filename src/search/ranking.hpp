@@ -18,10 +18,10 @@ class Ranking {
   Ranking(Words words, Budget& budget);
 
   Plan plan() const;
-  // Whether the command uses a field of the definition from this position on.
+  // Whether the command uses a field whose index in `definition.fields` is `first` or higher.
   bool uses_fields_from(std::size_t first, const Definition& definition) const;
   Part run(const Corpus& corpus, const Scope& scope, const Paging& paging, bool is_alone) const;
-  // `parts` has the rows of all shards. The page gets up to `margin` further rows at each end.
+  // Sorts the rows of all shards, and keeps the requested page plus `margin` rows on each side.
   void merge(Part& parts, std::uint64_t margin = 0) const;
   void write(const Part& result, resp::ReplyWriter& out) const { write_rows(result, layout_, out); }
 
@@ -40,7 +40,7 @@ class Ranking {
 
   Budget& budget_;
   QueryText query_;
-  std::vector<Selection> returned_;  // empty: everything
+  std::vector<Selection> returned_;  // the RETURN list; empty means all fields
   std::optional<std::string_view> sort_by_;
   bool is_descending_ = false;
   Window window_;

@@ -29,7 +29,7 @@ void take_query_option(Arguments& in, QueryText& query) {
   } else if (in.take("LANGUAGE")) {
     query.language = take_language(in);
   } else if (in.take("TIMEOUT")) {
-    in.count("TIMEOUT");  // a result is always complete, and its count exact
+    in.count("TIMEOUT");  // ignored, because results are always complete and counts exact
   } else if (in.take("FORMAT")) {
     if (!in.take("STRING")) refuse_unsupported("FORMAT", in.word("FORMAT"));
   } else if (!in.take("WITHCOUNT") && !in.take("WITHOUTCOUNT")) {

@@ -12,8 +12,8 @@ namespace holdfast::search {
 
 // An entry of RETURN or LOAD.
 struct Selection {
-  std::string_view source;  // a field, a path, or the name of a distance
-  std::string_view name;    // in the result
+  std::string_view source;  // a field, a JSON path, or the name of a vector distance
+  std::string_view name;    // the property's name in the result
 };
 
 struct Window {
@@ -34,7 +34,7 @@ struct Window {
 
 // These functions read what FT.SEARCH and FT.AGGREGATE have in common.
 QueryText take_query(Arguments& in);
-// Refuses every option that is not about the query.
+// Reads one option such as PARAMS or DIALECT. Throws a Refusal for an unknown option.
 void take_query_option(Arguments& in, QueryText& query);
 Window take_window(Arguments& in);
 void take_selections(Arguments& in, std::string_view option, std::vector<Selection>& selections);

@@ -22,12 +22,12 @@ using Value = std::variant<std::monostate, double, std::string, List>;
 inline bool is_null(const Value& value) {
   return value.index() == 0;
 }
-// Also converts a string that is a number.
+// Returns the value as a number. A numeric string is parsed.
 std::optional<double> number_in(const Value& value);
-// Fractions have 12 digits, as in Redis.
+// Returns the value as text. As in Redis, a non-integer gets up to 12 significant digits.
 std::string text_in(const Value& value);
 std::size_t bytes_in(const Value& value);
-// Numbers come before strings, and these before lists. Nothing comes last, in both directions.
+// Numbers sort before strings, and strings before lists. Null sorts last in both directions.
 std::weak_ordering compare(const Value& a, const Value& b, bool is_descending = false);
 
 struct Property {
@@ -40,14 +40,14 @@ struct Row {
   std::string key;
   double score = 0;
   double distance = 0;  // for KNN
-  Value order;          // by which FT.SEARCH sorts
+  Value order;          // the sort key of FT.SEARCH
   std::vector<Property> properties;
 
   void encode(Writer& out) const;
-  static Row decode(Reader& in);  // may fail `in`
+  static Row decode(Reader& in);  // marks `in` as failed if the bytes are malformed
   const Value& get(std::string_view name) const;
   void set(std::string_view name, Value value);
-  std::size_t bytes() const;  // of memory, roughly
+  std::size_t bytes() const;  // the approximate memory usage
 };
 
 // The result of one shard, or of the whole store.
@@ -55,7 +55,7 @@ struct Part {
   std::uint64_t total = 0;
   std::optional<std::uint64_t> nearest;  // the k of KNN
   std::vector<Row> rows;
-  std::vector<std::string> words;  // of the definition, for FT.INFO
+  std::vector<std::string> words;  // for FT.INFO, the index definition as words_of() returns it
 
   // For KNN, removes all rows but the k nearest, and sorts these by distance.
   void keep_nearest();

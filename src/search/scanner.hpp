@@ -27,7 +27,7 @@ class Scanner {
   std::optional<std::string_view> take_quoted(char quote);
   std::optional<double> take_number();
 
-  // These three skip no blanks.
+  // The next three functions do not skip leading blanks.
   bool at_word() const;
   bool take_adjacent(char c);
   std::string word(std::string_view what);

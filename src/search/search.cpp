@@ -73,8 +73,8 @@ Part join_parts(std::span<const std::string_view> parts, Budget& budget) {
   return all;
 }
 
-// Returns the Paging that loads the page as it is now. The documents may change until the next
-// request, so it also loads some rows around the page, and more in each round.
+// Returns the Paging for a request that loads the page's documents. Writes may shift the page in
+// the meantime, so it includes a margin of rows on each side, which grows with each retry.
 template <class Command>
 Paging next_round(const Command& command, Part all, std::uint8_t round) {
   constexpr std::uint8_t kRoundsMax = 3;
@@ -85,7 +85,7 @@ Paging next_round(const Command& command, Part all, std::uint8_t round) {
   return next;
 }
 
-// `loaded` has the rows of the page that have got further properties.
+// Replaces the rows of a cursor's page by the fully `loaded` rows from the shards, in page order.
 Part cursor_page(const Aggregation& command, Part page, Part loaded) {
   if (!command.loads_late()) return page;
   std::ranges::sort(loaded.rows,
@@ -105,7 +105,7 @@ Unfinished finish(const Command& command, Paging paging, Part result, resp::Repl
   return std::nullopt;
 }
 
-// These limits are for a look at a command on the node's thread.
+// The work limit of plan_of() and uses_fields_from(), which parse on the node's event loop.
 constexpr Scope kQuickLook{.work_max = 10'000'000};
 
 }  // namespace

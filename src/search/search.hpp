@@ -22,7 +22,7 @@ enum class Verb : std::uint8_t { kSearch, kAggregate, kInfo, kTagValues };
 
 struct Error {
   std::string text;               // the whole text of the reply
-  std::uint64_t work_needed = 0;  // unless it is zero, Scope::work_max must be at least this
+  std::uint64_t work_needed = 0;  // a lower bound; zero unless Scope::work_max was exceeded
 };
 
 struct CursorOptions {
@@ -32,40 +32,44 @@ struct CursorOptions {
   std::uint64_t idle_ms = kIdleMaxMs;
 };
 
-// These facts of a command decide whether the client's node sends it in steps; see paging.hpp.
+// The client's node uses a Plan to decide whether a command needs several requests; see paging.hpp.
 struct Plan {
-  std::uint64_t skipped_documents = 0;  // a shard would load so many before the page
+  // The documents before the requested page, which a shard would load in vain in a single request.
+  std::uint64_t skipped_documents = 0;
   std::optional<CursorOptions> cursor = {};
 };
 
-// A search may see and use only what is given here.
+// Limits which documents a search sees, and how much work and memory it may use.
 struct Scope {
   std::uint64_t now_ms = 0;  // keys and fields that expire at this time or before are absent
   const SlotSet* hidden = nullptr;
   std::uint64_t work_max = UINT64_MAX;   // nanoseconds, roughly
-  std::uint64_t bytes_max = 512U << 20;  // of the results that are held at once
-  std::uint64_t* work_done = nullptr;    // is increased, also after an error
+  std::uint64_t bytes_max = 512U << 20;  // the memory limit for results that are held at once
+  std::uint64_t* work_done = nullptr;    // if set, the search adds its work here, even on error
   std::string_view paging = {};          // an encoded Paging; empty if one request does everything
 };
 
-// With a Paging, the result may be the rows of a new cursor, or the Paging of the next request.
+// Empty if the reply was written. Otherwise it holds the encoded rows of a new cursor, or the
+// encoded Paging for the next request.
 using Unfinished = std::optional<std::string>;
 
-// Writes the reply in the shape of the writer's protocol, unless it returns an error or bytes.
+// Runs the command, and writes a RESP2 or RESP3 reply to `out`. Writes no reply if it returns an
+// error or a non-empty Unfinished.
 std::expected<Unfinished, Error> answer(const Index& index, Verb verb, Words words,
                                         const Scope& scope, resp::ReplyWriter& out);
 
 // Returns one shard's part of the result.
 std::expected<std::string, Error> answer_part(const Index& index, Verb verb, Words words,
                                               const Scope& scope);
-// Does what answer() does, from the parts of all shards. It uses only the scope's limits and
-// paging.
+// Like answer(), but builds the reply from the results of answer_part() at all shards. Only the
+// limits and the paging in `scope` are used.
 std::expected<Unfinished, Error> merge(std::span<const std::string_view> parts, Verb verb,
                                        Words words, const Scope& scope, resp::ReplyWriter& out);
 
-// A command that is wrong, or too long for a quick look, needs no steps and uses all fields.
+// Returns the default Plan (a single request) if the command is invalid or too costly to parse.
 Plan plan_of(Verb verb, Words words);
-// Whether the command uses a field of the definition from this position on.
+// Whether the command uses a field whose index in `definition.fields` is `first` or higher. Also
+// returns true if the command is invalid or too costly to parse.
 bool uses_fields_from(std::size_t first, const Definition& definition, Verb verb, Words words);
 
 // Returns the keys of up to `count` documents that a search would find.

@@ -30,7 +30,7 @@ class FieldReader {
       }
       case FieldType::kVector:
         if (text.size() != field_.vector.bytes()) return false;
-        // A short value may be stored as an integer, whose text is only temporary.
+        // Copy a short value: the hash may store it as an integer, and then `text` is a temporary.
         if (text.size() <= sizeof(IntegerText)) return add(std::string(text));
         values_.shared_vector = text;
         return true;

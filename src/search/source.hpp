@@ -14,7 +14,7 @@
 
 namespace holdfast::search {
 
-// The value of a key. Copies share their memory with each other and with the keyspace.
+// A hash or JSON document to index. Copies share their memory with each other and the keyspace.
 class Source {
  public:
   Source() = default;
@@ -26,10 +26,10 @@ class Source {
 
   bool empty() const { return hash_.count() == 0 && document_.blocks() == nullptr; }
   std::uint64_t weight() const { return hash_.weight() + document_.weight(); }
-  // Empties this copy. A large value may have no other owner, so it is freed in steps.
+  // Empties this object. A large value goes to `garbage`, to be freed incrementally.
   void discard(collection::Garbage& garbage);
 
-  // One of the two is empty.
+  // At least one of hash() and document() is empty.
   const collection::Hash& hash() const { return hash_; }
   const json::Document& document() const { return document_; }
 
@@ -41,9 +41,10 @@ class Source {
 // This holds the values of one document for one field of an index.
 struct FieldValues {
   bool is_present = false;
-  // Numbers and places are terms, and all vectors of the field are one string.
+  // Numbers and places are encoded by number_term() and place_term(). All vectors of the field are
+  // concatenated into one item.
   std::vector<std::string> items;
-  std::string_view shared_vector;  // is in the Source, and stands in for `items`
+  std::string_view shared_vector;  // a vector inside the Source, used instead of a copy in `items`
 
   void clear() {
     is_present = false;
@@ -52,7 +53,8 @@ struct FieldValues {
   }
 };
 
-// Searches of an index wait for its current document, so the indexed values of one are limited.
+// The maximum size of one document's indexed values. Searches must wait while a document is being
+// indexed, so this bounds their delay.
 inline constexpr std::int64_t kIndexedBytesMax = 2 << 20;
 
 // Finds a field in hashes, or the values of a path in JSON documents.

@@ -45,7 +45,7 @@ Postings::Range similar_range(const Postings& postings, const HasTerm& test) {
   return postings.starting_with(test.match == HasTerm::Match::kPrefix ? term : "");
 }
 
-// Returns the most that is_similar() may take.
+// Returns the worst-case cost of is_similar(), in nanoseconds.
 std::uint64_t similarity_work(std::string_view term, const HasTerm& test) {
   const std::uint64_t passes = test.match == HasTerm::Match::kPattern ? test.term.size() : 1;
   return (price::kValue + term.size() * passes) << (2 * test.edits);
@@ -82,7 +82,8 @@ TermMatcher::Runs TermMatcher::runs_of(const HasTerm& test) {
   return runs;
 }
 
-// As in Redis, an inflected word also counts as one of its stem's forms, and so ranks higher.
+// Returns the postings of the words with this stem. As in Redis, that includes the query's own word
+// if it is inflected, so an exact match is scored twice and ranks higher.
 TermMatcher::Runs TermMatcher::other_forms(const HasTerm& test, std::string_view stem) {
   Runs runs;
   for (const std::size_t field : test.fields) {
@@ -122,7 +123,8 @@ void TermMatcher::visit(const Run& run, const Hits* within, const Visit& visit) 
   }
 }
 
-// Each node removes the postings of erased documents at its own pace, but all must score alike.
+// Counts the run's documents, excluding erased ones. Each node removes their postings at its own
+// pace, but all nodes must compute the same scores.
 std::uint64_t TermMatcher::count_documents(const Run& run) {
   const Postings& erased = corpus_.erased();
   std::uint64_t count = run.range.size();

@@ -36,11 +36,11 @@ class TermMatcher {
   void add_similar(std::size_t field, const HasTerm& test, Runs& runs);
   Runs runs_of(const HasTerm& test);
   Runs other_forms(const HasTerm& test, std::string_view stem);
-  // Calls visit(id, payload) by rising ids, at least for the postings of the documents in `within`.
+  // Calls visit(id, payload) for the run's postings in id order. May skip ids not in `within`.
   template <class Visit>
   void visit(const Run& run, const Hits* within, const Visit& visit);
   std::uint64_t count_documents(const Run& run);
-  // Scores the runs as if they had the same term.
+  // Returns the documents in `runs`, scored as if all their postings belonged to a single term.
   Hits collect(const Runs& runs, const Hits* within);
   void score(Hits& frequencies, std::uint64_t postings);
   // Returns those of the hits that have the phrase in this field.

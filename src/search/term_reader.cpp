@@ -43,7 +43,7 @@ std::vector<Occurrence> TermReader::take(const FieldValues& values, const Field&
     if (!rest.empty()) continue;
     ++item_;
     offset_ = 0;
-    ++position_;  // no phrase spans two values
+    ++position_;  // leaves a gap, so that no phrase matches across two values
   }
   std::ranges::sort(terms);
   work += bytes * price::kTextByte + terms.size() * 3 * price::kValue;

@@ -16,14 +16,14 @@ namespace {
 constexpr std::string_view kEnglishStopWords =
     "a an and are as at be but by for if in into is it no not of on or such that the their then "
     "there these they this to was will with";
-// These are the languages of libstemmer 2.2. The list is fixed, so that all replicas accept the
-// same.
+// The languages of libstemmer 2.2. The list is hard-coded, so that all replicas accept the same
+// languages whichever version of the library they have.
 constexpr const char* kLanguages[] = {
     "arabic",  "armenian", "basque",     "catalan", "danish",    "dutch",      "english",
     "finnish", "french",   "german",     "greek",   "hindi",     "hungarian",  "indonesian",
     "irish",   "italian",  "lithuanian", "nepali",  "norwegian", "portuguese", "romanian",
     "russian", "serbian",  "spanish",    "swedish", "tamil",     "turkish",    "yiddish"};
-// Longer words are identifiers rather than words of a language.
+// Longer words are not stemmed, because they are identifiers rather than natural language.
 constexpr std::size_t kStemmedBytesMax = 64;
 
 // Removes the first character. A byte that is not UTF-8 is returned as a negative number.
@@ -150,7 +150,7 @@ bool is_within_edits(std::string_view a, std::string_view b, unsigned edits) {
   return a == b;
 }
 
-// After a mismatch, the last `*` takes one more character.
+// On a mismatch, this backtracks to the last `*` and lets it consume one more character.
 bool matches_pattern(std::string_view text, std::string_view pattern) {
   std::optional<std::string_view> after_star;
   std::string_view text_at_star;

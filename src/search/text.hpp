@@ -32,12 +32,13 @@ std::string text_of_term(std::string_view term);
 
 // Removes the word at the beginning of `text`, and returns it without its backslashes.
 std::string take_word(std::string_view& text);
-// Returns null unless there is a stemmer for this language. Equal languages are the same pointer.
+// Returns the language's canonical name, which can be compared by pointer, or null if there is no
+// stemmer for it.
 const char* find_language(std::string_view name);
 // Reads the word after LANGUAGE, or throws a Refusal.
 const char* take_language(Arguments& in);
 std::string stem_of(std::string_view term, const char* language);
-// In the pattern, `*` is any text, `?` is any character, and a backslash keeps the next one.
+// In the pattern, `*` matches any text, `?` matches any character, and a backslash escapes.
 bool matches_pattern(std::string_view text, std::string_view pattern);
 // Whether at most `edits` insertions, deletions or replacements of characters make the texts equal.
 bool is_within_edits(std::string_view a, std::string_view b, unsigned edits);
@@ -48,7 +49,7 @@ class Tokenizer {
   explicit Tokenizer(const Definition& definition);
 
   bool is_stop_word(std::string_view term) const;
-  // Removes the word at the beginning of `text`. Returns nullopt for none, and for a stop word.
+  // Removes the leading word of `text` and returns its term, or nullopt for a stop word or no word.
   std::optional<std::string> take_term(std::string_view& text) const;
   std::vector<std::string> split(std::string_view text) const;
 

@@ -114,7 +114,7 @@ double element_at(const VectorFormat& format, const char* vector, std::size_t in
   return format.is_double ? read(0.0) : read(0.0F);
 }
 
-// This slow way is for vectors whose squares are too large or too small for their type.
+// The slow path, which scales both vectors first, so that their squares stay in range.
 double scaled_cosine(const VectorFormat& format, const char* a, const char* b) {
   double a_max = 0;
   double b_max = 0;

@@ -8,24 +8,24 @@
 
 namespace holdfast::search {
 
-// Computes distances from one vector. Sums are made in 16 lanes, which are added in a fixed order,
-// and without fused multiplications. So the result does not depend on the processor.
+// Computes distances from the vector `origin`. Sums are accumulated in 16 SIMD lanes, which are
+// added in a fixed order, without fused multiply-add. So every processor gets the same result.
 class Distances {
  public:
   enum class Instructions : bool { kBest, kPortable };
 
-  // REQUIRES: `origin` has format.bytes(), and lives as long as this object. Only the extra work
-  // for extremely long or short vectors is charged to `budget`.
+  // REQUIRES: `origin` has format.bytes() bytes, and outlives this object. `budget` is only charged
+  // for the slow path, which handles vectors of extremely large or small magnitude.
   Distances(const VectorFormat& format, std::string_view origin, Budget& budget,
             Instructions instructions = Instructions::kBest);
 
-  // Returns the distance to the nearest of several vectors that follow each other, and never NaN.
-  // Meanwhile `upcoming` is loaded into the processor's cache.
+  // Returns the distance to the nearest of the concatenated `vectors`, never NaN. Meanwhile it
+  // prefetches `upcoming` into the CPU cache.
   double to(std::string_view vectors, std::string_view upcoming = {}) const;
 
   struct Sums {
-    double main;     // of the products, or of the squared differences
-    double squares;  // of the second vector; only for the cosine
+    double main;     // the dot product, or for L2 the sum of the squared differences
+    double squares;  // the squared norm of the second vector; only for the cosine metric
   };
   using Kernel = Sums (*)(const char* a, const char* b, std::size_t bytes, const char* upcoming);
 
