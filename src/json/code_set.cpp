@@ -67,7 +67,8 @@ void CodeSet::add(const CodeSet& other) {
   bounds_ = std::move(kept);
 }
 
-// Several letters may have the same folded form, so the second round finds those of the first.
+// Several letters may fold to the same letter, so two rounds are needed: the first adds the folded
+// letter, and the second adds the other letters that fold to it.
 void CodeSet::add_other_cases() {
   for (int round = 0; round < 2 && !bounds_.empty(); ++round) {
     const auto is_near = [&](char32_t first, char32_t length) {
@@ -96,7 +97,7 @@ void CodeSet::invert() {
   } else {
     bounds_.insert(bounds_.begin(), 0);
   }
-  // Each range must have an end.
+  // An odd number of bounds leaves the last range open. Close it, or drop it if it would be empty.
   if (bounds_.size() % 2 == 0) return;
   constexpr char32_t kEnd = 0x110000;
   if (bounds_.back() == kEnd) return bounds_.pop_back();

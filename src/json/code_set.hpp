@@ -7,18 +7,18 @@
 
 namespace holdfast::json {
 
-// Takes the first character of a text. Returns nullopt and takes nothing unless it is valid UTF-8.
+// Removes and returns the first character. For invalid UTF-8, returns nullopt and removes nothing.
 std::optional<char32_t> take_character(std::string_view& text);
 
 // A set of Unicode characters. Categories and cases come from json/unicode_tables.hpp, so they are
-// the same on every system. The functions that make sets count their work.
+// the same on every system. The functions that build sets report their cost to count_work().
 class CodeSet {
  public:
   CodeSet() = default;
   CodeSet(char32_t first, char32_t last) : bounds_{first, last + 1} {}
   // `pairs` has the first and the last character of each range, in ascending order.
   static CodeSet of_ranges(std::u32string_view pairs);
-  // A name is that of a general category, such as "Lu", or the first letter of several.
+  // Each name is a Unicode general category such as "Lu", or a group of categories such as "L".
   static CodeSet of_categories(std::initializer_list<std::string_view> names);
 
   void add(const CodeSet& other);
@@ -26,7 +26,7 @@ class CodeSet {
   void invert();
 
   bool contains(char32_t character) const;
-  // The characters at which the set begins or ends; the latter are not in it.
+  // The sorted bounds of the set's half-open ranges: begin, end, begin, end, and so on.
   std::span<const char32_t> bounds() const { return bounds_; }
   bool operator==(const CodeSet&) const = default;
 

@@ -28,7 +28,7 @@ std::string text_in(const Block* root, Range range) {
   return text;
 }
 
-// Returns a few bytes that lead from one state to another.
+// Returns filler bytes that take the lexer from the state `from` to the state `to`.
 std::string bridge(Lexing from, Lexing to) {
   std::string text;
   if (from.is_escaped) text += 'n';
@@ -100,8 +100,8 @@ Difference::Splice Difference::next(std::size_t bytes) {
     gaps_.pop_back();
     return splice;
   }
-  // A part with an odd number of quotes would make the receiver scan all later blocks again. So it
-  // gets a filler, which the next splice removes.
+  // Inserting a part with an odd number of quotes would make the receiver rescan all later blocks.
+  // So a filler is appended that restores the lexer's state, and the next splice removes it.
   const std::string filler = bridge(read_prefix(*after_.blocks(), part.end).lexing,
                                     read_prefix(*after_.blocks(), gap.added.end).lexing);
   splice.added += filler;

@@ -23,12 +23,13 @@ class Difference {
   // `before` may be a document without text.
   Difference(const Document& before, Document after);
 
-  std::uint64_t effort() const { return effort_; }  // of the search; see TreeDifference::step()
+  // The work that the comparison took, in the unit of TreeDifference::step().
+  std::uint64_t effort() const { return effort_; }
   bool is_done() const { return gaps_.empty(); }
-  // These two tell about how much next() has still to return.
+  // Estimates of the splices and bytes that next() has yet to return.
   std::uint64_t splices_left() const { return gaps_.size(); }
   std::uint64_t bytes_left() const;
-  // Returns a splice that adds about `bytes` at most. REQUIRES: !is_done().
+  // Returns the next splice, which inserts at most about `bytes` bytes. REQUIRES: !is_done().
   Splice next(std::size_t bytes);
 
  private:
@@ -41,7 +42,7 @@ class Difference {
   void add_trimmed(const Block* before, Gap gap);
 
   Document after_;
-  std::vector<Gap> gaps_;  // the next one is the last
+  std::vector<Gap> gaps_;  // a stack, with the next gap on top
   std::uint64_t effort_ = 0;
 };
 

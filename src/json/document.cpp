@@ -12,7 +12,7 @@
 namespace holdfast::json {
 namespace {
 
-// The positions of the compaction are offsets in the text.
+// Defragments the subtree of `block`. For Compaction's positions, each byte counts as one cell.
 void compact_block(BlockRef& block, collection::Compaction& compaction) {
   if (!compaction.enters(*block, block->bytes)) return;
   if (compaction.should_move(block.get())) {
@@ -36,7 +36,9 @@ Document Document::of(std::string_view compact) {
 
 std::expected<Document, std::string> Document::parse(std::string_view text) {
   if (const auto parsed = to_compact(text, {.names_causes = false})) return of(parsed->text);
-  const WorkMeter uncounted;  // RESTORE shows no cause, and costs the same under all rules
+  // Parse again to get the detailed error. This pass is not counted, because RESTORE does not show
+  // the error, and must cost the same under all versions of the rules for log entries.
+  const WorkMeter uncounted;
   return std::unexpected(to_compact(text).error());
 }
 

@@ -18,8 +18,8 @@ namespace holdfast::json {
 
 class Value;
 
-// A JSON document. It is stored as its compact text, in a tree of shared blocks; see Block. Weight,
-// digest and pieces follow from that text alone.
+// A JSON document, stored as compact text in a rope of shared blocks; see Block. weight(), digest()
+// and put_piece() depend only on the text, not on how it is divided into blocks.
 class Document {
  public:
   static constexpr std::uint32_t kBytesMax = 1U << 30;
@@ -35,9 +35,9 @@ class Document {
   std::string text() const;
   const Block* blocks() const { return blocks_.get(); }  // null if there is no text
   const BlockRef& rope() const { return blocks_; }
-  std::uint32_t size() const { return blocks_ ? blocks_->bytes : 0; }  // of the text
+  std::uint32_t size() const { return blocks_ ? blocks_->bytes : 0; }  // bytes of text
 
-  // These are as in collection::List.
+  // The common interface of collections; see collection::List.
   static std::uint64_t count() { return 1; }
   std::uint64_t weight() const { return size(); }
   std::uint64_t bytes() const { return sizeof(Document) + (blocks_ ? blocks_->memory : 0); }
@@ -45,7 +45,7 @@ class Document {
   Document clone() const { return *this; }
   void discard(collection::Garbage& garbage);
   void compact(collection::Compaction& compaction);
-  // A piece is a part of the text, and `next` an offset.
+  // Serializes the document in pieces, each a substring of the text. `next` is a byte offset.
   std::uint64_t put_piece(std::uint64_t next, std::size_t piece_bytes, std::string& piece) const;
   [[nodiscard]] bool add_piece(std::string_view piece) { return splice(size(), 0, piece); }
 

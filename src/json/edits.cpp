@@ -47,7 +47,8 @@ class Joiner {
     is_between_items_ = false;
   }
 
-  // Dense changes stay in one leaf, and so need no search from the root.
+  // Returns the old text from `offset` to the end of its leaf. The leaf is cached, so that nearby
+  // changes need no search from the root.
   std::string_view rest_at(std::uint32_t offset) {
     if (offset < place_.offset() || offset - place_.offset() >= place_.rest().size())
       place_ = Place(old_.blocks(), offset);
@@ -67,7 +68,7 @@ class Joiner {
   bool is_at_opening_ = false;
 };
 
-// Appends the result of merging a patch into nothing.
+// Appends `patch` without its null members, which is the result of merging it into an absent value.
 void append_without_nulls(const Value& patch, std::string& out) {
   if (!patch.is_object()) return patch.append_text(out);
   out += '{';
@@ -139,11 +140,11 @@ void Edits::merge(const Value& target, const Value& patch, std::uint32_t depth,
 }
 
 std::expected<Edits::Result, Edits::Error> Edits::apply_to(const Document& document) {
-  constexpr std::uint32_t kNearBytes = 1000;     // about so much text is copied on each side
-  constexpr std::uint64_t kBytesForDepth = 100;  // new parents cost as much as this text
+  constexpr std::uint32_t kNearBytes = 1000;     // roughly the text copied on each side of a change
+  constexpr std::uint64_t kBytesForDepth = 100;  // the cost of each tree level, in bytes of text
   if (error_) return std::unexpected(*error_);
-  // At one offset, an insertion comes first, and then the longest removal. The range of the
-  // added text keeps equal changes in their order.
+  // Sort by offset. At the same offset, insertions come first, then removals from longest to
+  // shortest. Ties keep the order in which the changes were added.
   const auto order = [](const Splice& one) {
     return std::tuple(one.removed.begin, !one.removed.empty(), ~one.removed.end, one.added.begin,
                       one.added.end);

@@ -10,7 +10,7 @@ namespace holdfast::json {
 struct Format {
   std::string_view indent;   // once for each level, at the beginning of a line
   std::string_view newline;  // before each item, and before the end of a container with items
-  std::string_view space;    // after each label
+  std::string_view space;    // after the colon of each member
 
   bool is_compact() const { return indent.empty() && newline.empty() && space.empty(); }
 };

@@ -13,7 +13,7 @@ namespace {
 
 using BlockList = std::vector<const Block*>;
 
-// A new filter is wrong about one label in a hundred, and a full one about one in thirty.
+// These loads give about one false positive in 100 for a new filter, and one in 30 for a full one.
 constexpr std::size_t kLabelsInNewWord = 5;
 constexpr std::size_t kLabelsInFullWord = 8;
 
@@ -24,8 +24,8 @@ void add_if_labeled(std::span<const BlockRef> blocks, BlockList& list) {
   }
 }
 
-// Returns the leaves with labels that are in or below `now`, but not in or below `known`. All these
-// blocks have one level, and are in the order of their texts.
+// Returns the leaves with member names that are in the subtrees of `now`, but not of `known`.
+// REQUIRES: the blocks in both lists have the same level, and are in text order.
 BlockList leaves_beyond(const BlockList& now, const BlockList& known) {
   BlockList added, added_children, removed_children;
   auto next = known.begin();

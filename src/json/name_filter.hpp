@@ -11,23 +11,24 @@ namespace holdfast::json {
 
 struct Block;
 
-// Each half of a label's checksum chooses a word of a Bloom filter, and four bits in it.
+// One probe of a Bloom filter, derived from a member name's checksum: a word, and four bits in it.
 struct FilterProbe {
   std::size_t word_among(std::size_t words) const { return place * words >> 32; }
 
-  std::size_t place = 0;  // below 2^32
+  std::size_t place = 0;  // a 32-bit hash that selects the word
   std::uint64_t bits = 0;
 };
 
-// A Bloom filter of the labels in all leaves below a block, so that the search for a member can
-// skip that block. Further labels do no harm. So a new version of the block shares the filter of
-// the old one, and adds its new labels in place, even while other threads read the old version.
+// A Bloom filter of the labels (member names) in all leaves below a block, so that the search for a
+// member can skip that block. Extra labels only cause false positives. So a new version of the
+// block shares the old filter and adds its labels in place, even while other threads read it.
 class alignas(8) NameFilter : public collection::Shared {
  public:
-  static constexpr int kLevelMax = 2;  // a higher block would take too long to get a new filter
+  // Blocks above this level of the rope have no filter, because rebuilding it would take too long.
+  static constexpr int kLevelMax = 2;
 
-  // Returns a filter for a parent of these blocks, or null if they have no labels. `former` is
-  // the parent that it replaces, or null.
+  // Returns a filter for a new parent of `children`, or null if they contain no member names.
+  // `former` is the block that the new parent replaces, or null.
   static collection::Ref<NameFilter> of(std::span<const collection::Ref<Block>> children,
                                         const Block* former);
   static void destroy(NameFilter* filter);
@@ -47,7 +48,7 @@ class alignas(8) NameFilter : public collection::Shared {
   void add_labels_of(std::span<const Block* const> leaves);
 
   std::uint32_t words_;
-  std::atomic<std::uint32_t> labels_{0};  // that have set a bit
+  std::atomic<std::uint32_t> labels_{0};  // the number of labels that set at least one new bit
 };
 
 }  // namespace holdfast::json

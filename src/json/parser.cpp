@@ -15,16 +15,17 @@
 namespace holdfast::json {
 namespace {
 
-// Finds the names that occur twice in the objects which are being written to a text.
+// Tracks the members of the objects that are still open in the output, and removes duplicates.
 class OpenMembers {
  public:
-  // The label is at the end of the text.
+  // Records a member whose `"name":` extends from `begin` to the end of `text`.
   void add(std::string_view text, std::size_t begin) {
     members_.reserve(kFew);
     members_.push_back({checksum(text.substr(begin)), begin, text.size()});
   }
 
-  // The text ends with the `count` members of an object, each with a comma after it.
+  // Removes duplicate members from the innermost open object.
+  // REQUIRES: `text` ends with that object's `count` members, each followed by a comma.
   void close(std::string& text, std::size_t count) {
     const auto own = std::span(members_).last(count);
     if (may_repeat(own)) drop_repeated(text, own);
@@ -79,7 +80,8 @@ class OpenMembers {
   std::vector<Member> members_;
 };
 
-// Up to 15 digits always survive in a double, so a short decimal fraction needs no conversion.
+// Whether `text` is a decimal fraction that is already in canonical form. A double preserves any 15
+// digits, so such a short number need not be parsed and printed again.
 bool is_compact_double(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
   return text.size() <= 16 && text.contains('.') && !text.starts_with("0.00000") &&
@@ -87,7 +89,8 @@ bool is_compact_double(std::string_view text) {
          std::ranges::all_of(text, [](char byte) { return byte <= '9'; });
 }
 
-// The handler of Boost's parser. It puts a comma after each value, and takes the last one back.
+// The handler for Boost's parser, which writes the compact text. It appends a comma after each
+// value, and removes the last comma when a container or the document ends.
 class CompactWriter {
  public:
   using Code = boost::json::error_code;
@@ -131,7 +134,7 @@ class CompactWriter {
   static bool on_number_part(Text, Code&) { return true; }
   bool on_int64(std::int64_t, Text text, Code&) { return add(text == "-0" ? Text("-0.0") : text); }
   bool on_uint64(std::uint64_t, Text text, Code&) { return add(text); }
-  // Boost's own conversion is not exact.
+  // Parses the text again, because Boost's own conversion to double is not exact.
   bool on_double(double, Text text, Code& code) {
     if (is_compact_double(text)) return add(text);
     const std::optional<Number> number = read_number(text);
@@ -226,8 +229,7 @@ std::expected<Compact, std::string> to_compact(std::string_view text, Rules rule
       return std::unexpected("invalid JSON: " + std::string(error->cause) + " at " +
                              place_after(text.substr(0, error->offset)));
     }
-    // Versions of Boost may stop at different bytes of a bad word, so the error names its
-    // beginning.
+    // Report the start of an invalid token, because Boost's versions stop at different bytes in it.
     constexpr std::string_view kWordBytes = "0123456789+-.Eaeflnrstu";
     if (code == boost::json::error::incomplete) {
       read = text.size();

@@ -9,14 +9,14 @@
 
 namespace holdfast::json {
 
-// JSON without spaces, whose numbers and strings have the forms of json/scalars.hpp, and whose
-// objects have each name once.
+// JSON text without whitespace or duplicate member names. Its numbers and strings have the
+// canonical forms of json/scalars.hpp.
 struct Compact {
   std::string text;
-  std::uint32_t depth = 0;  // the most containers that were inside each other
+  std::uint32_t depth = 0;  // the maximum nesting depth of arrays and objects
 };
 
-// A repeated name keeps its first place and its last value. The error names a line and a column.
+// A duplicate member keeps its first position and its last value. An error gives line and column.
 std::expected<Compact, std::string> to_compact(std::string_view text, Rules rules = {});
 
 }  // namespace holdfast::json

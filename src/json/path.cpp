@@ -24,7 +24,7 @@ std::partial_ordering order_of(const Value& left, const Value& right) {
   return left.boolean() <=> right.boolean();
 }
 
-// The functions that take a visitor return false if it or the limit has ended the search.
+// Evaluates a path. Functions with a visitor return false if the visitor or the limit stopped them.
 class Evaluation {
  public:
   Evaluation(const Value& root, const WorkLimit& limit, Rules rules)
@@ -113,7 +113,7 @@ class Evaluation {
     return test == Test::kLess || test == Test::kLessOrEqual ? order < 0 : order > 0;
   }
 
-  // A pattern from the document matches nothing if it is not supported.
+  // Returns the compiled regular expression. An unsupported one from the document matches nothing.
   const Pattern& pattern_of(const Operand& operand, const Value& string) const {
     constexpr std::size_t kCompiledMax = 8;
     if (operand.pattern) return *operand.pattern;

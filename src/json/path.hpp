@@ -15,8 +15,8 @@
 
 namespace holdfast::json {
 
-// The work that paths may take on so many bytes of documents. It allows several visits of each
-// value, but not the product of those that `$..*..*..*` makes in a deep document.
+// Returns the work limit, in nanoseconds, for evaluating paths on documents of this total size. It
+// allows several visits per value, but not the blow-up of `$..*..*..*` in a deep document.
 std::uint64_t work_allowed_for(std::uint64_t bytes);
 
 // A JSONPath such as `$.lines[?(@.price<5)].name`, or a legacy path such as `.lines[0]`.
@@ -25,25 +25,26 @@ class Path {
   using Visit = absl::FunctionRef<bool(const Value&)>;
   static constexpr std::size_t kBytesMax = 64 << 10;
 
-  // The error says what is wrong and where. As in Redis, `$a` names the member "a" in an index,
-  // but in the argument of a JSON command it is a legacy path to the member "$a".
+  // The error says what is wrong and where. As in Redis, the two functions differ for `$a`: in a
+  // search index (parse) it means the member "a", but in a JSON command (parse_argument) it is a
+  // legacy path to the member "$a".
   static std::expected<Path, std::string> parse(std::string_view text);
   static std::expected<Path, std::string> parse_argument(std::string_view text, Rules rules = {});
-  // The text of the JSONPath that a path of either kind stands for.
+  // Converts a legacy path to JSONPath syntax. A JSONPath is returned unchanged.
   static std::string with_dollar(std::string_view text);
 
   bool is_legacy() const { return is_legacy_; }
   bool is_root() const { return steps_.empty(); }
-  // Whether it has only single names and indexes, and so matches at most one value.
+  // Whether each step is a single name or index, so that the path matches at most one value.
   bool is_definite() const;
-  // The label of the last step, if that is a single name; see Value::member().
+  // If the last step is a single name, returns it as `"name":`, the form for Value::member().
   std::optional<std::string_view> last_label() const;
 
   // Calls visit(match) until it returns false or the limit is reached.
   void select(const Value& root, const WorkLimit& limit, Visit visit) const;
-  // The same without the last step. REQUIRES: !is_root().
+  // Like select(), but ignores the last step of the path. REQUIRES: !is_root().
   void select_parents(const Value& root, const WorkLimit& limit, Visit visit) const;
-  // All matches, or nullopt if their number or their work is out of proportion to the document.
+  // Returns all matches, or nullopt if they are too many or too costly for the document's size.
   std::optional<std::vector<Value>> select(const Value& root) const;
 
  private:

@@ -28,7 +28,7 @@ bool is_json_path(std::string_view text) {
   return text == "$" || text.starts_with("$.") || text.starts_with("$[");
 }
 
-// A recursive descent. It keeps the first error, and sees no further input after it.
+// A recursive-descent parser. It keeps the first error, and discards the rest of the input.
 class PathParser {
  public:
   PathParser(std::string_view text, std::size_t begin, Rules rules)
@@ -42,10 +42,10 @@ class PathParser {
   }
 
  private:
-  // These limits bound the stack, also during the evaluation.
+  // These limits bound the recursion depth, both in parsing and in evaluation.
   static constexpr int kParenthesesMax = 64;
   static constexpr int kFiltersMax = 4;
-  static constexpr int kPatternsMax = 8;  // each may take megabytes
+  static constexpr int kPatternsMax = 8;  // a compiled regular expression may take megabytes
 
   // The first name needs no dot.
   Steps steps() {
@@ -111,7 +111,7 @@ class PathParser {
     return value;
   }
 
-  // Returns the compact form of a string in either kind of quotes.
+  // Reads a string in single or double quotes, and returns it as compact JSON.
   std::string quoted() {
     std::string string(1, '"');
     std::size_t at = 1;

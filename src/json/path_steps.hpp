@@ -22,7 +22,7 @@ struct Operand {
   Origin origin = Origin::kLiteral;
   Steps steps;
   Document literal;
-  std::shared_ptr<const Pattern> pattern = {};  // of a literal string after =~
+  std::shared_ptr<const Pattern> pattern = {};  // set if the operand is a string literal after =~
 };
 
 // A filter, or a part of one.
@@ -41,7 +41,7 @@ struct Condition {
   };
 
   Test test = Test::kExists;
-  std::vector<Condition> parts;  // for the first two tests
+  std::vector<Condition> parts;  // for kAny and kAll
   std::vector<Operand> operands;
 };
 
@@ -53,7 +53,7 @@ struct Slice {
 };
 struct Wildcard {};
 
-// A string is a label, and a number an index.
+// A string selects a member, and has the form `"name":`. An integer is an array index.
 using Selector = std::variant<std::string, std::int64_t, Slice, Wildcard, Condition>;
 
 struct Step {

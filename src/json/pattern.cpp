@@ -11,7 +11,7 @@
 namespace holdfast::json {
 namespace {
 
-// RE2 gives a meaning to the newline, and for \b to these bytes.
+// The bytes that RE2's \b treats as word characters. Only they and the newline are special to RE2.
 constexpr std::string_view kWordSymbols =
     "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz";
 
@@ -24,8 +24,9 @@ std::string other_symbols() {
   return symbols;
 }
 
-// Each class also has the zero, which is no symbol. So none is empty, and RE2 can't turn one into a
-// literal, for which its versions have different optimizations.
+// Appends a character class. It always includes the byte 0, which never occurs in the translated
+// text. So the class is never empty, and RE2 can't reduce it to a literal, which different versions
+// of RE2 optimize differently.
 void append_class(const std::bitset<256>& symbols, std::string& out) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   out += "[\\x00";
@@ -38,7 +39,7 @@ void append_class(const std::bitset<256>& symbols, std::string& out) {
 }  // namespace
 
 std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text) {
-  // The largest pattern has 1000 classes of 128 ranges, whose program takes half of this.
+  // RE2's memory limit is twice what the largest pattern (1000 classes of 128 ranges) compiles to.
   constexpr std::int64_t kMemoryBytes = 6 << 20;
   count_work(Effort::kCompilation, 20 * std::min<std::size_t>(text.size(), 1024));
   const auto parsed = parse_pattern(text);
@@ -56,7 +57,8 @@ std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text)
   return pattern;
 }
 
-// Two characters get the same symbol if they are in the same sets.
+// Maps each character to a byte, its symbol. Characters that belong to exactly the same sets of the
+// pattern share a symbol. Returns false if there are not enough symbols.
 bool Pattern::choose_symbols(const ParsedPattern& parsed) {
   const CodeSet words = parsed.has_word_boundary ? word_characters() : CodeSet();
   starts_ = {0, '\n', '\n' + 1};
@@ -104,7 +106,7 @@ std::string Pattern::translate(const ParsedPattern& parsed) const {
   return out;
 }
 
-// RE2 mostly takes one step for a character, but at worst one for each part of the pattern.
+// Charges for RE2's worst case, in which each character takes a step for each part of the pattern.
 bool Pattern::is_in(std::string_view text, const WorkLimit& limit) const {
   if (matcher_ == nullptr) return false;
   count_work(Effort::kJsonParsing, 100 + text.size() * (10 + 2 * size_));

@@ -19,16 +19,16 @@ struct ParsedPattern;
 
 // The regular expression after `=~`. RE2 matches it in linear time.
 //
-// Replicas may have different versions of RE2, with other syntax, limits and Unicode tables. So RE2
-// sees neither the client's pattern nor the text. Characters that the pattern can't tell apart
-// share one byte, their symbol, and RE2 gets only symbols and the basic operators. The counted work
-// follows from the sizes of the pattern and the text.
+// Replicas may have different versions of RE2, whose syntax, limits and Unicode tables differ. So
+// the pattern and the text are translated first: characters that the pattern can't tell apart map
+// to the same byte, called a symbol, and RE2 sees only symbols and the basic operators. The counted
+// work depends only on the sizes of the pattern and the text.
 class Pattern {
  public:
   // The error names what is not supported. As in Redis, a malformed pattern matches nothing.
   static std::expected<Pattern, std::string_view> compile(std::string_view text);
 
-  // Whether a part of the text matches. Returns false if that would exceed the limit.
+  // Whether the pattern matches anywhere in `text`. Returns false if matching would exceed `limit`.
   bool is_in(std::string_view text, const WorkLimit& limit) const;
 
  private:
@@ -38,7 +38,7 @@ class Pattern {
   // The characters from `starts_[i]` up to the next start have the symbol `symbols_[i]`.
   std::vector<char32_t> starts_;
   std::string symbols_;
-  std::uint64_t size_ = 0;                   // see ParsedPattern
+  std::uint64_t size_ = 0;                   // see ParsedPattern::size
   std::shared_ptr<const re2::RE2> matcher_;  // null for a malformed pattern
 };
 

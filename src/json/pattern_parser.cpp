@@ -29,8 +29,8 @@ CodeSet space_characters() {
   return set;
 }
 
-// A recursive descent. It keeps the first error, and sees no further input after it. The functions
-// that return a number return the size of their part.
+// A recursive-descent parser. It keeps the first error, and discards the rest of the input. The
+// functions that parse a subexpression return its size, as defined by ParsedPattern::size.
 class PatternParser {
  public:
   explicit PatternParser(std::string_view text) : rest_(text) {}
@@ -63,7 +63,7 @@ class PatternParser {
     return size;
   }
 
-  // A lazy repetition matches the same texts as a greedy one.
+  // Reads the quantifiers after an atom. Lazy ones become greedy, which matches the same texts.
   std::uint64_t repetitions(std::size_t begin, std::uint64_t size) {
     while (!rest_.empty() && "*+?{"sv.contains(rest_.front())) {
       std::string sign(1, rest_.front());
@@ -118,7 +118,7 @@ class PatternParser {
     return put(cased(CodeSet(single, single)));
   }
 
-  // Flags without a colon last until the end of the enclosing group, and have the size zero.
+  // A flag group such as `(?i)` applies until the end of the enclosing group. Its size is zero.
   std::uint64_t group() {
     const Flags outer = flags_;
     if (take("?P<") || take("?<")) {
@@ -274,7 +274,7 @@ std::expected<ParsedPattern, std::string_view> parse_pattern(std::string_view te
   return PatternParser(text).parse();
 }
 
-// The ranges are the joiners, and the letters in circles and squares.
+// The extra ranges are the zero-width joiner and non-joiner, and the circled and squared letters.
 CodeSet word_characters() {
   CodeSet set = CodeSet::of_categories({"L", "M", "Nd", "Nl", "Pc"});
   set.add(

@@ -35,7 +35,7 @@ FilterProbe probe_for(std::uint64_t hash) {
                           kOne << (hash >> 18 & 63)};
 }
 
-// Reads the text of a leaf.
+// Scans the text of a leaf to compute its Nesting and the checksums of its member names.
 class LeafSurvey {
  public:
   LeafSurvey(std::string_view text, Scanner& scanner) : text_(text) {
@@ -82,7 +82,7 @@ class LeafSurvey {
 
   std::string_view text_;
   Nesting nesting_;
-  std::size_t item_ = 0;  // the offset after the last mark if that is a comma, and else zero
+  std::size_t item_ = 0;  // the offset after the last punctuation if that was a comma; otherwise 0
   std::size_t label_count_ = 0;
   std::array<std::uint64_t, Block::kLeafBytesMax / 2> labels_;
 };

@@ -23,7 +23,7 @@ struct Range {
   bool operator==(const Range&) const = default;
 };
 
-// The state between two bytes of a text.
+// The lexer's state between two bytes of JSON text.
 struct Lexing {
   bool is_in_string : 1 = false;
   bool is_escaped : 1 = false;
@@ -31,11 +31,11 @@ struct Lexing {
   bool operator==(const Lexing&) const = default;
 };
 
-// How the brackets of a text change the depth, counted from the depth at its beginning.
+// How the brackets in a range of text change the nesting depth, relative to the depth at its start.
 struct Nesting {
   std::int32_t change = 0;
   std::int32_t lowest = 0;
-  std::uint32_t commas = 0;  // at the lowest depth
+  std::uint32_t commas = 0;  // the number of commas at the depth `lowest`
 };
 
 constexpr bool opens(char byte) {
@@ -50,18 +50,19 @@ FilterProbes probes_for(std::uint64_t label_checksum);
 
 using BlockRef = collection::Ref<Block>;
 
-// A node of a rope: a B+ tree whose leaves have the parts of a text. Blocks never change, so
-// versions of a document share them. Each knows the Nesting of its text, which lets a search for
-// the n-th element or the end of a container skip it, as in a range min-max tree.
+// A node of a rope: a B+ tree whose leaves hold the parts of a text. Blocks are immutable, so
+// versions of a document share them. Each stores the Nesting of its text, so that a search for the
+// n-th element or the end of a container can skip whole blocks, as in a range min-max tree.
 //
-// This header is followed by the children and a NameFilter, or in a leaf by a Bloom filter and the
-// text. That filter has the labels after the commas at the lowest depth, for searches in objects.
+// In memory, a parent is followed by its children and a NameFilter, and a leaf by a Bloom filter
+// and its text. A leaf's filter serves member lookups. It contains each label (`"name":`) that
+// follows a comma at the leaf's lowest nesting depth.
 struct Block : collection::Shared {
   static constexpr std::size_t kLeafBytesMax = 2000;
   static constexpr std::size_t kChildrenMax = 32;
-  static constexpr std::size_t kLabelsInWord = 4;  // of a leaf's filter
+  static constexpr std::size_t kLabelsInWord = 4;  // member names per word of a leaf's filter
 
-  // REQUIRES: the text or the children are within these limits, and not empty.
+  // REQUIRES: `part` has 1 to kLeafBytesMax bytes, and `taken` has 1 to kChildrenMax blocks.
   static BlockRef make_leaf(std::string_view part, Lexing lexing);
   static BlockRef make_parent(std::span<BlockRef> taken, collection::Ref<NameFilter> names);
   static void destroy(Block* block);
@@ -73,12 +74,12 @@ struct Block : collection::Shared {
   std::span<BlockRef> children() {
     return {reinterpret_cast<BlockRef*>(this + 1), is_leaf() ? 0U : words};
   }
-  // This one is for parents, and may return null.
+  // Returns the filter of member names, which may be null. REQUIRES: !is_leaf().
   const collection::Ref<NameFilter>& names() const {
     return reinterpret_cast<const collection::Ref<NameFilter>*>(this + 1)[words];
   }
-  // These three are for leaves.
-  void append_labels(std::vector<std::uint64_t>& checksums) const;  // those in the filter
+  // REQUIRES, for the next three functions: is_leaf().
+  void append_labels(std::vector<std::uint64_t>& checksums) const;  // the labels in the filter
   std::string_view text() const {
     return {reinterpret_cast<const char*>(this + 1) + sizeof(std::uint64_t) * words, bytes};
   }
@@ -93,19 +94,21 @@ struct Block : collection::Shared {
   }
 
   std::uint8_t level : 7 = 0;
-  bool may_end_in_label : 1 = false;  // or a leaf below does; the filter lacks that label
-  std::uint8_t words = 0;             // of the filter, or the number of children
+  // Set if this leaf, or a leaf below this block, may end in the middle of a member name. The
+  // filter lacks that name, so a lookup can't skip the block.
+  bool may_end_in_label : 1 = false;
+  std::uint8_t words = 0;  // a leaf's filter size in 64-bit words, or a parent's number of children
   Lexing before;
   Lexing after;
-  std::uint32_t bytes = 0;  // of all text below this block
+  std::uint32_t bytes = 0;  // the length of all text in this subtree
   Nesting nesting;
-  std::uint32_t escape_bytes = 0;  // by so many bytes the strings are longer than their values
+  std::uint32_t escape_bytes = 0;  // how many bytes shorter the text would be after unescaping
   std::uint32_t memory = 0;
-  std::uint64_t digest = 0;  // a polynomial of the bytes, so it is independent of the blocks
+  std::uint64_t digest = 0;  // a polynomial hash of the text, independent of block boundaries
   std::uint64_t factor = 1;  // the base of the polynomial to the power of `bytes`
 };
 
-// An offset in a rope, with its leaf. At the end of the text, byte() is zero.
+// An offset in a rope, with a pointer into the leaf there. At the end of the text, byte() is zero.
 class Place {
  public:
   explicit Place(const Block* root, std::uint32_t offset = 0);
@@ -118,7 +121,7 @@ class Place {
   const Block* root() const { return root_; }
   std::uint32_t offset() const { return offset_; }
   char byte() const { return left_ == 0 ? '\0' : *bytes_; }
-  std::string_view rest() const { return {bytes_, left_}; }  // of the leaf
+  std::string_view rest() const { return {bytes_, left_}; }  // up to the end of the leaf
   Place after(std::size_t bytes) const {
     const auto later = static_cast<std::uint32_t>(offset_ + bytes);
     return bytes < left_ ? Place(root_, later, {bytes_ + bytes, left_ - bytes})

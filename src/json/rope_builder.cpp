@@ -9,7 +9,8 @@ constexpr std::size_t kLeafBytesMin = 700;
 constexpr std::size_t kLeafBytesUsual = 1536 - sizeof(Block);
 constexpr std::size_t kChildrenMin = Block::kChildrenMax / 4;
 
-// A leaf should end before a member, because its filter is useless if it ends within a label.
+// Chooses where to end the next leaf. It prefers the comma before a member, because a leaf that
+// ends inside a member name can't be skipped by its Bloom filter.
 std::size_t first_leaf_bytes(std::string_view text) {
   constexpr std::size_t kSearched = 256;
   const std::size_t most = std::min(kLeafBytesUsual, text.size() - kLeafBytesMin);
@@ -33,8 +34,8 @@ void RopeBuilder::append(std::string_view text) {
   }
 }
 
-// A block at the very end of the range is opened, because it may be a nearly empty last one. So is
-// the root, because it has no NameFilter.
+// Shares whole blocks of `rope`, with two exceptions that are rebuilt: a block at the very end of
+// the range, because it may be nearly empty, and the root, because it has no NameFilter.
 void RopeBuilder::append(const BlockRef& rope, Range range) {
   if (range.empty() || range.begin >= rope->bytes) return;
   if (rope->is_leaf()) return append(rope->text().substr(range.begin, range.size()));
@@ -65,7 +66,8 @@ void RopeBuilder::add_leaf(std::string_view text) {
   blocks_.push_back(Block::make_leaf(text, lexing()));
 }
 
-// Fails if a block before this one would stay too small.
+// Appends `block` without copying it. Returns false if that would leave an undersized block before
+// it, or if the lexer's state at its start has changed.
 bool RopeBuilder::try_share(const BlockRef& block) {
   if (!text_.empty()) {
     if (text_.size() < kLeafBytesMin) return false;
@@ -93,8 +95,9 @@ void RopeBuilder::note_opened(const Block& block) {
   if (opened.empty() || opened.back() != &block) opened.push_back(&block);
 }
 
-// Replaces the last `count` blocks by parents of equal sizes. These take over the filters of the
-// older parents, unless their number has changed. No search skips the root, so that needs none.
+// Groups the last `count` blocks under new parents of equal size. The new parents reuse the
+// NameFilters of the old ones if the number of parents is unchanged. The root needs no filter,
+// because no search skips it.
 void RopeBuilder::give_parents(std::size_t count, bool is_root) {
   const std::size_t level = blocks_.back()->level;
   const bool has_names = level < opened_.size() && !is_root;

@@ -10,8 +10,8 @@
 
 namespace holdfast::json {
 
-// Builds a rope from left to right, of new text and of parts of an older rope, whose blocks it
-// shares where it can. Only the last block of each level may be nearly empty, so a rope stays
+// Builds a rope from left to right, from new text and from ranges of an older rope, whose blocks it
+// shares where possible. Only the last block of each level may be nearly empty, so a rope stays
 // compact after any changes.
 class RopeBuilder {
  public:
@@ -20,7 +20,7 @@ class RopeBuilder {
   void append(std::string_view text);
   // REQUIRES: the range is in the text.
   void append(const BlockRef& rope, Range range);
-  // Ends with the text of `rope` from this offset on. Returns null for an empty text.
+  // Appends the text of `rope` from `offset` on, and returns the new root, or null if it is empty.
   BlockRef finish(const BlockRef& rope = {}, std::uint32_t offset = 0);
 
  private:
@@ -31,9 +31,9 @@ class RopeBuilder {
   void note_opened(const Block& block);
   void give_parents(std::size_t count, bool is_root = false);
 
-  std::vector<BlockRef> blocks_;  // that have no parent yet; their levels descend
-  std::string text_;              // follows the blocks
-  // The older blocks that the next parents replace, for each level that has a NameFilter.
+  std::vector<BlockRef> blocks_;  // the blocks without a parent yet, by descending level
+  std::string text_;              // the text after blocks_ that is not in a leaf yet
+  // For each level with NameFilters, the old blocks whose filters the next new parents can reuse.
   std::array<std::vector<const Block*>, NameFilter::kLevelMax> opened_;
 };
 

@@ -2,12 +2,12 @@
 
 namespace holdfast::json {
 
-// The results, errors and counted work that differ between the rules for log entries; see
-// kv/core/rules.hpp. The defaults are the newest rules.
+// The JSON behaviour (results, errors and counted work) that depends on the version of the rules
+// for log entries; see kv/core/rules.hpp. The defaults are those of the newest version.
 struct Rules {
-  bool names_causes = true;      // otherwise most malformed texts get "syntax error"
-  bool has_patterns = true;      // filters can have =~
-  bool has_name_filters = true;  // otherwise the search for a member costs more in a wider object
+  bool names_causes = true;      // parse errors are specific; if false, most say "syntax error"
+  bool has_patterns = true;      // path filters support regular expressions (=~)
+  bool has_name_filters = true;  // caps the work that a member lookup counts in a large object
 };
 
 }  // namespace holdfast::json

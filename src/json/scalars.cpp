@@ -50,7 +50,7 @@ std::optional<Number> read_double(std::string_view text) {
   return text.starts_with('-') ? -0.0 : 0.0;
 }
 
-// Redis writes an exponent outside of the same range.
+// Uses scientific notation for the same magnitudes as Redis: below 1e-5, and from 1e16 on.
 void append_double(std::string& out, double value) {
   const double size = std::abs(value);
   const bool is_plain = size == 0 || (size >= 1e-5 && size < 1e16);
@@ -79,7 +79,7 @@ double to_double(const Number& number) {
 std::partial_ordering compare(const Number& left, const Number& right) {
   if (std::holds_alternative<double>(left) || std::holds_alternative<double>(right))
     return to_double(left) <=> to_double(right);
-  return left <=> right;  // each unsigned number is above all signed ones
+  return left <=> right;  // the variant orders uint64_t (always > INT64_MAX) after int64_t
 }
 
 void append_number(std::string& out, const Number& number) {

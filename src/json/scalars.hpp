@@ -7,7 +7,7 @@
 #include <string_view>
 #include <variant>
 
-// Numbers and strings in compact text. Each has exactly one form there, on which digests depend.
+// Numbers and strings in compact JSON text. Each has one canonical form, on which digests depend.
 namespace holdfast::json {
 
 // An integer is unsigned only if it is above INT64_MAX.

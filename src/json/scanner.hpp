@@ -16,12 +16,12 @@ class Scanner {
  public:
   static constexpr std::size_t kWindowBytes = 64;
 
-  // Each number has a bit for each byte of a window.
+  // Bit masks with one bit for each byte of a 64-byte window.
   struct Marks {
     std::uint64_t commas = 0;
     std::uint64_t colons = 0;
-    std::uint64_t brackets = 0;  // and braces
-    std::uint64_t closing = 0;   // those of the brackets that end a container
+    std::uint64_t brackets = 0;  // [ ] { }
+    std::uint64_t closing = 0;   // only ] and }
   };
 
   explicit Scanner(Lexing lexing) : lexing_(lexing) {}

@@ -9,7 +9,7 @@
 namespace holdfast::json {
 namespace {
 
-// A recursive descent. The functions for the parts of a text return false to end it.
+// A recursive-descent syntax checker. Each parsing function returns false to stop the check.
 class SyntaxCheck {
  public:
   explicit SyntaxCheck(std::string_view text) : size_(text.size()), rest_(text) {}
@@ -120,7 +120,7 @@ class SyntaxCheck {
     return true;
   }
 
-  // The bytes that stand in the place of a token may tell more than the token that is missing.
+  // Fails with `cause`, unless the next bytes show a more specific mistake, such as a comment.
   bool expected(std::string_view cause) {
     for (const std::string_view mark : {"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"}) {
       if (rest_.starts_with(mark)) return fail("byte order mark (BOM)");

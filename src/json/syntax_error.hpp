@@ -11,9 +11,9 @@ struct SyntaxError {
   std::size_t offset = 0;
 };
 
-// Reads a text that the parser has refused, and says why. Scripts see the result, so it can't come
-// from Boost, whose errors change with its version. Returns nullopt if the syntax is right as far
-// as the text is within kDepthMax.
+// Explains why the parser rejected a text. Scripts see the result, so it can't come from Boost,
+// whose errors change with its version. Returns nullopt if it finds no error before the text ends
+// or is nested deeper than kDepthMax.
 std::optional<SyntaxError> find_syntax_error(std::string_view text);
 
 }  // namespace holdfast::json

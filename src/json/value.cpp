@@ -10,7 +10,8 @@
 namespace holdfast::json {
 namespace {
 
-// The work of a search must not depend on the blocks. So it counts as reading at most this much.
+// A search is charged for the distance that it covers, up to this many bytes. The bytes that it
+// really reads depend on the block layout, which must not affect the counted work.
 constexpr std::uint32_t kSearchedBytesMax = 2000;
 
 bool has_prefix(Place place, std::string_view text) {
@@ -19,7 +20,7 @@ bool has_prefix(Place place, std::string_view text) {
     text.remove_prefix(place.rest().size());
     place = place.after(place.rest().size());
   }
-  // Similar names mostly differ in their last letters.
+  // Check the name's last letter (before `":`) first, because similar names mostly differ there.
   const std::size_t last = text.size() - std::min<std::size_t>(text.size(), 3);
   return place.rest()[last] == text[last] && place.rest().starts_with(text);
 }
@@ -34,8 +35,8 @@ Place after_label(Place place) {
   return place;
 }
 
-// Goes from the beginning of an item to a later comma of the same container: the one with a given
-// number, or the one before a label. Without that comma, it stops at the container's end.
+// Scans forward from the start of an element or member, within its container. It stops at the
+// `number`-th comma, at the comma before `label`, or at the end of the container.
 class CommaSearch {
  public:
   CommaSearch(const Place& from, std::uint32_t number, std::string_view label = {})
@@ -107,8 +108,8 @@ class CommaSearch {
     return false;
   }
 
-  // The search can't stop within the next `depth_` bytes, so their brackets are only counted.
-  // Returns the bits after them.
+  // Skips `depth_` bytes and only counts their brackets, because the search can't return to depth
+  // zero any sooner. Returns a mask of the window's bytes after the skipped ones.
   std::uint64_t leap(const Scanner::Marks& marks, std::uint64_t brackets) {
     const int end = std::countr_zero(brackets) + depth_;
     const std::uint64_t after = end < 64 ? UINT64_MAX << end : 0;
@@ -133,7 +134,7 @@ class CommaSearch {
   std::uint32_t commas_ = 0;
 };
 
-// Returns the text without its first byte and its last `suffix` ones.
+// Strips the opening quote and the last `suffix` bytes, and unescapes the rest.
 std::string unquoted(std::string_view text, std::size_t suffix) {
   if (text.size() <= suffix) return {};
   return unescape(std::string(text.substr(1, text.size() - 1 - suffix)));
@@ -246,7 +247,7 @@ std::string Value::text() const {
 void Value::append_text(std::string& out) const {
   const Range range{begin(), end()};
   count_work(Effort::kCopy, std::uint64_t{4} * range.size());
-  out.reserve(out.size() + range.size() + 1);  // a bracket often follows
+  out.reserve(out.size() + range.size() + 1);  // the caller often appends a bracket
   if (range.size() > place_.rest().size()) return append_range(place_.root(), range, out);
   out += place_.rest().substr(0, range.size());
 }

@@ -14,13 +14,13 @@
 
 namespace holdfast::json {
 
-// The most arrays and objects that may be inside each other.
+// The maximum nesting depth of arrays and objects.
 inline constexpr std::uint32_t kDepthMax = 128;
 
 enum class Kind : std::uint8_t { kNull, kBoolean, kInteger, kDouble, kString, kArray, kObject };
 
-// A view of one value in a Document, valid until that changes. All functions count their work (see
-// WorkMeter). They are safe on any bytes, because a document that is still arriving is malformed.
+// A view of one value in a Document, valid until the document changes. All functions count their
+// work (see WorkMeter). They are safe on malformed text, such as a partly received document.
 class Value {
  public:
   explicit Value(const Block* root) : place_(root) {}
@@ -32,22 +32,22 @@ class Value {
   bool is_string() const { return place_.byte() == '"'; }
   bool is_number() const;
 
-  // These three require a value of their kind.
+  // REQUIRES, for these three accessors: the value has the matching type.
   bool boolean() const { return place_.byte() == 't'; }
   Number number() const;
   std::string string() const;
-  // The elements of an array, the members of an object, or the bytes of a string. Takes O(log n).
+  // Returns the number of array elements, object members, or string bytes. Takes O(log n).
   std::uint32_t size() const;
 
   // A child is an element of an array, or the value of a member. Other kinds have none.
   std::optional<Value> child(std::uint32_t index) const;
-  // The child of the same container that is `distance` places later. REQUIRES: distance > 0.
+  // Returns the sibling `distance` positions after this value. REQUIRES: distance > 0.
   std::optional<Value> next(std::uint32_t distance = 1) const;
-  // Calls visit(child) until it returns false, and returns whether it never did.
+  // Calls visit(child) for each child. Stops and returns false as soon as `visit` returns false.
   bool for_each(absl::FunctionRef<bool(const Value&)> visit) const;
-  // A label is a name as compact text has it: escaped, in quotes, and followed by a colon.
+  // Looks up a member by its label, which is the escaped name in the form `"name":`.
   std::optional<Value> member(std::string_view wanted, Rules rules = {}) const;
-  // These two require the value of a member.
+  // REQUIRES, for both functions: this value is a member of an object.
   std::string label() const;
   std::string name() const;
 
@@ -55,11 +55,11 @@ class Value {
   std::string text() const;
   void append_text(std::string& out) const;
 
-  // Offsets in the text of the document. An item is a value with its label, if it has one.
+  // Offsets in the text of the document. For a member, item_begin() includes the `"name":`.
   std::uint32_t item_begin() const { return begin() - label_bytes_; }
   std::uint32_t begin() const { return place_.offset(); }
   std::uint32_t end() const;
-  std::uint32_t depth() const { return depth_; }  // the number of containers around it
+  std::uint32_t depth() const { return depth_; }  // the number of enclosing containers
 
  private:
   Value(const Place& place, std::uint32_t label_bytes, std::uint32_t depth)
@@ -74,8 +74,8 @@ class Value {
   std::uint32_t depth_ = 0;
 };
 
-// Members may be in any order, but an integer never equals a double.
-// The result is false once the limit is reached.
+// Deep equality. The order of members does not matter, but an integer never equals a double.
+// Returns false if `limit` is reached.
 bool are_equal(const Value& left, const Value& right, const WorkLimit& limit = WorkLimit(),
                Rules rules = {});
 
