@@ -19,14 +19,14 @@ constexpr unsigned kBranchBits = 5;
 constexpr std::size_t kBranchSize = 1U << kBranchBits;
 constexpr std::array<std::uint64_t, BitPages::kPageWords> kZeroPage{};
 
-// The digest is the sum of these. A zero adds nothing, so new pages need not be read.
+// The digest is the sum of this hash over all words. Zero hashes to zero, so new pages add nothing.
 std::uint64_t digest_of_word(std::uint64_t index, std::uint64_t word) {
   word = (word ^ word >> 32) * kMixing;
   word = (word ^ word >> 29) * (2 * index + 1);
   return (word ^ word >> 32) * kMixing;
 }
 
-// An overlay has a header and a reference besides its bits.
+// The 16 bytes are the Block header and the reference to the page.
 std::size_t overlay_bytes(std::size_t bits) {
   return 16 + sizeof(std::uint16_t) * bits;
 }
@@ -93,7 +93,7 @@ BitPages::Block* BitPages::find_page(std::uint64_t number) const {
   return block;
 }
 
-// Returns the place of the page.
+// Copies the shared branches on the path to a page, and returns the slot that points to the page.
 Ref<BitPages::Block>& BitPages::own_path(std::uint64_t number) {
   Ref<Block>* place = &root_;
   for (unsigned bits = path_bits_; bits > 0; bits -= kBranchBits) {
@@ -139,9 +139,10 @@ void BitPages::add_to_overlay(Ref<Block>& place, std::uint64_t number, std::uint
   *after = bit;
 }
 
-// An overlay whose page is still shared stays until its page is written again.
+// Skips an overlay whose page is still shared. It stays until that page is written again.
 void BitPages::merge_new_overlays() const {
-  if (overlaid_.empty()) return;  // several threads may copy an unchanged object
+  // Write nothing in this case, because several threads may copy an unchanged object at once.
+  if (overlaid_.empty()) return;
   for (const std::uint32_t number : std::exchange(overlaid_, {})) {
     Ref<Block>* place = &root_;
     for (unsigned bits = path_bits_; bits > 0 && !(*place)->is_shared(); bits -= kBranchBits)
@@ -219,7 +220,7 @@ void BitPages::write(std::uint64_t offset, std::string_view bytes) {
   }
 }
 
-// A full page has a page of memory to itself, so moving it would free nothing.
+// Moves only the root. A full page fills a whole 4 KiB memory page, so moving it frees nothing.
 void BitPages::compact(Compaction& compaction) {
   merge_new_overlays();
   if (!root_ || root_->is_shared() || root_->kind == Block::Kind::kOverlay) return;

@@ -16,19 +16,20 @@ class Compaction;
 // A fixed number of 64-bit words, which are zero at first. They are stored in a radix tree of
 // pages. A copy shares all pages, and a change copies only the path to its page.
 //
-// The writes of a Bloom filter are random, so a few thousand would copy all of its pages. A shared
-// page therefore gets an overlay, which lists the bits that were set since. The overlay is merged
-// into the page when that is no longer shared, or into a copy when it has half the page's size.
+// A Bloom filter writes at random positions, so a few thousand writes would copy all of its pages.
+// A shared page therefore gets an overlay instead: a list of the newly set bits. The overlay is
+// merged once the page is no longer shared. If the overlay grows to half the page's size before
+// that, it is merged into a copy of the page.
 class BitPages {
  public:
   static constexpr std::size_t kPageWords = 511;  // with its header, a page fills 4 KiB
   static constexpr std::size_t kPageBytes = 8 * kPageWords;
-  static constexpr std::size_t kOverlayBytesPerBit = 4;  // at most, with the unused room
+  static constexpr std::size_t kOverlayBytesPerBit = 4;  // an upper bound, including spare capacity
   using PageBuffer = std::array<std::uint64_t, kPageWords>;
 
-  // A page takes memory from its first change on, or after allocate().
+  // Each page is allocated when it is first written, or by allocate().
   explicit BitPages(std::uint64_t words);
-  // Merges the new overlays of the original first, because its pages are shared afterwards.
+  // First merges the recent overlays of `original` into its pages, while they are still unshared.
   BitPages(const BitPages& original);
   BitPages& operator=(const BitPages& original) { return *this = BitPages(original); }
   BitPages(BitPages&&) noexcept = default;
@@ -43,24 +44,25 @@ class BitPages {
   // REQUIRES: index < words().
   std::uint64_t word(std::uint64_t index) const;
   void set_word(std::uint64_t index, std::uint64_t value);
-  // The last page may be shorter. The result may be in the buffer. REQUIRES: number < pages().
+  // Returns the bytes of a page; the last page may be shorter. The result may point into `buffer`.
+  // REQUIRES: number < pages().
   std::string_view page(std::uint64_t number, PageBuffer& buffer) const;
-  // Whether both have this page in the same memory, so that it is equal.
+  // Whether both objects share the memory of this page, which implies equal contents.
   bool shares_page(const BitPages& other, std::uint64_t number) const {
     return find_page(number) == other.find_page(number);
   }
-  // Overwrites bytes. REQUIRES: they end within the words.
+  // Overwrites bytes at a byte offset. REQUIRES: offset + bytes.size() <= 8 * words().
   void write(std::uint64_t offset, std::string_view bytes);
 
   void compact(Compaction& compaction);
 
  private:
-  // This header is followed by the words of a page or the children of a branch. An overlay has its
-  // page as its only child, and then the sorted numbers of its bits.
+  // The header of a tree node. In memory, it is followed by a page's words, by a branch's children,
+  // or by an overlay's reference to its page and the sorted indexes of its bits.
   struct alignas(8) Block : Shared {
     enum class Kind : std::uint8_t { kBranch, kPage, kOverlay };
 
-    // Copies `original`, or is filled with zeros if that is null.
+    // Returns a copy of `original`, or a zeroed block if `original` is null.
     static Ref<Block> make(Block* original, Kind kind, std::size_t size);
     static Ref<Block> make_overlay(Ref<Block> page, std::span<const std::uint16_t> bits);
     static void destroy(Block* block);
@@ -76,7 +78,8 @@ class BitPages {
   };
 
   std::size_t words_of_page(std::uint64_t number) const;
-  Block* find_page(std::uint64_t number) const;  // or its overlay; null for a page of zeros
+  // Returns the page, or its overlay if it has one. Returns null for a page that is not allocated.
+  Block* find_page(std::uint64_t number) const;
   Ref<Block>& own_path(std::uint64_t number);
   std::uint64_t* own_page(Ref<Block>& place, std::uint64_t number) const;
   static bool needs_overlay(const Ref<Block>& place);
@@ -86,7 +89,7 @@ class BitPages {
   mutable Ref<Block> root_;
   std::uint64_t words_;
   std::uint64_t digest_ = 0;
-  unsigned path_bits_ = 0;  // the bits of a page's number that the branches use
+  unsigned path_bits_ = 0;  // how many bits of a page number select the path through the branches
   mutable std::vector<std::uint32_t> overlaid_;  // pages that got an overlay since the last copy
 };
 

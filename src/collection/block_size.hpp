@@ -6,8 +6,7 @@
 
 namespace holdfast::collection {
 
-// The sizes that jemalloc rounds up to: multiples of 16, and at most four between two powers of
-// two.
+// Rounds up to jemalloc's size class. The classes are multiples of 16, at most four per doubling.
 constexpr std::size_t allocated_for(std::size_t bytes) {
   const std::size_t step = std::max<std::size_t>(std::bit_floor(bytes) / 4, 16);
   return (bytes + step - 1) & ~(step - 1);

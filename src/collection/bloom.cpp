@@ -15,13 +15,14 @@
 namespace holdfast::collection {
 namespace {
 
-// RedisBloom computes with these roundings.
+// ln(2) and its square, rounded exactly as in RedisBloom.
 constexpr double kBloomLn2 = 0.693147180559945;
 constexpr double kBloomLn2Squared = 0.480453013918201;
 
-// A double can be halved fewer times than this, which limits the layers and the hashes of each.
+// The maximum number of layers, and of hashes per layer. Each halves the error rate, and a double
+// reaches zero after fewer halvings than this.
 constexpr std::uint64_t kHalvingsMax = 1100;
-// The sums over all layers stay below 2^63.
+// This limit keeps the total items and capacity of all layers below 2^63.
 constexpr std::uint64_t kLayerItemsMax = std::uint64_t{1} << 48;
 
 }  // namespace
@@ -185,7 +186,7 @@ void Bloom::put_head(Writer& out) const {
   }
 }
 
-// A piece has its offset, the head if that is zero, and bytes of the layers.
+// A piece consists of its offset, the metadata (only at offset zero), and bytes of the layers.
 std::uint64_t Bloom::put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const {
   Writer out(piece);
   out.put(next);

@@ -15,9 +15,9 @@ namespace holdfast::collection {
 
 class Garbage;
 
-// A scalable Bloom filter: items go into the last of its layers, and a full layer is followed by
-// a larger one with half the error rate. Sizes and hashes are those of RedisBloom, because a filter
-// that comes from there can't be built again.
+// A scalable Bloom filter: items go into the last layer, and a full layer is followed by a larger
+// one with half the error rate. Sizes and hash functions match RedisBloom's, because an imported
+// filter can't be rebuilt without its items.
 class Bloom {
  public:
   static constexpr std::uint64_t kLayerBytesMax = 512 << 20;
@@ -29,7 +29,7 @@ class Bloom {
     std::uint64_t hashes = 0;
     std::uint64_t bits = 0;  // a multiple of 64
 
-    // The result may be invalid.
+    // The caller must check the result with is_valid().
     static LayerSize of(std::uint64_t capacity, double error_rate);
     static LayerSize get(Reader& in);
     void put(Writer& out) const;
@@ -64,24 +64,25 @@ class Bloom {
 
   // Adds the number of bits that it has tested to `probes`.
   bool contains(const Item& item, std::uint64_t& probes) const;
-  // These three REQUIRE a layer, and concern the last one.
+  // The next three functions use the last layer. REQUIRES: the filter has a layer.
   std::uint64_t room() const;
   LayerSize next_layer() const;
   std::uint64_t add(const Item& item);  // returns the number of bits that were not set yet
 
-  // Returns false if the layer is invalid, or one too many. It takes its memory as it is written,
-  // or at BitPages::allocate().
+  // Returns false if the layer is invalid, or if there are too many layers. The layer's memory is
+  // allocated as it is written, or by BitPages::allocate().
   [[nodiscard]] bool add_layer(const LayerSize& size, std::uint64_t items = 0);
   [[nodiscard]] bool set_items(std::size_t layer, std::uint64_t items);
   BitPages& bits(std::size_t layer) { return layers_[layer].bits; }
 
-  // An offset counts the bytes of all layers. read() appends up to `size` bytes, but ends with
-  // their layer, and returns their number. write() returns false unless one layer has the range.
+  // `offset` is a byte offset into the concatenated layers. read() appends up to `size` bytes to
+  // `out`, stops at the end of a layer, and returns the number of bytes. write() returns false
+  // unless the range lies within one layer.
   std::size_t read(std::uint64_t offset, std::size_t size, std::string& out) const;
   [[nodiscard]] bool write(std::uint64_t offset, std::string_view bytes);
 
-  // These are as in List. The weight is the size that RedisBloom reports. The first piece has all
-  // but the bits, so these are zero until their pieces follow.
+  // The common interface of collections; see List. weight() is the size that RedisBloom reports.
+  // The first serialized piece has all metadata, and bits are zero until their piece is added.
   std::uint64_t count() const { return layers_.size(); }
   std::uint64_t weight() const { return 32 + 64 * count() + bit_bytes_; }
   std::uint64_t bytes() const;
@@ -93,7 +94,7 @@ class Bloom {
   [[nodiscard]] bool add_piece(std::string_view piece);
 
  private:
-  // Returns the layer with this byte, and makes the offset relative to it.
+  // Returns the layer with the byte at `offset`, and makes `offset` relative to that layer.
   std::optional<std::size_t> layer_at(std::uint64_t& offset) const;
   void put_head(Writer& out) const;
 

@@ -7,9 +7,9 @@
 
 namespace holdfast::collection {
 
-// One step of a walk through the data that moves blocks of memory out of sparsely used pages, so
-// that the allocator can give these pages back. To move a block is to allocate a copy and to free
-// the original. No content changes, and blocks that collections share stay where they are.
+// One step of incremental defragmentation. It moves blocks of memory out of sparsely used pages, so
+// that the allocator can release these pages. A block is moved by allocating a copy and freeing the
+// original. No content changes, and blocks that collections share are not moved.
 class Compaction {
  public:
   using IsSparse = std::function<bool(const void* block)>;
@@ -25,20 +25,22 @@ class Compaction {
     moved_ += is_sparse ? 1 : 0;
     return is_sparse;
   }
-  void skip_block() { ++seen_; }  // for other work that takes as long as to look at a block
+  // Counts other work against this step's budget, as if one block had been examined.
+  void skip_block() { ++seen_; }
   bool is_spent() const { return seen_ >= blocks_max_; }
   std::uint64_t seen() const { return seen_; }
   std::uint64_t moved() const { return moved_; }
 
-  // A large collection takes several steps. Its trees are passed to compact_tree() in a fixed
-  // order, and a position counts the cells of all of them.
+  // Starts or resumes a collection, which may take several steps. Its trees must be passed to
+  // compact_tree() in a fixed order, because `position` is a cell index across all of them.
   void begin_collection(std::uint64_t position) {
     first_ = position;
     passed_ = 0;
     has_stopped_ = false;
   }
   void compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin);
-  // Other kinds of trees ask whether to go into a node, and pass the cells of each entered leaf.
+  // A tree that can't use compact_tree() calls enters() to ask whether to descend into a node, and
+  // pass() with the number of cells after each leaf that it has entered.
   bool enters(const Shared& node, std::uint64_t cells);
   void pass(std::uint64_t cells) { passed_ += cells; }
   // The position at which the next step must go on, or zero if the collection is done.

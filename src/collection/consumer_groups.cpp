@@ -14,7 +14,7 @@ Ref<Box> boxed(T value) {
   return Ref<Box>(std::make_unique<Box>(std::move(value)).release());
 }
 
-// Returns a list that has no other owner, which may be a copy.
+// Returns the list in `box` for writing. Copies it first if it is shared.
 template <class Box>
 auto& owned_list(Ref<Box>& box) {
   if (box->is_shared()) box = boxed<Box>(box->value);
@@ -98,7 +98,7 @@ ConsumerGroup& ConsumerGroups::operator[](std::string_view name) {
 }
 
 void ConsumerGroups::erase(std::string_view name) {
-  (*this)[name];  // takes it out of others_, and owns the lists above it
+  (*this)[name];  // subtracts the group from others_, and unshares the lists that lead to it
   edited_ = nullptr;
   const auto [number, index] = place_of(name);
   Runs& runs = runs_->value;
@@ -108,9 +108,12 @@ void ConsumerGroups::erase(std::string_view name) {
   if (--size_ == 0) runs_ = {};
 }
 
-// The clones give their share of the trees to the garbage, which is then their last owner.
+// A group may be shared, so a clone of it hands the trees to `garbage`. Resetting this object then
+// leaves `garbage` as their last owner.
 void ConsumerGroups::discard(Garbage& garbage) {
-  const WorkMeter uncounted;  // the memory of a stream decides whether it is discarded
+  // This work is not counted: whether discard() is called depends on the stream's memory usage,
+  // which may differ between replicas.
+  const WorkMeter uncounted;
   for (const Named& named : *this) named.second.clone().discard(garbage);
   *this = {};
 }

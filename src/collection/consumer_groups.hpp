@@ -13,9 +13,9 @@
 
 namespace holdfast::collection {
 
-// The consumer groups of a stream, sorted by name. A copy shares all of them, and a change then
-// copies one group and two short lists of pointers. So the other groups cost a command nothing,
-// also if it can be undone.
+// The consumer groups of a stream, sorted by name, with copy-on-write. A change copies at most one
+// group and two short lists of pointers. So a command pays nothing for the groups that it does not
+// touch, even if a copy is kept for rollback.
 class ConsumerGroups {
  public:
   using Named = std::pair<std::string, ConsumerGroup>;
@@ -27,7 +27,7 @@ class ConsumerGroups {
     static void destroy(Box* box) { std::default_delete<Box>()(box); }
     T value;
   };
-  using Run = std::vector<Ref<Box<Named>>>;  // is never empty
+  using Run = std::vector<Ref<Box<Named>>>;  // a chunk of consecutive groups; never empty
   using Runs = std::vector<Ref<Box<Run>>>;
 
  public:
@@ -55,14 +55,15 @@ class ConsumerGroups {
   static std::default_sentinel_t end() { return {}; }
   std::size_t size() const { return empty() ? 0 : size_; }
   bool empty() const { return !runs_; }
-  const Named& last() const { return runs_->value.back()->value.back()->value; }  // of any
+  // REQUIRES: !empty().
+  const Named& last() const { return runs_->value.back()->value.back()->value; }
   const ConsumerGroup* find(std::string_view name) const;  // null if there is none
-  // These two are sums of those of the groups and of the lengths of their names.
+  // Both functions return the total over all groups, including the lengths of their names.
   std::uint64_t bytes() const { return sums().bytes; }
   std::uint64_t weight() const { return sums().weight; }
 
-  // Adds the group if it is missing. The result may be changed until this object is copied, or
-  // another group is changed.
+  // Returns the group, and adds it if it is missing. The reference may be used for changes until
+  // this object is copied or another group is changed.
   ConsumerGroup& operator[](std::string_view name);
   // Calls change(group) for each group.
   template <class Change>
@@ -71,7 +72,7 @@ class ConsumerGroups {
     for (const Named& named : before) change((*this)[named.first]);
   }
   void erase(std::string_view name);  // REQUIRES: the group exists
-  void discard(Garbage& garbage);     // erases all
+  void discard(Garbage& garbage);     // erases all groups
 
  private:
   struct Sums {
@@ -80,13 +81,14 @@ class ConsumerGroups {
   };
 
   Sums sums() const;
-  // The place of the group, or that at which it would be inserted. REQUIRES: !empty().
+  // Returns the index of the Run, and the index within it, where the group is or would be inserted.
+  // REQUIRES: !empty().
   std::pair<std::size_t, std::size_t> place_of(std::string_view name) const;
 
   Ref<Box<Runs>> runs_;  // null if there is no group
   std::size_t size_ = 0;
   const Named* edited_ = nullptr;  // the last result of operator[]
-  Sums others_;                    // without edited_
+  Sums others_;                    // the totals of all groups except edited_
 };
 
 }  // namespace holdfast::collection

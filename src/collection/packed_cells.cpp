@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kNameListFollows = 3;
 
-// These three return the address after the bytes that they have written.
+// The write_ functions return a pointer just past the bytes that they have written.
 char* write_number(std::uint64_t number, char* out) {
   for (; number >= 128; number >>= 7) *out++ = static_cast<char>(number | 128);
   *out++ = static_cast<char>(number);
@@ -45,7 +45,7 @@ StreamId take_id(std::string_view& bytes) {
   return {take_number(bytes), take_number(bytes)};
 }
 
-// Returns the weight of a plain cell's text, which is in a blob if it is long.
+// Returns how much a text adds to the weight of a plain cell. A long text needs a Blob as well.
 std::size_t plain_text_weight(std::size_t bytes) {
   return bytes + (bytes > NewCell::kShortMax ? sizeof(Blob*) + sizeof(Blob) : 0);
 }
@@ -89,7 +89,7 @@ NewCell EntryCell::make(StreamId id, std::string_view fields, Ref<Blob> names) {
   const OrderedNumber ms(id.ms);
   const OrderedNumber seq(id.seq);
   if (fields.size() > NewCell::kShortMax) return NewCell({ms.view(), seq.view()}, fields);
-  // The packed form is longer by at most a few bytes for the id, and one for each long string.
+  // This buffer suffices: at worst, packing adds a few bytes for the id and one per long string.
   std::array<char, 2 * NewCell::kShortMax> bytes;
   const std::size_t list = static_cast<unsigned char>(fields[0]);
   char* out = write_number(4 * fields.size() + std::min(list, kNameListFollows), bytes.data());
@@ -138,7 +138,7 @@ EntryCell::Parts EntryCell::parts(const Cell& cell) {
   return {id, list, head / 4 + names.size(), rest, names};
 }
 
-// The buffer gets the whole plain form.
+// Also writes the id into `buffer`, before the fields, because plain_digest() needs both.
 std::string_view EntryCell::plain_fields(const Cell& cell, Buffer& buffer) {
   if (!cell.mark) return cell.text(kIdBytes);
   Parts entry = parts(cell);

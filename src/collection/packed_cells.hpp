@@ -13,14 +13,14 @@
 #include "collection/stream_id.hpp"
 #include "collection/text.hpp"
 
-// Many cells have two forms. The plain form defines a cell's digest and weight, which are part of
-// the replicated state. The packed form takes less memory, and is private to a node, so replicas
-// may choose differently. A packed cell has a mark. plain_digest() and saved_bytes() require a cell
-// with a mark; see Leaf::Notes.
+// Many cells (the elements in a tree's leaves) have two encodings. The plain form defines a cell's
+// digest and weight, which are part of the replicated state. The packed form takes less memory and
+// is local to a node, so replicas may choose differently. A packed cell has Cell::mark set, which
+// plain_digest() and saved_bytes() require; see Leaf::Notes.
 
 namespace holdfast::collection {
 
-// Returns a number that is sorted as the scores are.
+// Maps a score to an unsigned integer with the same sort order.
 inline std::uint64_t ordered_score(double score) {
   constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
   const auto bits = std::bit_cast<std::uint64_t>(score == 0 ? 0.0 : score);
@@ -33,9 +33,10 @@ inline double score_of_ordered(std::uint64_t ordered) {
 
 // An entry of a sorted Dictionary; see dictionary.cpp.
 //
-//   plain   the HashPosition of the key; the entry. With a blob, the mark has another meaning
-//   packed  only the entry: one byte with four times the length of the key and two flags, the key,
-//           and the value
+//   plain   the HashPosition of the key, then the entry
+//   packed  only the entry: one byte (4 * key length + two flag bits), the key, and the value
+//
+// A cell with a blob is always plain, and uses Cell::mark for another purpose.
 class FieldCell {
  public:
   static bool is_packed(const Cell& cell) { return cell.mark && cell.blob == nullptr; }
@@ -59,15 +60,15 @@ class FieldCell {
 
 // A member of a sorted set.
 //
-//   plain   8 bytes of ordered_score(), highest first; the name
-//   packed  one byte with the length of the score in the low four bits, and the bytes saved in the
-//           name in the high ones; the score, as a PackedInteger or in its 8 plain bytes; the name,
-//           as a PackedText
+//   plain   ordered_score() in 8 big-endian bytes, then the name
+//   packed  1. one byte: 16 * (bytes saved by packing the name) + length of the score
+//           2. the score, as a PackedInteger or in its 8 plain bytes
+//           3. the name, as a PackedText
 class MemberCell {
  public:
   static constexpr std::size_t kScoreBytes = 8;
 
-  // `blob` is null, or has the name.
+  // `blob` holds the name, or is null if the name is to be stored in the cell.
   static NewCell make(double score, std::string_view name, const Ref<Blob>& blob);
   static std::uint64_t plain_digest(const Cell& cell);
   static std::size_t saved_bytes(const Cell& cell) {
@@ -85,7 +86,8 @@ class MemberCell {
     if (!cell.mark) return Text(cell.text(kScoreBytes));
     return PackedText::unpack(cell.bytes.substr(name_begin(cell)), saved_in_name(cell) > 0);
   }
-  // Compares the name without unpacking it. `wanted` has the bytes of `packed`.
+  // Compares the cell's name with `name` without unpacking it.
+  // REQUIRES: `packed` is the packed form of `name`, and `wanted` was made from its bytes.
   static bool has_name(const Cell& cell, std::string_view name, const PackedText& packed,
                        const Wanted& wanted) {
     if (!cell.mark) return cell.text(kScoreBytes) == name;
@@ -99,16 +101,20 @@ class MemberCell {
   static std::size_t saved_in_name(const Cell& cell) { return head(cell) >> 4; }
 };
 
-// An entry of a stream. Its fields are the number of its name list in one byte, and strings.
+// An entry of a stream. Its "fields" are one byte that selects one of the stream's lists of field
+// names (zero for none), followed by strings.
 //
-//   plain   16 bytes of the id; the fields. A string begins with its length in one byte, or with
-//           kLong and the length in four bytes
-//   packed  only numbers with 7 bits in each byte, and the bytes of strings: four times the length
-//           of the plain fields, plus the name list, or plus 3 if that follows; the two parts of
-//           the id; for each string twice its length and its bytes, or twice its value plus one
+//   plain   the id in 16 bytes, then the fields. A string begins with its length in one byte, or
+//           with kLong and the length in four bytes
+//   packed  1. a varint: 4 * (length of the plain fields) + min(name list, 3)
+//           2. the name list as a varint, only if it is 3 or more
+//           3. the two parts of the id, as varints
+//           4. for each string, the varint 2 * length and the bytes, or for a non-negative
+//              integer only the varint 2 * value + 1
 //
-// Without a name list, the strings are names and values in turns. Such an entry can be packed with
-// its values alone, and a common blob: a time in 8 bytes, from which the id counts, and the names.
+// Without a name list, the strings alternate between names and values. Such an entry can be packed
+// with its values alone. A blob that several entries share then holds a base time in 8 bytes, to
+// which the id is relative, and the names.
 class EntryCell {
  public:
   static constexpr unsigned char kLong = 255;
@@ -117,13 +123,13 @@ class EntryCell {
   struct Parts {
     StreamId id;
     std::size_t name_list = 0;
-    std::size_t fields_bytes = 0;  // in the plain form
+    std::size_t fields_bytes = 0;  // the size of the fields in the plain form
     std::string_view strings;
-    std::string_view names = {};  // of the common blob
+    std::string_view names = {};  // the field names, if they are in a shared blob
   };
 
-  // REQUIRES: `fields` has the plain form. With `names`, it lacks these, and is not longer than
-  // NewCell::kShortMax.
+  // REQUIRES: `fields` is in the plain form. If the blob `names` is given, `fields` omits the field
+  // names, and is not longer than NewCell::kShortMax.
   static NewCell make(StreamId id, std::string_view fields, Ref<Blob> names = {});
   // REQUIRES: `names` are plain strings with at most kNamesBytesMax bytes.
   static Ref<Blob> make_names(StreamId first, std::string_view names);
@@ -140,13 +146,13 @@ class EntryCell {
   using Buffer = std::array<char, kIdBytes + NewCell::kShortMax + kNamesBytesMax>;
   static std::string_view plain_fields(const Cell& cell, Buffer& buffer);
 
-  // These two remove the first string, which has the plain or the packed form, and return it.
+  // Both functions remove the first string from `strings`, and return it decoded.
   static std::string_view take_plain(std::string_view& strings);
   static Text take_packed(std::string_view& strings);
 };
 
-// A pending entry in the index by consumers: the two parts of the id with 7 bits in each byte, and
-// the consumer's name. All entries of a consumer with a long name have that in a common blob.
+// A pending entry in the index by consumer: the two parts of the id as varints, and the consumer's
+// name. A long name is stored once, in a blob that all entries of that consumer share.
 struct OwnerCell {
   static constexpr std::size_t kShortNameMax = sizeof(Blob*);
 
@@ -160,16 +166,15 @@ struct OwnerCell {
 
 // A pending entry of a consumer group. It is always packed.
 //
-//   plain   the two parts of the id, the time and the deliveries in 8 bytes each; the name
-//   packed  as OwnerCell, with two more numbers after the id: the bits in which the time differs
-//           from that of the id, and the deliveries
+//   plain   id.ms, id.seq, delivered_ms and deliveries in 8 bytes each, then the consumer's name
+//   packed  as OwnerCell, with two more varints after the id: delivered_ms XOR id.ms, deliveries
 struct PendingCell {
   StreamId id;
   std::string_view consumer;
   std::uint64_t delivered_ms = 0;
   std::uint64_t deliveries = 0;
 
-  NewCell make(const Ref<Blob>& name) const;  // as for OwnerCell
+  NewCell make(const Ref<Blob>& name) const;  // REQUIRES: `name` is null only for a short name
   static PendingCell read(const Cell& cell);
   static StreamId id_of(const Cell& cell);
   static std::uint64_t key(const Cell& cell) { return id_of(cell).ms; }

@@ -8,13 +8,13 @@
 
 namespace holdfast::collection {
 
-// The field names of a stream's recent entries that have no name list. Names that keep coming are
-// stored once, in a common blob that lives as long as its entries. This only changes the packed
-// form of an EntryCell, so it is no part of the replicated state.
+// Tracks the field names of recent stream entries that use none of the stream's name lists. Names
+// that recur are stored once, in a shared blob that lives as long as its entries. This only affects
+// the packed form of an EntryCell, so it is not part of the replicated state.
 class RecentNames {
  public:
-  // Notes that an entry has these names. Returns their blob, or null if they are too rare or too
-  // short for one.
+  // Records that an entry has these field names. Returns their shared blob, or null if they are too
+  // rare, too short or too long to be shared.
   Ref<Blob> use(StreamId id, std::string_view names);
 
  private:

@@ -12,7 +12,8 @@ namespace holdfast::collection {
 namespace {
 
 constexpr int kCellLevel = -1;
-constexpr std::uint64_t kComparedAtOnce = 1 << 15;  // nodes or cells of each version
+// The maximum number of nodes or cells of each version that one step compares.
+constexpr std::uint64_t kComparedAtOnce = 1 << 15;
 
 // A node, or a cell.
 struct TreeItem {
@@ -34,7 +35,7 @@ std::uint64_t cells_below(const Node* node) {
   return node->level == 0 ? node->size : as_inner(*node).total.count;
 }
 
-// Changes `index` into the index within the leaf.
+// Returns the leaf with the cell at `index`, and makes `index` relative to that leaf.
 const Leaf& leaf_with(const Node* node, std::uint64_t& index) {
   while (node->level > 0) {
     const Inner& inner = as_inner(*node);
@@ -53,7 +54,8 @@ std::uint64_t bytes_before(const Node& node, std::uint64_t index) {
   return bytes;
 }
 
-// Returns false if there are too many items. REQUIRES: the range cuts no node of that level.
+// Appends the nodes or cells of `level` in `range` to `items`. Returns false if there are too many.
+// REQUIRES: the range begins and ends at boundaries between nodes of that level.
 bool add_items(const Node& node, CellRange range, int level, std::vector<TreeItem>& items) {
   if (node.level == level) {
     items.push_back({.identity = &node, .cells = range.size()});
@@ -84,7 +86,7 @@ std::uint64_t hash_of_front(TreeItems items) {
   return hash;
 }
 
-// Returns the indexes of the nearest equal items, or the two sizes.
+// Returns the indexes of the earliest pair of equal items, or both sizes if there is no such pair.
 std::pair<std::size_t, std::size_t> next_match(TreeItems before, TreeItems after) {
   std::unordered_map<std::uint64_t, std::size_t> in_before, in_after;
   for (std::size_t i = 0; i < std::max(before.size(), after.size()); ++i) {
@@ -107,7 +109,7 @@ std::pair<std::size_t, std::size_t> next_match(TreeItems before, TreeItems after
 // The items of one version that are still to be matched.
 struct UnmatchedItems {
   TreeItems items;
-  std::uint64_t index = 0;  // of their first cell
+  std::uint64_t index = 0;  // the index in the tree of the first item's first cell
 
   CellRange take(std::size_t count) {
     const std::uint64_t begin = index;
@@ -170,7 +172,8 @@ std::uint64_t TreeDifference::step() {
   return effort;
 }
 
-// Takes the equal cells off both ends, and returns their number. Most leaves have only one change.
+// Trims equal cells off both ends of the ranges, and returns their number. This is often enough,
+// because most leaves have only one change.
 std::uint64_t TreeDifference::trim_equal_cells(Splice& cells) const {
   auto& [removed, added] = cells;
   std::uint64_t trimmed = 0;

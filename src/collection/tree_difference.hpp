@@ -16,14 +16,14 @@ struct CellRange {
   bool empty() const { return begin == end; }
 };
 
-// About the bytes of these cells and their blobs. Takes O(log n).
+// Estimates the bytes of the cells in `range`, including their blobs. Takes O(log n).
 std::uint64_t bytes_of_cells(const Node* root, CellRange range);
 
 // Finds the cells in which two versions of a tree differ. It skips the nodes that they share, level
 // by level, so its time depends on the number of changed leaves and not on the size of the trees.
 //
-// The result is always right, but not always the smallest: a long stretch in which nothing is
-// shared counts as replaced, and so does a blob that was stored again.
+// The result is always correct, but not always minimal: a long range without shared nodes counts as
+// replaced, and so does an equal blob at a different address.
 class TreeDifference {
  public:
   // Some cells of the older version were replaced by some of the newer one. One range may be empty.
@@ -36,13 +36,13 @@ class TreeDifference {
   TreeDifference(const Node* before, const Node* after);
 
   bool is_complete() const { return gaps_.empty(); }
-  // Goes on for at most some milliseconds. Returns its effort, of which a comparison of two cells
-  // is the unit. REQUIRES: !is_complete().
+  // Continues the comparison for a few milliseconds at most. Returns the work done, measured in
+  // cell comparisons. REQUIRES: !is_complete().
   std::uint64_t step();
   const std::vector<Splice>& splices() const { return splices_; }  // by ascending index
 
  private:
-  // A stretch whose nodes of this level are still to be compared. Cells have the level -1.
+  // A pair of ranges that are still to be compared, node by node at `level`. Level -1 means cells.
   struct Gap {
     Splice cells;
     int level = 0;
@@ -52,7 +52,7 @@ class TreeDifference {
 
   const Node* before_;
   const Node* after_;
-  std::vector<Gap> gaps_;  // the first one is at the end
+  std::vector<Gap> gaps_;  // a stack, with the leftmost gap on top
   std::vector<Splice> splices_;
 };
 
