@@ -12,8 +12,8 @@
 
 namespace holdfast::script {
 
-// Keeps compiled code by name, within limits. No result may depend on its contents, because they
-// differ between nodes. The code that was used last stays even if it exceeds the limits alone.
+// An LRU cache of compiled code. No result may depend on its contents, because they differ between
+// nodes. The most recently used item is kept even if it alone exceeds the limits.
 template <class Code>
 class CodeCache {
  public:
@@ -58,7 +58,7 @@ class CodeCache {
     std::uint64_t last_use = 0;
   };
 
-  // The least recently used eighth goes at once, so that the items are rarely sorted.
+  // Evicts the least recently used eighth of the items at a time, so that sorting is rare.
   void trim() {
     while (items_.size() > 1 && (bytes_ > bytes_max_ || items_.size() > count_max_)) {
       std::vector<std::pair<std::uint64_t, std::string_view>> by_use;

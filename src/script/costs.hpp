@@ -3,10 +3,10 @@
 #include <cstddef>
 #include <cstdint>
 
-// What the work of the interpreter costs under Rules::kRealCost, in nanoseconds of an ordinary
-// processor. The numbers decide at which instruction a script is stopped, so changing one needs new
-// rules for log entries. The same holds for the tables in instructions.cpp and function_costs.cpp.
-// bench/work compares them all with the time that the work takes.
+// The costs of the interpreter's operations under Rules::kRealCost, in nanoseconds on a typical
+// processor. They decide at which instruction a script is stopped, so changing one needs a new
+// version of the rules for log entries. The same holds for the tables in instructions.cpp and
+// function_costs.cpp. bench/work compares all these costs with measured times.
 
 namespace holdfast::script::cost {
 
@@ -20,7 +20,7 @@ struct Rate {
   }
 };
 
-// The further cost of an access to a random place among so many bytes, which may not be cached.
+// The extra cost of cache misses for one random access to a structure of this size.
 constexpr std::int64_t cache_miss(std::size_t bytes) {
   if (bytes <= 512 << 10) return 0;
   if (bytes <= 4 << 20) return 5;
@@ -28,9 +28,9 @@ constexpr std::int64_t cache_miss(std::size_t bytes) {
   return bytes <= 64 << 20 ? 45 : 60;
 }
 
-// Runs
-inline constexpr Rate kRun = {400, 1};          // bytes of the image
-inline constexpr Rate kCommand = {40, 64 * 6};  // arguments; the command itself charges more
+// Running a script
+inline constexpr Rate kRun = {400, 1};          // units: bytes of the Arena::Image that is restored
+inline constexpr Rate kCommand = {40, 64 * 6};  // units: arguments; excludes the command's own work
 inline constexpr std::int64_t kReplyElement = 22;
 inline constexpr Rate kResultElement = {45, 16};  // bytes
 inline constexpr Rate kLogLine = {20, 4};
@@ -39,7 +39,7 @@ inline constexpr Rate kLogLine = {20, 4};
 inline constexpr std::int64_t kAllocation = 10;
 inline constexpr Rate kFreshMemory = {0, 24};  // the operating system must provide the pages
 inline constexpr Rate kCopy = {2, 2};
-inline constexpr std::int64_t kCollectedBlock = 12;  // in each cycle of the collector
+inline constexpr std::int64_t kCollectedBlock = 12;  // per block, in each garbage collection
 inline constexpr Rate kCollectedSlots = {100, 4};    // bytes of tables and stacks
 
 // Tables
@@ -56,7 +56,7 @@ inline constexpr std::int64_t kMetamethod = 8;
 inline constexpr std::int64_t kCallFromC = 20;
 inline constexpr std::int64_t kProtectedCall = 20;
 inline constexpr std::int64_t kError = 80;
-inline constexpr std::int64_t kComparison = 12;  // of table.sort
+inline constexpr std::int64_t kComparison = 12;  // one comparison in table.sort
 
 // Strings
 inline constexpr Rate kShortString = {9, 90};
@@ -100,9 +100,9 @@ inline constexpr std::int64_t kTan = 1300;
 inline constexpr std::int64_t kTanh = 1400;
 inline constexpr std::int64_t kPow = 3000;
 
-// These count from Rules::kSearches on.
-inline constexpr std::size_t kFreeLinks = 8;  // of a chain of colliding keys
-inline constexpr Rate kChain = {0, 96};       // further links, also of other lists
+// The next three constants apply only under Rules::kSearches and later versions.
+inline constexpr std::size_t kFreeLinks = 8;  // this many nodes of a hash chain cost nothing
+inline constexpr Rate kChain = {0, 96};  // units: further nodes, or nodes of any other linked list
 inline constexpr Rate kStackSlots = {0, 24};
 
 // Formats

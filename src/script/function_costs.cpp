@@ -1,5 +1,5 @@
-// The cost of library functions under Rules::kRealCost, where it is more than that of a call and of
-// the work that inner_costs.cpp and libc.cpp count.
+// The extra costs of Lua's library functions under Rules::kRealCost, beyond the call itself and the
+// work that inner_costs.cpp and libc.cpp count.
 
 #include <array>
 #include <lua5.1/lua.hpp>
@@ -14,11 +14,11 @@ namespace holdfast::script {
 
 namespace {
 
-// The rate of a function applies to one of these.
+// The quantity to which a function's cost::Rate is applied.
 enum class Unit : std::uint8_t { kArguments, kResults, kBytesOfFirstArgument, kBytesOfResult };
 
 struct FunctionCost {
-  const char* library;  // null: the globals
+  const char* library;  // null for a global function
   const char* name;
   cost::Rate rate;
   Unit unit = Unit::kArguments;
@@ -36,7 +36,8 @@ constexpr auto kFunctionCosts = std::to_array<FunctionCost>({
     {"bit", "band", {0, 64 * 3}},
     {"bit", "bor", {0, 64 * 3}},
     {"bit", "bxor", {0, 64 * 3}},
-    // A coroutine counts its own instructions, and those after its last sample are not charged.
+    // These prices also cover a coroutine's instructions after its last sample (see
+    // instructions.cpp), which are not charged otherwise.
     {"coroutine", "create", {150, 0}},
     {"coroutine", "wrap", {150, 0}},
     {"coroutine", "yield", {40, 128}},
@@ -85,7 +86,8 @@ void add_function_cost(lua_State* lua) {
     } else if constexpr (kCost.unit == Unit::kBytesOfFirstArgument) {
       arena.charge(kCost.rate(bytes_at(caller, 1)));
     }
-    // After an error there is no result, so the first argument is a deposit for it.
+    // A call that raises an error has no result to charge for. So the size of the first argument is
+    // charged in advance, and refunded on success.
     const auto deposit =
         static_cast<std::int64_t>(kCost.unit == Unit::kBytesOfResult ? bytes_at(caller, 1) : 0);
     if (deposit > 0) arena.charge_search(deposit);

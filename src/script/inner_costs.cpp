@@ -25,7 +25,7 @@ void charge_search(std::int64_t steps) {
   Arena::get().charge_search(steps);
 }
 
-// The compiler walks a list of jumps to add one at its end.
+// Charges for the length of a jump list, which Lua's compiler walks in order to append a jump.
 void charge_jumps(const LuaPrototype& function, int first) {
   constexpr int kNoJump = -1, kOffsetBias = (1 << 17) - 1;
   std::size_t jumps = 0;
@@ -77,7 +77,7 @@ void __wrap_luaC_fullgc(lua_State* lua) {
   __real_luaC_fullgc(lua);
 }
 
-// Library functions, metamethods and the generic `for` call functions in this way.
+// Lua uses luaD_call for calls made by library functions, to metamethods, and by the generic `for`.
 void __real_luaD_call(lua_State* lua, LuaValue* function, int results);
 void __wrap_luaD_call(lua_State* lua, LuaValue* function, int results) {
   charge_real(cost::kCallFromC);
@@ -97,7 +97,7 @@ int __wrap_lua_lessthan(lua_State* lua, int one, int other) {
   return __real_lua_lessthan(lua, one, other);
 }
 
-// Lua's own function copies byte by byte. This one fills the buffer in the same way.
+// Replaces Lua's byte-by-byte copy with a faster one that leaves the buffer in the same state.
 void __wrap_luaL_addlstring(luaL_Buffer* buffer, const char* bytes, std::size_t size) {
   charge_real(cost::kAddToBuffer(size));
   for (std::string_view left(bytes, size); !left.empty();) {
@@ -115,7 +115,7 @@ void __wrap_luaX_next(void* lexer) {
   __real_luaX_next(lexer);
 }
 
-// This is for `elseif` and `break`.
+// The compiler calls luaK_concat to extend a jump list for each `elseif` and `break`.
 void __real_luaK_concat(LuaPrototype** compiled, int* list, int added);
 void __wrap_luaK_concat(LuaPrototype** compiled, int* list, int added) {
   charge_jumps(**compiled, *list);
@@ -129,7 +129,8 @@ void __wrap_luaK_infix(LuaPrototype** compiled, int operation, LuaExpression* le
   __real_luaK_infix(compiled, operation, left);
 }
 
-// An error quotes the name of its chunk, which after loadstring() is the whole source.
+// Charges for scanning the chunk name for an error message. After loadstring(), that name is the
+// whole source.
 void __real_luaO_chunkid(char* out, const char* name, std::size_t room);
 void __wrap_luaO_chunkid(char* out, const char* name, std::size_t room) {
   if (*name != '=')
@@ -138,7 +139,7 @@ void __wrap_luaO_chunkid(char* out, const char* name, std::size_t room) {
   __real_luaO_chunkid(out, name, room);
 }
 
-// error() walks up the calls to the level that it is given.
+// Charges for the stack frames that error() walks to reach its `level` argument.
 int __real_lua_getstack(lua_State* lua, int level, lua_Debug* found);
 int __wrap_lua_getstack(lua_State* lua, int level, lua_Debug* found) {
   const std::ptrdiff_t calls = thread_of(lua).call - thread_of(lua).calls;
@@ -146,7 +147,7 @@ int __wrap_lua_getstack(lua_State* lua, int level, lua_Debug* found) {
   return __real_lua_getstack(lua, level, found);
 }
 
-// A new closure looks for each of its variables among those that other closures use.
+// Charges for the search in the list of open upvalues, made for each variable a closure captures.
 LuaUpvalue* __real_luaF_findupval(lua_State* lua, LuaValue* variable);
 LuaUpvalue* __wrap_luaF_findupval(lua_State* lua, LuaValue* variable) {
   LuaUpvalue* const found = __real_luaF_findupval(lua, variable);
@@ -156,15 +157,15 @@ LuaUpvalue* __wrap_luaF_findupval(lua_State* lua, LuaValue* variable) {
   return found;
 }
 
-// cjson.decode() gets its text in this way.
+// Replaces luaL_checklstring in cjson, to charge for the input of cjson.decode().
 const char* holdfast_cjson_checklstring(lua_State* lua, int index, std::size_t* size) {
   const char* const text = luaL_checklstring(lua, index, size);
   charge_real(cost::kJsonText(lua_objlen(lua, index)));
   return text;
 }
 
-// cjson.encode() gets each string in this way. It reserves six bytes for each byte of the string,
-// and the size of its buffer would overflow an int (CVE-2022-24834).
+// Replaces lua_tolstring in cjson, to charge for each string in cjson.encode(). Huge strings are
+// rejected: cjson reserves six bytes per byte, which would overflow an int (CVE-2022-24834).
 const char* holdfast_cjson_tolstring(lua_State* lua, int index, std::size_t* size) {
   constexpr std::size_t kStringBytesMax = std::size_t{170} << 20;
   const char* const text = lua_tolstring(lua, index, size);

@@ -1,6 +1,6 @@
-// Instructions differ in their cost by a factor of ten, and looking at each would take longer than
-// executing it. So about every hundredth one is a sample, which stands for those before it. All
-// replicas take the same samples.
+// Charges for Lua instructions by sampling. Their costs differ by a factor of ten, but inspecting
+// each would take longer than executing it. So about every hundredth one is inspected, and its cost
+// is charged for all instructions since the last sample. All replicas take the same samples.
 
 #include "script/instructions.hpp"
 
@@ -29,7 +29,7 @@ enum class Operand : std::uint8_t {
 };
 
 struct InstructionCost {
-  std::int64_t tenths;  // of a step
+  std::int64_t tenths;  // in tenths of a nanosecond
   Operand operand = Operand::kNone;
 };
 
@@ -78,7 +78,7 @@ constexpr std::array<InstructionCost, 38> kInstructionCosts = {{
 
 std::int64_t tenths_of_lookup(const LuaValue& value) {
   if (value.type != LUA_TTABLE) return 0;
-  // The key and the node may both be missing from the cache.
+  // Counts two cache misses, in tenths: one for the key and one for the table's node.
   return 20 * cost::cache_miss(value.table->node_count() * sizeof(LuaNode));
 }
 
@@ -103,8 +103,8 @@ std::int64_t tenths_of_instruction(const LuaThread& thread) {
   return tenths;
 }
 
-// Returns how many slots of the stack the instruction reads or writes, if they can be many. A
-// return stands for its call, which has cleared the whole frame.
+// Returns how many stack slots the instruction touches, or zero if it can only touch a few. A
+// return is charged for the whole frame, which the matching call had to clear.
 std::int64_t slots_of_instruction(const LuaThread& thread) {
   constexpr std::uint32_t kLoadNil = 3, kConcat = 21, kTailCall = 29, kReturn = 30, kVararg = 37;
   const std::uint32_t instruction = thread.next_instruction[-1];
@@ -133,8 +133,7 @@ void charge_sample(lua_State* lua, lua_Debug* /*where*/) {
   if (slots > 0)
     arena.charge_search(cost::kStackSlots(static_cast<std::size_t>(slots * lua_gethookcount(lua))));
   std::uint64_t mixed = static_cast<std::uint64_t>(arena.steps_used()) * kMixing;
-  mixed =
-      (mixed ^ mixed >> 32) * kMixing;  // after one round, the samples still fall into a pattern
+  mixed = (mixed ^ mixed >> 32) * kMixing;  // mixing only once leaves a pattern in the samples
   const int distance = kSampleDistanceMin + static_cast<int>(mixed >> (64 - kSampleDistanceBits));
   lua_sethook(lua, charge_sample, LUA_MASKCOUNT, distance);
 }

@@ -6,7 +6,7 @@ struct lua_State;
 
 namespace holdfast::script {
 
-// With the older rules, the interpreter counts instructions in steps of this size.
+// Before Rules::kRealCost, instructions are charged in batches of this size.
 inline constexpr int kStepsPerCharge = 1000;
 
 // Makes a new interpreter charge its instructions, and those of its coroutines, to the arena.

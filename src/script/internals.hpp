@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <lua5.1/lua.hpp>
 
-// The layout of those structures of Lua 5.1 that its public functions don't show. Debian's packages
-// have no headers for them. Some describe only the first fields.
+// Mirrors of Lua 5.1's internal structs, for which Debian's packages have no headers. Some declare
+// only the first fields.
 
 namespace holdfast::script {
 
@@ -18,7 +18,7 @@ struct LuaValue {
     double number;
     int boolean;
     LuaString* string;
-    LuaTable* table;  // or any other pointer
+    LuaTable* table;  // also used to read any other kind of pointer
   };
   int type;
 };
@@ -51,7 +51,7 @@ struct LuaString {
 };
 
 struct LuaGlobals {
-  LuaString** buckets;  // of all strings
+  LuaString** buckets;  // the hash table of all interned strings
   std::uint32_t string_count;
   int bucket_count;  // a power of two
   lua_Alloc allocate;
@@ -93,7 +93,7 @@ struct LuaThread {
   void* next;
   std::uint8_t type, marked, status;
   LuaValue* top;
-  LuaValue* base;  // of the running function's values
+  LuaValue* base;  // the first stack slot of the running function
   LuaGlobals* globals;
   LuaCall* call;
   const std::uint32_t* next_instruction;

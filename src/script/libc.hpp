@@ -1,6 +1,6 @@
 #pragma once
 
-// Those functions of libc.cpp that Holdfast's own library functions call, too.
+// The math functions of libc.cpp that Holdfast's own Lua library functions also call.
 
 namespace holdfast::script {
 

@@ -1,6 +1,6 @@
-// Lua keeps one copy of each string, and finds it by a hash. Lua 5.1 hashes at most 32 bytes of a
-// string, so long strings that differ in a few bytes collide, there and as keys of tables. The
-// linker replaces the function that makes strings by one that hashes all bytes.
+// Lua interns all strings in a hash table. Lua 5.1 hashes at most 32 bytes of a string, so similar
+// long strings collide, both in that table and as keys of Lua tables. The linker therefore replaces
+// luaS_newlstr with the version in this file, which hashes all bytes.
 
 #include <new>
 #include <string_view>
@@ -67,13 +67,13 @@ extern "C" LuaString* __wrap_luaS_newlstr(lua_State* lua, const char* bytes, std
   const std::string_view text(bytes, size);
   const std::uint32_t hash = hash_of(text);
   const LuaGlobals& globals = *thread_of(lua).globals;
-  constexpr std::size_t kBytesOfBucket = 64;  // with the beginning of a string
+  constexpr std::size_t kBytesOfBucket = 64;  // a bucket plus the beginning of its string
   const std::int64_t miss = cost::cache_miss(globals.string_count * kBytesOfBucket);
   arena.charge(miss);
   for (LuaString* string = bucket_of(globals, hash); string != nullptr; string = string->next) {
     arena.charge(cost::kStringInChain + miss);
     if (string->hash != hash || std::string_view(string->bytes(), string->size) != text) continue;
-    // The collector must not free a string that it has found unused, but not yet swept.
+    // Resurrect the string if the collector has found it dead, but has not swept it yet.
     const bool is_condemned = (string->marked & ~globals.current_white & kBothWhites) != 0;
     if (is_condemned) string->marked ^= kBothWhites;
     return string;

@@ -1,8 +1,8 @@
 // Counts the work inside Lua's tables, with wrappers like those of inner_costs.cpp.
 //
 // Keys with the same hash form a chain. The hash of a number is the sum of its two halves, so keys
-// such as a * 2^32 + b make long chains. A better hash would change the order of pairs(). So the
-// searches are made here, and long ones are charged.
+// such as a * 2^32 + b make long chains. A better hash would change the order of pairs(). Instead,
+// this file does the lookups itself, and charges for long chains.
 
 #include <bit>
 #include <climits>
@@ -55,12 +55,13 @@ bool is_same_key(const LuaValue& one, const LuaValue& other) {
   return one.type == LUA_TBOOLEAN ? one.boolean == other.boolean : one.table == other.table;
 }
 
-// Returns null if the table lacks the key. The search is charged as `searches` ones.
+// Returns null if the table lacks the key. The cost of the lookup is charged `searches` times.
 [[gnu::always_inline]] inline LuaValue* search_table(const LuaTable& table, const LuaValue& key,
                                                      std::size_t searches = 1) {
   if (key.type == LUA_TNIL) return nullptr;
   if (key.type == LUA_TNUMBER) {
-    if (key.number != key.number) return nullptr;  // processors differ in the bits of NaN
+    // NaN is not looked up, because its bits, and thus its hash, differ between processors.
+    if (key.number != key.number) return nullptr;
     if (key.number >= 1 && key.number <= table.array_size) {
       const auto index = static_cast<unsigned>(key.number);
       if (index == key.number) return table.array + (index - 1);
@@ -82,7 +83,7 @@ bool is_same_key(const LuaValue& one, const LuaValue& other) {
   return value == nullptr ? &luaO_nilobject_ : value;
 }
 
-// Lua has searched for each key that it has moved. A sample stands for these searches.
+// Charges for a rehash, in which Lua looks up every key. The cost is estimated from a sample.
 void charge_moved_keys(const LuaTable& table) {
   constexpr std::size_t kStride = 17;
   for (std::size_t at = 0; at < table.node_count(); at += kStride) {
@@ -90,8 +91,8 @@ void charge_moved_keys(const LuaTable& table) {
   }
 }
 
-// Beyond the array, Lua doubles an index until it finds a gap, and then bisects. If the index
-// overflows, it counts from one.
+// Charges for finding a table's length beyond its array part. Lua doubles an index until it finds
+// nil, and then bisects. If the index overflows, Lua scans linearly from 1.
 void charge_search_for_end(const LuaTable& table, std::size_t length) {
   std::uint64_t index = std::uint64_t{table.array_size} + 1;
   for (; index <= INT_MAX; index *= 2) {
@@ -101,13 +102,13 @@ void charge_search_for_end(const LuaTable& table, std::size_t length) {
   Arena::get().charge(cost::kLength(length));
 }
 
-// A new key may make Lua count all elements of the table, and move them.
+// Calls insert(), and charges for the rehash if the new key causes one.
 template <class Insert>
 LuaValue* insert_key(const LuaTable& table, const LuaValue& key, const Insert& insert) {
   if (counts_chains(table)) {
     const std::int64_t before = Arena::get().steps_used();
     if (LuaValue* const slot = search_table(table, key)) return slot;
-    // Lua repeats the search.
+    // Charge the lookup a second time, because insert() repeats it.
     Arena::get().charge(Arena::get().steps_used() - before);
   }
   const LuaNode* const nodes = table.nodes;
@@ -132,7 +133,7 @@ extern "C" {
 
 const LuaValue* __real_luaH_get(LuaTable* table, const LuaValue* key);
 const LuaValue* __wrap_luaH_get(LuaTable* table, const LuaValue* key) {
-  if (key->type == LUA_TSTRING) {  // most searches end here
+  if (key->type == LUA_TSTRING) {  // the fast path, which most lookups take
     const LuaNode* node = table->nodes + (key->string->hash & (table->node_count() - 1));
     for (std::size_t links = 0; links < cost::kFreeLinks; ++links) {
       if (node->key.type == LUA_TSTRING && node->key.string == key->string) return &node->value;
@@ -161,7 +162,7 @@ LuaValue* __wrap_luaH_setnum(lua_State* lua, LuaTable* table, int key) {
 LuaValue* __real_luaH_set(lua_State* lua, LuaTable* table, const LuaValue* key);
 LuaValue* __wrap_luaH_set(lua_State* lua, LuaTable* table, const LuaValue* key) {
   Arena::get().charge_real(cost::kElementWrite);
-  table->flags = 0;  // they tell which metamethods are missing
+  table->flags = 0;  // invalidates Lua's cache of absent metamethods
   return insert_key(*table, *key, [&] { return __real_luaH_set(lua, table, key); });
 }
 
@@ -169,7 +170,7 @@ int __real_luaH_getn(LuaTable* table);
 int __wrap_luaH_getn(LuaTable* table) {
   const int length = __real_luaH_getn(table);
   const auto size = static_cast<unsigned>(length);
-  // The end of a full array is found at once. A search among the nodes hashes each index.
+  // A full array part needs no search. Searching the hash part costs more: it hashes each index.
   const std::size_t steps = size == table->array_size  ? 0
                             : size < table->array_size ? std::bit_width(table->array_size)
                                                        : 12 * std::bit_width(size);
