@@ -42,15 +42,16 @@ std::vector<PowerOfTen> make_powers_of_ten() {
     int binary = 0;
     const std::string text = "1e" + std::to_string(decimal);
     const long double fraction = std::frexp(std::strtold(text.c_str(), nullptr), &binary);
-    // A wider long double is rounded twice. For these powers, the result is the same.
+    // If long double has more than 64 bits of precision, this rounds a second time. For these
+    // powers, double rounding does not change the result.
     const long double significand = std::round(std::ldexp(fraction, 64));
     powers.push_back({{static_cast<std::uint64_t>(significand), binary - 64}, decimal});
   }
   return powers;
 }
 
-// Returns a factor that leaves a normalized number with 32 to 60 bits after the binary point. If
-// two factors do that, the first guess decides between them.
+// Returns a power of ten whose product with a normalized number of this binary exponent has 32 to
+// 60 bits after the binary point. If two powers qualify, the one nearer to `guess` is chosen.
 const PowerOfTen& scale_for(int exponent) {
   static const std::vector<PowerOfTen> kPowers = make_powers_of_ten();
   constexpr double kLogOfTwo = 0.30102999566398114;
@@ -62,7 +63,8 @@ const PowerOfTen& scale_for(int exponent) {
   return *power;
 }
 
-// The numbers that read back as a double, as fixed-point numbers after scaling by a power of ten.
+// The interval of numbers that parse back to a given double. It is scaled by a power of ten, and
+// stored in fixed point.
 struct ReadBackInterval {
   explicit ReadBackInterval(double positive) {
     constexpr std::uint64_t kHiddenBit = std::uint64_t{1} << 52;
@@ -92,8 +94,8 @@ struct ReadBackInterval {
   int decimal_exponent;  // undoes the scaling
 };
 
-// Lowers the last digit while that brings the number closer to the double. The digits are
-// `below_top` under the top of the interval, and the last one counts `unit`.
+// Decrements the last digit while that brings the number closer to the double. `below_top` is the
+// number's distance from the top of the interval, and `unit` is the place value of its last digit.
 void approach_value(const ReadBackInterval& interval, std::uint64_t below_top, std::uint64_t unit,
                     std::string& digits) {
   const std::uint64_t wanted = interval.value_below_top;
@@ -121,7 +123,7 @@ DecimalDigits shortest_digits(double positive) {
   return result;
 }
 
-// Takes digits from the top of the interval until the number that they make lies within it.
+// Emits the digits of the interval's upper bound until the number so far lies inside the interval.
 DecimalDigits grisu_digits(double positive) {
   ReadBackInterval interval(positive);
   const std::uint64_t one = std::uint64_t{1} << interval.fraction_bits;

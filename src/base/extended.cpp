@@ -15,13 +15,13 @@ using LongDouble = std::numeric_limits<long double>;
 
 // The 80-bit format. MPFR counts exponents for significands from 0.5 to 1.
 constexpr int kSignificandBits = 64;
-constexpr int kExponentMin = -16444;  // of the smallest subnormal number
+constexpr int kExponentMin = -16444;  // the exponent of the smallest subnormal number
 constexpr int kExponentMax = 16384;
 
 static_assert(LongDouble::digits >= kSignificandBits && LongDouble::max_exponent == kExponentMax);
 constexpr bool kIsNative = LongDouble::digits == kSignificandBits;
 
-// A number of MPFR with the precision of the format.
+// An MPFR number with the precision of the 80-bit format.
 class Emulated {
  public:
   explicit Emulated(long double number) {
@@ -34,8 +34,8 @@ class Emulated {
 
   mpfr_ptr get() { return value_; }
 
-  // Limits the exponent, and returns the number. `direction` is the result of the MPFR function
-  // that has computed the number. With it, a subnormal number is not rounded twice.
+  // Returns the number, rounded into the exponent range of the 80-bit format. `direction` is the
+  // ternary value of the MPFR call that computed it, and prevents double rounding of subnormals.
   long double finish(int direction) {
     const mpfr_exp_t usual_min = mpfr_get_emin();
     const mpfr_exp_t usual_max = mpfr_get_emax();
@@ -54,7 +54,7 @@ class Emulated {
 }  // namespace
 
 long double emulated::read(const char* text, char** end) {
-  // The C library decides where the number ends, because MPFR accepts other texts.
+  // strtold() decides where the number ends, because MPFR accepts a different syntax.
   const int errno_before = errno;
   const long double wide = std::strtold(text, end);
   if (wide == 0 || !std::isfinite(wide)) return wide;

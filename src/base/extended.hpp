@@ -13,7 +13,7 @@ long double read(const char* text, char** end);
 long double sum(long double one, long double other);
 long double product(long double one, long double other);
 
-// The functions above call these if the processor lacks the format.
+// Software versions of the functions above, used if the processor lacks the 80-bit format.
 namespace emulated {
 long double read(const char* text, char** end);
 long double sum(long double one, long double other);

@@ -8,7 +8,8 @@
 
 namespace holdfast {
 
-// A process whose output was redirected still inherits the variable, so it names the stream.
+// A process whose stderr was redirected still inherits JOURNAL_STREAM. So the device and inode in
+// that variable are compared with those of stderr.
 bool is_stderr_journal() {
   const char* stream = std::getenv("JOURNAL_STREAM");
   struct stat status {};

@@ -4,16 +4,16 @@
 
 namespace holdfast {
 
-// Tests with real processes must pass on a slow or busy machine. So they set this variable to a
-// factor for each fixed time after which a node or a tool gives up, or calls something stalled.
+// Tests with real processes set this environment variable in order to pass on a slow machine. It
+// multiplies each built-in timeout after which a node or a tool gives up or reports a stall.
 inline constexpr const char* kPatienceVariable = "HOLDFAST_TEST_PATIENCE";
 
-// Returns such a time, multiplied by the factor. Intervals, pauses, and the times that a user has
-// chosen are not stretched. REQUIRES: `patience` is at most a year.
+// Returns a built-in timeout, multiplied by the factor from stretch_patience(). Not for intervals,
+// pauses, or timeouts that the user has set. REQUIRES: `patience` is at most a year.
 Duration stretched(Duration patience);
 
-// The factor is 1 until this call, so the simulator and other users of the libraries never see
-// another one. REQUIRES: no other thread has started.
+// Sets the factor of stretched(). Without this call it is 1, as in the simulator and in other users
+// of the libraries. REQUIRES: no other thread has started.
 void stretch_patience(int factor);
 
 }  // namespace holdfast

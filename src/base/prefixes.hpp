@@ -5,9 +5,9 @@
 
 namespace holdfast {
 
-// Calls visit(element) for each element of a sorted map whose key is a prefix of `text`, the
-// longest first, until it returns false. Each call and each branch among the keys on the way to
-// `text` takes one search, so keys that share no beginning with it cost almost nothing.
+// Calls visit(element) for each element of a sorted map whose key is a prefix of `text`, longest
+// first, until `visit` returns false. It takes one lookup per match, and one per position at which
+// keys diverge from `text`. So unrelated keys cost almost nothing.
 template <class Map, class Visit>
 void for_each_prefix_of(std::string_view text, Map& map, const Visit& visit) {
   for (auto at = map.upper_bound(text); at != map.begin(); at = map.upper_bound(text)) {

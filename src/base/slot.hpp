@@ -15,15 +15,17 @@ inline constexpr std::size_t kSlotCount = 16384;
 // if it has one.
 std::uint16_t key_slot(std::string_view key);
 
-// Returns the hash tag with its braces. If a prefix has one, all keys with it are in one slot.
+// Returns the hash tag with its braces. If a key prefix contains a hash tag, all keys with that
+// prefix are in the same slot.
 std::string_view hash_tag_of(std::string_view key);
 
-// Shards are numbered from one. The first is the home shard, which keeps what they all share.
+// Shards are numbered from 1. Shard 1 is the home shard, which stores the state common to all.
 using ShardId = Strong<struct ShardIdTag>;
 inline constexpr ShardId kHomeShard{1};
 inline constexpr std::uint64_t kShardsMax = 32;
 
-// A node of another shard is a peer whose id has that shard's number above the node's own id.
+// The peer id of a node in another shard has the node's own id in the low kNodeIdBits bits, and the
+// shard's number in the bits above.
 inline constexpr int kNodeIdBits = 16;
 constexpr NodeId far_node(ShardId shard, NodeId node) {
   return NodeId(shard.value() << kNodeIdBits | node.value());

@@ -10,7 +10,7 @@
 
 namespace holdfast {
 
-// The other databases than 0, and requests without keys, count as this one further slot.
+// An extra pseudo-slot for requests without keys, and for all databases other than 0.
 inline constexpr std::uint16_t kHomeSlot = kSlotCount;
 
 // The slots from `first` to `last`, both included.
@@ -23,11 +23,12 @@ struct SlotSpan {
   std::string text() const;  // for example "7" or "0-99"
 
   void encode(Writer& out) const;
-  static SlotSpan decode(Reader& in, std::size_t slots = kSlotCount);  // may fail `in`
+  // Marks `in` as failed if the span is malformed, or includes a slot that is not below `slots`.
+  static SlotSpan decode(Reader& in, std::size_t slots = kSlotCount);
   bool operator==(const SlotSpan&) const = default;
 };
 
-// Any slots, also kHomeSlot.
+// A set of hash slots, which may include kHomeSlot.
 class SlotSet {
  public:
   SlotSet() = default;
@@ -43,7 +44,7 @@ class SlotSet {
   std::size_t size() const;
   bool contains(std::size_t slot) const;
   bool covers(SlotSpan span) const { return within(span).size() == span.size(); }
-  // They are in order, and no two of them touch.
+  // The spans are sorted, and neither overlap nor touch.
   std::span<const SlotSpan> spans() const { return spans_; }
   std::string text() const;  // for example "7,10-99"
 

@@ -9,23 +9,24 @@
 
 namespace holdfast {
 
-// Bytes on their way to a socket or a file. Large pieces are not copied into the text: they stay
-// where they are, and the kernel gathers the parts.
+// An output buffer for a socket or a file. Large strings ("pieces") are referenced instead of being
+// copied into the buffer, and are sent with a gather write.
 class SplicedText {
  public:
   SplicedText() = default;
   explicit SplicedText(std::string text) : text_(std::move(text)) {}
 
-  // The bytes that are no piece. What is appended here follows all pieces so far.
+  // The buffer's own bytes, without the pieces. Bytes appended here follow all earlier pieces.
   std::string& text() { return text_; }
-  // Appends a piece. REQUIRES: it stays as it is while `owner`, or else this object, lives.
+  // Appends `piece` without copying it. REQUIRES: its bytes stay valid and unchanged for the
+  // lifetime of `owner`, or of this object if `owner` is null.
   void splice(std::string_view piece, std::shared_ptr<const void> owner = nullptr) {
     pieces_.push_back({text_.size(), piece, std::move(owner)});
     piece_bytes_ += piece.size();
   }
   // Appends the bytes of `more`, and copies none of its pieces.
   void append(const SplicedText& more);
-  // Keeps the memory of the text.
+  // Empties the buffer, but keeps its capacity.
   void clear() {
     text_.clear();
     pieces_.clear();
@@ -41,7 +42,7 @@ class SplicedText {
 
  private:
   struct Piece {
-    std::size_t at = 0;  // in text_
+    std::size_t at = 0;  // the offset in text_ at which the piece is inserted
     std::string_view bytes;
     std::shared_ptr<const void> owner;
   };

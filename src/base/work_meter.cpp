@@ -2,8 +2,8 @@
 
 namespace holdfast {
 
-// Each price is near the time of its operation in the best case, with the data in the processor's
-// caches. So a request is not stopped before it has really taken its time. bench/work checks them.
+// Each price is close to the best-case time of its operation, with all data in the CPU caches. So
+// no request is stopped before it has really used up its time. bench/work checks the prices.
 constexpr std::array<EffortPrice, kEffortCount> kEffortPrices = [] {
   std::array<EffortPrice, kEffortCount> prices{};
   const auto set = [&](Effort effort, std::uint32_t fixed_ns, std::uint32_t per_unit_ps) {

@@ -6,46 +6,48 @@
 #include <cstdint>
 #include <utility>
 
-// Counts work where it is done, so that a command pays for all that it visits.
+// Estimates the CPU time ("work") of a command: each operation reports itself to count_work().
 //
 // The counts decide where a script is stopped, so they must be equal on all replicas. They may
-// follow from contents, but never from the layout of a tree or table, from shared memory, or from
-// the steps of a library's algorithm. A new or changed count needs new rules for log entries.
+// depend on the data, but never on the layout of a tree or table, on shared memory, or on a
+// library's algorithm. Adding or changing a count needs a new version of the rules for log entries.
 
 namespace holdfast {
 
-// The operations that have a price. The comments name their units; see also depth_of().
+// The operations whose work is counted. Each comment says what the `units` of count_work() are for
+// that operation. A tree depth is an estimate, such as that of depth_of().
 enum class Effort : std::uint8_t {
   // Keys
-  kKeySearch,    // bytes of the key
-  kKeyChange,    // depth of the keyspace
-  kKeyCopy,      // consumer groups
-  kKeyVisit,     // keys
-  kSlotVisit,    // slots
-  kFirstChange,  // of a key in a request; depth of the keyspace, and of its deadlines
-  kUndoCopy,     // bytes
-  kFeedSearch,   // depth
+  kKeySearch,  // bytes of the key
+  kKeyChange,  // tree depth of the keyspace
+  kKeyCopy,    // consumer groups, if the key is a stream
+  kKeyVisit,   // keys
+  kSlotVisit,  // slots
+  // A request's first change of a key. Units: tree depths of the keyspace and of its expiry times.
+  kFirstChange,
+  kUndoCopy,    // bytes
+  kFeedSearch,  // tree depth
   kEvent,
   kDatabaseSwap,  // feeds
   kDatabaseSums,  // databases
   // Collections
   kVisit,          // elements
-  kPick,           // depth
+  kPick,           // tree depth
   kComparison,     // elements that a linear search passes
-  kHashSearch,     // depth
-  kHashChange,     // depth
-  kIntegerSearch,  // depth
+  kHashSearch,     // tree depth
+  kHashChange,     // tree depth
+  kIntegerSearch,  // tree depth
   kIntegerChange,  // members
-  kScoreSearch,    // depth
-  kScoreChange,    // depth
+  kScoreSearch,    // tree depth
+  kScoreChange,    // tree depth
   kIndexChange,    // members of a sorted set
-  kIdSearch,       // depth
-  kIdChange,       // depth
-  kGroupSearch,    // depth
-  kGroupChange,    // depth of its pending entries
-  kListChange,     // depth
+  kIdSearch,       // tree depth
+  kIdChange,       // tree depth
+  kGroupSearch,    // tree depth
+  kGroupChange,    // tree depth of the consumer group's pending entries
+  kListChange,     // tree depth
   kLeafDigest,     // elements of a list
-  kCut,            // depth
+  kCut,            // tree depth
   kSorting,        // comparisons
   // Strings; the units are bytes
   kCopy,
@@ -61,29 +63,29 @@ enum class Effort : std::uint8_t {
   kPlace,
   kRoughDistance,
   kDistance,
-  kAccessRules,  // rules or users
+  kAccessRules,  // ACL rules or users
   kOwnReply,
   kCompilation,  // bytes of the source
   kCodeIndex,    // functions
   // JSON
   kJsonStep,     // bytes that a search reads
-  kJsonNames,    // members that it passes
-  kJsonParsing,  // of one value; bytes with escapes
+  kJsonNames,    // object members that a search skips
+  kJsonParsing,  // bytes of text with escapes; the fixed price is for one value
   kJsonDouble,   // digits
   kJsonPath,     // bytes
   kJsonChange,   // bytes of new blocks
 };
 inline constexpr std::size_t kEffortCount = std::to_underlying(Effort::kJsonChange) + 1;
 
-// Both parts are in picoseconds of an ordinary processor.
+// Both prices are in picoseconds on a typical processor.
 struct EffortPrice {
   std::uint32_t fixed;
   std::uint32_t per_unit;
 };
 extern const std::array<EffortPrice, kEffortCount> kEffortPrices;
 
-// Gets the work that its thread counts while it exists, and hides that from any outer meter. So
-// code that differs between replicas must run under a meter of its own, which nobody reads.
+// Measures the work that this thread counts during the meter's lifetime, and hides it from any
+// outer meter. Code whose work differs between replicas must run under its own, unread meter.
 class WorkMeter {
  public:
   WorkMeter() : outer_ps_(std::exchange(counted_ps_, 0)) {}
@@ -102,8 +104,9 @@ class WorkMeter {
   std::uint64_t outer_ps_;
 };
 
-// Watches the work that its thread counts from now on, for a command whose work can't be estimated.
-// All amounts are nanoseconds. REQUIRES: no younger WorkMeter exists when it is asked.
+// Checks the work that this thread counts from now on against a limit, for a command whose work
+// can't be estimated in advance. All amounts are nanoseconds.
+// REQUIRES: when the limit is queried, no WorkMeter that was created after it is still alive.
 class WorkLimit {
  public:
   explicit WorkLimit(std::uint64_t most = UINT64_MAX) : most_(most) {}
@@ -122,7 +125,7 @@ inline void count_work(Effort effort, std::uint64_t units = 0) {
   WorkMeter::counted_ps_ += price.fixed + price.per_unit * units;
 }
 
-// Stands for the height of a tree with so many elements, and for its cache misses.
+// Estimates the height of a tree with this many elements, and thus the cache misses of a lookup.
 constexpr std::uint64_t depth_of(std::uint64_t elements) {
   return std::bit_width(elements / 64);
 }
