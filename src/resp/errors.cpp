@@ -15,7 +15,8 @@ namespace {
 constexpr std::string_view kDetail = "{}";
 constexpr std::string_view kCommandNumber = " (command ";
 
-// The rows are in the order of their codes. A row comes before those that fit its texts, too.
+// The rows are in the order of ErrorCode. The first match wins, so a specific pattern must come
+// before a more general one.
 constexpr auto kErrorRows = [] {
   using enum ErrorCode;
   using enum ErrorRow::Executed;
@@ -88,7 +89,7 @@ static_assert(std::ranges::all_of(kErrorRows, [](const ErrorRow& row) {
   return &row == &kErrorRows[std::to_underlying(row.code)];
 }));
 
-// Returns the details of the text if it fits the pattern. Each detail is as short as possible.
+// If `text` matches `pattern`, returns the substring for each {}. Each is as short as possible.
 std::optional<std::vector<std::string_view>> details_in(std::string_view text,
                                                         std::string_view pattern) {
   std::size_t gap = pattern.find(kDetail);

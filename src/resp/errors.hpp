@@ -7,12 +7,12 @@
 #include <string>
 #include <string_view>
 
-// The errors on which a program acts. The server makes their texts from one table, and the client
-// recognizes them by the same table, so no other code reads the text of an error.
+// The errors that code must be able to tell apart. The server formats them from one table, and the
+// client recognizes them by the same table, so no other code parses error texts.
 namespace holdfast::resp {
 
 enum class ErrorCode : std::uint8_t {
-  kOther,  // an error of the command itself, which only people read
+  kOther,  // any other error; its text is only meant for people
   kUnknownCommand,
   kUnknownSubcommand,
   kWrongType,
@@ -69,20 +69,20 @@ enum class ErrorCode : std::uint8_t {
 };
 
 struct ErrorRow {
-  // The outcome of this attempt. An error says nothing about earlier attempts.
+  // Whether the failed attempt may have been executed. This says nothing about earlier attempts.
   enum class Executed : std::uint8_t { kNo, kPerhaps };
   enum class Repeat : std::uint8_t {
-    kUseless,    // every node would answer the same
-    kElsewhere,  // the cause is this node's memory, settings or version
-    kLater,      // the cause passes by itself, or another node can serve
+    kUseless,    // do not retry: every node would answer the same
+    kElsewhere,  // retry at another node: the cause is this node's memory, settings or version
+    kLater,      // retry: the cause is transient, or another node can serve
   };
 
   ErrorCode code;
-  std::string_view text;  // each {} stands for a detail
+  std::string_view text;  // each {} is a placeholder; see error_text()
   Executed executed = Executed::kNo;
   Repeat repeat = Repeat::kUseless;
-  // Redis would execute the command, so this error undoes the whole transaction or script. A change
-  // of this column needs new rules for log entries.
+  // The error reports a limit that Redis does not have, so it rolls back the whole transaction or
+  // script. Changing this flag needs a new version of the rules for log entries.
   bool is_fixed_limit = false;
 
   bool is_passing() const { return repeat == Repeat::kLater; }
@@ -95,23 +95,23 @@ struct ErrorRow {
 std::span<const ErrorRow> error_rows();
 const ErrorRow& row_of(ErrorCode code);
 
-// Returns the text of an error. REQUIRES: there is one detail for each {} of its row.
+// Formats an error. REQUIRES: `details` has one string for each {} in ErrorRow::text.
 std::string error_text(ErrorCode code, std::initializer_list<std::string_view> details = {});
-// Returns the first row that fits the text, or that of kOther.
+// Returns the first row whose pattern matches the text, or the row of kOther.
 const ErrorRow& classify_error(std::string_view text);
-// The same, but for an EXECABORT that quotes another error, it returns the row of that one.
+// Like classify_error(), but for an EXECABORT that quotes another error, classifies the quoted one.
 const ErrorRow& cause_of_error(std::string_view text);
 
-// The error that an EXECABORT quotes. For a step of an import, it also names the failed command.
+// The error that an EXECABORT quotes. In an import, the EXECABORT also says which command failed.
 struct QuotedError {
   std::string_view text;
-  std::optional<std::size_t> command = {};  // its number in the transaction, from one
+  std::optional<std::size_t> command = {};  // its position in the transaction, counted from 1
 };
 std::string exec_abort_text(const QuotedError& cause);
 // Returns the text itself if it quotes no error.
 QuotedError quoted_error(std::string_view text);
 
-// Returns what the text has in place of a {} of its row, counted from zero.
+// Returns the part of an error text that fills the {} placeholder at `position`, counted from 0.
 std::string_view error_detail(std::string_view text, std::size_t position);
 
 }  // namespace holdfast::resp
