@@ -33,8 +33,8 @@ std::vector<CertificateReloader::Notice> CertificateReloader::check(WallTime now
   return news;
 }
 
-// The contents are compared, because the times of files don't always change with them. A program
-// that renews certificates replaces one file after the other, so a refusal is never final.
+// Compares the contents of the files, because modification times do not always change. Rejected
+// files are checked again next time, because a renewal replaces the files one by one.
 std::optional<CertificateReloader::Notice> CertificateReloader::reload(WallTime now) {
   const auto keep = [](const std::string& reason) {
     return Notice{Notice::Level::kWarning,

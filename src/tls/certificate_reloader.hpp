@@ -11,8 +11,8 @@
 
 namespace holdfast::tls {
 
-// Keeps a context up to date with its files, and says what is wrong with its certificate. A new
-// certificate is taken unless it has a kind of fault that the one in use does not have.
+// Reloads a TLS context when its files change, and reports problems with its certificate. A new
+// certificate is rejected only if it has a kind of fault that the current one does not have.
 class CertificateReloader {
  public:
   struct Notice {
@@ -40,10 +40,11 @@ class CertificateReloader {
   Files files_;
   Demand demand_;
   Use use_;
-  // Files that were refused are examined at each check, but decoded only once.
+  // The last files read and the context made from them, so that rejected files are decoded only
+  // once, although each check() examines them.
   Contents decoded_contents_;
   std::expected<Context, std::string> decoded_;
-  std::map<std::string, WallTime> told_at_;  // for each notice that is still true
+  std::map<std::string, WallTime> told_at_;  // when each current notice was last reported
 };
 
 }  // namespace holdfast::tls

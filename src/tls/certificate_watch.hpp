@@ -4,8 +4,8 @@
 
 namespace holdfast::tls {
 
-// Programs that were written for release 0.3.0 use this name. It is a class and no alias, because
-// they may also declare it themselves.
+// The name of CertificateReloader in release 0.3.0, kept for programs that use it. It is a class
+// rather than an alias, because those programs may forward-declare it.
 class CertificateWatch : public CertificateReloader {
  public:
   using CertificateReloader::CertificateReloader;

@@ -48,7 +48,7 @@ int refuse_pass_phrase(char*, int, int, void*) {
   return -1;
 }
 
-// Says what a file holds that does not hold what is `wanted`.
+// Returns the error text for a file that lacks the `wanted` object. It names what the file holds.
 std::string other_content(std::string_view bytes, const std::string& pem,
                           const std::string& wanted) {
   if (pem.empty()) return "it is empty";

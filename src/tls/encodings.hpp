@@ -7,7 +7,7 @@
 
 #include "tls/openssl.hpp"
 
-// Decodes the files of certificates and keys: PEM, also as editors have changed it, and DER. An
+// Decodes certificate and key files in DER or PEM, including PEM that an editor has mangled. An
 // error says what the file holds instead, and how to convert it. It never quotes the file.
 namespace holdfast::tls {
 

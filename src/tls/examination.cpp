@@ -45,7 +45,7 @@ STACK_OF(X509) * intermediates_of(const Context& context) {
   return chain;
 }
 
-// Dates are examined separately, so that each finding can name its date.
+// A verify callback that ignores validity dates. examine_dates() checks them, and names the date.
 int overlook_dates(int is_good, X509_STORE_CTX* verification) {
   const int error = X509_STORE_CTX_get_error(verification);
   const bool is_date =
@@ -54,8 +54,8 @@ int overlook_dates(int is_good, X509_STORE_CTX* verification) {
 }
 
 struct Chain {
-  std::vector<X509*> links;  // from the own certificate upwards, as far as they are known
-  int error = X509_V_OK;     // why the links don't lead to an authority of the context
+  std::vector<X509*> links;  // from the leaf certificate upwards, as far as they are known
+  int error = X509_V_OK;     // why the chain does not lead to a trusted CA
   Owned<X509_STORE_CTX, X509_STORE_CTX_free> owner;
 };
 
@@ -152,7 +152,7 @@ std::vector<Finding> examine(const Context& context, const Use& use, WallTime no
 bool has_lost_its_chain(const Context& renewed, const Context& earlier) {
   const X509_NAME* issuer = X509_get_issuer_name(own_certificate(renewed));
   X509* sent = X509_find_by_subject(intermediates_of(earlier), issuer);
-  // Nobody needs to be sent a root, which is its own issuer.
+  // A self-signed root need not be sent, so dropping it from the chain is harmless.
   return sent != nullptr && X509_NAME_cmp(X509_get_issuer_name(sent), issuer) != 0 &&
          build_chain(renewed, wall_time_now()).links.size() == 1;
 }

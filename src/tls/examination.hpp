@@ -13,14 +13,14 @@ namespace holdfast::tls {
 using WallTime = std::chrono::sys_seconds;
 WallTime wall_time_now();
 
-// The other side of a connection makes these demands on a certificate.
+// How a certificate is used, which decides what the other side of a connection will check.
 struct Use {
-  bool accepts = true;    // it is shown by the side that accepts connections
-  bool connects = false;  // it is shown by the side that connects
-  // Whether the other side checks it by the same authorities that its owner trusts.
+  bool accepts = true;    // as a server certificate
+  bool connects = false;  // as a client certificate
+  // Whether the other side verifies the certificate against the same CAs that this side trusts.
   bool shares_authorities = false;
-  std::string common_name = {};  // empty: any
-  std::string host = {};         // at which clients are told to connect; empty: unknown
+  std::string common_name = {};  // the required common name; empty if any is accepted
+  std::string host = {};         // the host that is advertised to clients; empty if unknown
 };
 
 struct Finding {
@@ -33,22 +33,22 @@ struct Finding {
   bool is_fault() const { return kind != Kind::kEndsSoon && kind != Kind::kHost; }
 };
 
-// A certificate that ends within this time is reported.
+// A certificate that expires within this time causes a warning.
 inline constexpr std::chrono::days kWarningTime{28};
 
 // Checks the context's own certificate and its chain as the other side would at the time `now`.
 // REQUIRES: the context has a certificate.
 std::vector<Finding> examine(const Context& context, const Use& use, WallTime now);
 
-// Whether `renewed` has the issuer of `earlier`, but lacks the issuer's certificate, which
-// `earlier` sent along. REQUIRES: both contexts have a certificate.
+// Whether both certificates have the same issuer, but only the chain of `earlier` includes that
+// issuer's certificate. REQUIRES: both contexts have a certificate.
 bool has_lost_its_chain(const Context& renewed, const Context& earlier);
 
-// The common names and the ends of the context's own certificate and of its authorities, from the
-// own one upwards. REQUIRES: the context has a certificate.
+// Returns the common name and the expiry time of each certificate in the context's chain, from the
+// leaf upwards. REQUIRES: the context has a certificate.
 std::vector<std::pair<std::string, WallTime>> chain_ends(const Context& context);
 
-// The end of the context's own certificate: "2031-05-17 09:30 UTC".
+// Returns the expiry time of the context's own certificate, such as "2031-05-17 09:30 UTC".
 std::string valid_until(const Context& context);
 
 }  // namespace holdfast::tls
