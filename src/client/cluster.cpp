@@ -8,10 +8,11 @@ namespace {
 
 using resp::ErrorCode;
 
-// The time for a sign of life doubles while no node gives one, because the line may be slow, or all
-// nodes may be executing a long command.
+// The timeout for detecting a hung node doubles up to this limit while no node responds, because
+// the network may be slow, or all nodes may be executing a long command.
 constexpr Duration kHangTimeMax = std::chrono::seconds(16);
-constexpr Duration kQuietTime = std::chrono::seconds(2);  // a failover needs no notice
+// The user is only told about a wait after this long, so that a normal failover stays silent.
+constexpr Duration kQuietTime = std::chrono::seconds(2);
 constexpr Duration kNoticeInterval = std::chrono::seconds(30);
 constexpr Duration kMembersInterval = std::chrono::minutes(1);
 
@@ -25,7 +26,7 @@ void Cluster::admit(Node& node, std::optional<std::uint64_t> cluster) {
   throw LinkLost(node.link.name() + ": " + Group::describe(verdict));
 }
 
-// A question that was refused is not asked again, because each refusal is recorded in ACL LOG.
+// A subcommand that got NOPERM is not sent again, because each refusal is recorded in ACL LOG.
 void Cluster::ask_about_cluster(Node& node) {
   for (const std::string& question : std::vector(questions_)) {
     const resp::Value reply = node.link.call({"RAFT", question});
@@ -60,14 +61,15 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   node.link.notice_hangs(hang_time_, {});
   try {
     node.link.log_in(access_);
-    if (group_.shard) node.link.call({"SHARD", "ONLY"});  // a starting node may name no shard
+    // Tests group_.shard rather than `shard`, because a starting node may not report its shard yet.
+    if (group_.shard) node.link.call({"SHARD", "ONLY"});
     if (asks || !cluster) ask_about_cluster(node);
   } catch (const Failure& failure) {
     const bool may_be_foreign = !cluster && !group_.is_given(address);
     if (may_be_foreign && failure.error().refuses_login()) throw LinkLost(failure.what());
     throw;
   }
-  // Before 0.4.0, a node names its cluster only in its status.
+  // Nodes before 0.4.0 report their cluster id only in RAFT STATUS.
   if (node.status.fields.contains("cluster"))
     cluster = cluster_id_in(node.status.fields["cluster"]);
   admit(node, cluster);
@@ -77,7 +79,7 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   return node;
 }
 
-// Before 0.5.0, the status has no such field.
+// Nodes before 0.5.0 have no field `shard` in RAFT STATUS, and count as shard 1.
 ShardId Cluster::shard_of(const Node& node) const {
   return shard() ? shard() : ShardId(node.status.maybe_number("shard").value_or(1));
 }
@@ -92,7 +94,7 @@ Cluster::Search Cluster::begin_search(Attempts attempts) {
 
 Cluster::Node& Cluster::find_node(Choice choice) {
   if (node_ && choice == Choice::kLeader && !node_->status.leads()) node_.reset();
-  // A connection may last longer than all members that were known when it was opened.
+  // Refresh the member list regularly: during a long connection, all known members may be replaced.
   if (node_ && environment_.now() >= members_due_) {
     members_due_ = environment_.now() + kMembersInterval;
     open(node_->link.address());

@@ -17,30 +17,31 @@ struct Endpoints {
   Access access = {};
 };
 
-// How long, and at which nodes, a piece of work is tried.
+// The retry policy of a request: which nodes to try, and for how long.
 struct Attempts {
   static constexpr Duration kForever = Duration::max();
 
   Choice choice = Choice::kLeaderFirst;
-  // No further round over the nodes begins after this time. So with zero, each node is tried once.
+  // No new round of attempts over all nodes begins after this time. Zero tries each node once.
   Duration patience = std::chrono::minutes(1);
-  bool is_deadline = false;  // the patience also ends a round, and the wait for a reply
+  // If set, `patience` is a hard deadline, which also cuts short a round or the wait for a reply.
+  bool is_deadline = false;
 };
 
-// A blocking client of one cluster, on which all tools stand. It carries out what its Group
-// decides. So it sends no password and no request to a node of another cluster, goes on at another
-// node when one fails, and leaves a node that hangs within seconds. Not thread-safe: give each
-// thread its own, made from a copy of group().
+// The blocking client of one cluster, which all tools use. It does the I/O, and its Group chooses
+// the nodes. It sends no password or request to a node of another cluster, fails over to another
+// node, and gives up on a hung node within seconds. Not thread-safe: give each thread its own
+// Cluster, made from a copy of group().
 class Cluster {
  public:
-  // A member that has proven its cluster.
+  // A connection to a node whose cluster id has been checked.
   struct Node {
     Link link;
-    bool is_unborn = false;  // it belongs to no cluster yet; see open()
-    // These are from the time of connecting. They are empty if the user may not ask for them.
+    bool is_unborn = false;  // the node belongs to no cluster yet; see open()
+    // The replies to RAFT STATUS and RAFT MEMBERS at connect time. Empty if the ACL forbids them.
     NodeStatus status = {};
     std::vector<NodeStatus> members = {};
-    bool is_used = false;  // the work of run() may set this, to recognize a new connection
+    bool is_used = false;  // the callback of run() may set this, to recognize a new connection
   };
 
   Cluster(Environment& environment, const Endpoints& endpoints)
@@ -50,10 +51,10 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  // Calls `work` with a node, and returns its result. If it throws LinkLost, it is called again
-  // with another node; when patience ends, run() throws LinkLost with the reasons of all nodes.
-  // Other exceptions pass, and close the connection. Otherwise the next call gets the same node.
-  // REQUIRES: `work` has received all replies when it returns, or the next one expects them.
+  // Calls work(node), and returns its result. If `work` throws LinkLost, it is retried at another
+  // node until `attempts.patience` runs out; then run() throws LinkLost with each node's error.
+  // Other exceptions close the connection and propagate. After a success, the connection is reused.
+  // REQUIRES: `work` reads all its replies, unless the next call's `work` expects the rest.
   template <class Work>
   auto run(Attempts attempts, const Work& work) {
     for (Search search = begin_search(attempts);;) {
@@ -69,17 +70,17 @@ class Cluster {
     }
   }
 
-  // Repeats a command until its reply is no passing error. REQUIRES: it may be executed twice.
+  // Sends a command, and retries it after transient errors. REQUIRES: executing it twice is safe.
   // If this throws, group().may_be_executed() tells whether the outcome is unknown.
   resp::Value call(const Words& words, Attempts attempts = {});
   // Like call(), but throws an error reply as Failure.
   resp::Value demand(const Words& words, Attempts attempts = {});
 
-  // Opens a further connection, to one node. Throws LinkLost if that fails, or if the node is no
-  // member. At a given address it accepts a node that belongs to no cluster yet. Without `asks`,
-  // it may leave out the status and the members.
+  // Opens an extra connection to one node. Throws LinkLost if that fails, or if the node is not a
+  // member. A node without a cluster is accepted if the user named its address. If `asks` is false,
+  // Node::status and Node::members may stay empty.
   Node open(const Address& address, bool asks = true);
-  // Closes the connection of run(), and returns it. The next call chooses a node anew.
+  // Hands the connection that run() uses over to the caller. The next run() chooses a node again.
   std::optional<Node> take_node();
 
   // `callback` is called several times a second while this object waits, with the address of the
@@ -88,12 +89,12 @@ class Cluster {
     while_waiting_ = std::move(callback);
   }
 
-  // A shard is only a part of its store, and a tool must not take it for the whole. So without
-  // this call, each node of a store with shards causes HasShards. Copies of group() inherit it.
+  // Allows this cluster to be one shard of a larger store. By default, connecting to a shard throws
+  // HasShards, so that no tool mistakes it for the whole store. Copies of group() keep the setting.
   void accept_shards(bool accepts = true) { group_.accepts_shards = accepts; }
-  // Zero unless a node has called this cluster a shard.
+  // This cluster's shard number, or zero if no node has reported one.
   ShardId shard() const { return group_.shard; }
-  // The number that the node's cluster has in its store, or will have when it is added to one.
+  // The shard number that the node's cluster has, or will have once it is added to a store.
   ShardId shard_of(const Node& node) const;
 
   Group& group() { return group_; }
@@ -105,14 +106,14 @@ class Cluster {
     Duration patience;
     Instant next_notice;
     Duration pause = {};
-    bool met_silence = false;  // in this round
+    bool met_silence = false;  // some node timed out in this round of attempts
   };
 
   Search begin_search(Attempts attempts);
   Node& find_node(Choice choice);
   void ask_about_cluster(Node& node);
   void admit(Node& node, std::optional<std::uint64_t> cluster);
-  // Throws if there is to be no further attempt.
+  // Drops the connection and moves on to the next node. Throws if no further attempt is allowed.
   void leave_node(const LinkLost& lost, Search& search);
   void pause(Search& search);
 
@@ -126,7 +127,8 @@ class Cluster {
   Duration hang_time_ = kHangTimeMin;
   Instant deadline_ = Instant::max();
   Instant members_due_;
-  std::vector<std::string> questions_{"STATUS", "MEMBERS"};  // those that the user may ask
+  // The RAFT subcommands to send after connecting. Those that the ACL refuses are removed.
+  std::vector<std::string> questions_{"STATUS", "MEMBERS"};
 };
 
 }  // namespace holdfast::client

@@ -19,8 +19,8 @@ namespace {
 class SocketStream final : public Stream {
  public:
   explicit SocketStream(Connection connection) : connection_(std::move(connection)) {
-    // A server that was restarted answers on new connections, and only these probes reveal that an
-    // idle one leads nowhere.
+    // Only TCP keepalive can reveal that an idle connection is dead after the server was restarted,
+    // because the server does answer on new connections.
     set_option(SOL_SOCKET, SO_KEEPALIVE, 1);
     set_option(IPPROTO_TCP, TCP_KEEPIDLE, 2);
     set_option(IPPROTO_TCP, TCP_KEEPINTVL, 2);
@@ -59,7 +59,7 @@ class SocketStream final : public Stream {
 
   Connection connection_;
   std::string unsent_;
-  std::size_t sent_ = 0;  // bytes at the beginning of unsent_
+  std::size_t sent_ = 0;  // the bytes at the front of unsent_ that were already sent
 };
 
 class SystemEnvironment final : public Environment {
@@ -85,7 +85,7 @@ void Environment::pause(Duration time) {
 }
 
 Environment& system_environment() {
-  static SystemEnvironment environment;  // it has no state
+  static SystemEnvironment environment;  // stateless, so threads can share it
   return environment;
 }
 

@@ -11,7 +11,7 @@
 
 namespace holdfast::client {
 
-// The bytes to and from one server. Errors are texts for people.
+// A byte stream to one server. Errors are human-readable messages.
 class Stream {
  public:
   virtual ~Stream() = default;
@@ -19,9 +19,9 @@ class Stream {
   // Adds bytes to those that transfer() sends.
   virtual void queue(std::string_view bytes) = 0;
   virtual bool has_unsent() const = 0;
-  // Sends queued bytes, and appends those that have arrived to `in`. It returns true as soon as
-  // bytes have moved in either direction, and false at `until`. It fails if the connection is
-  // closed, or if the other machine has not confirmed for 20 s that it still has the connection.
+  // Sends queued bytes, and appends received bytes to `in`. Returns true as soon as any bytes were
+  // sent or received, and false at the deadline `until`. Fails if the connection is closed, or if
+  // the other machine has acknowledged nothing for 20 s, not even keepalive probes.
   [[nodiscard]] virtual std::expected<bool, std::string> transfer(std::string& in,
                                                                   Instant until) = 0;
 };
@@ -32,16 +32,16 @@ class Environment {
   virtual ~Environment() = default;
 
   virtual Instant now() = 0;
-  // It may return earlier.
+  // May return before `time` has passed, unlike pause().
   virtual void sleep(Duration time) = 0;
   [[nodiscard]] virtual std::expected<std::unique_ptr<Stream>, std::string> connect(
       const Address& address, const tls::Context* tls, Instant until) = 0;
-  // Throws Interrupted if the work is to end. Every wait calls it several times a second.
+  // Throws Interrupted if the task was cancelled. Every wait calls this several times a second.
   virtual void stop_if_interrupted() {}
-  // Tells the user what happens.
+  // Shows a progress message to the user.
   virtual void notice(const std::string& /*text*/) {}
 
-  // Sleeps for the whole time, unless the work is interrupted.
+  // Sleeps for the whole time, unless stop_if_interrupted() throws.
   void pause(Duration time);
 };
 

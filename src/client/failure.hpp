@@ -10,15 +10,15 @@
 
 namespace holdfast::client {
 
-// Ends a piece of work of Link, Cluster or a tool. The text is for the user. Clerk and LeaderCall
-// never throw it.
+// The exception that aborts an operation of Link, Cluster or a tool. Its text is for the user.
+// Clerk and LeaderCall never throw it.
 struct Failure : std::runtime_error {
   // These are the exit codes of the tools.
   enum class Kind : std::uint8_t {
     kFailed = 1,
     kUsage = 2,    // the command line is wrong
     kDamaged = 3,  // a file is truncated or damaged
-    kUnknown = 4,  // the work may or may not have been done
+    kUnknown = 4,  // the operation may or may not have taken effect
   };
 
   explicit Failure(const std::string& text, Kind failure_kind = Kind::kFailed)
@@ -27,7 +27,7 @@ struct Failure : std::runtime_error {
       : runtime_error(text), reply(std::move(error_reply)) {}
 
   const resp::ErrorRow& error() const { return resp::classify_error(reply); }
-  // The cause alone, for a line that names the server anyway.
+  // Returns the cause without the server's address, for a message that already names the server.
   std::string cause_at(const Address& server) const {
     const std::string name = server.to_string() + ": ";
     const std::string text = what();
@@ -44,12 +44,12 @@ struct LinkLost : Failure {
   bool is_silence = false;  // the server did not answer in time
 };
 
-// The server is of a store with several shards; see Cluster::accept_shards().
+// The server belongs to a store with several shards; see Cluster::accept_shards().
 struct HasShards : Failure {
   using Failure::Failure;
 };
 
-// The user, or the owner of this task, wants the work to end.
+// The task was cancelled, by the user or by the code that started it.
 struct Interrupted : Failure {
   Interrupted() : Failure("it was interrupted") {}
 };

@@ -160,8 +160,9 @@ std::optional<Duration> Group::failed(const std::string& reason) {
   return pause;
 }
 
-// A cluster that was restored on fewer nodes looks like one that is down beside a reused address.
-// Only time tells them apart.
+// If a different cluster answers at only some of the user's addresses, either ours was restored on
+// fewer nodes, or it is down and an address was reused. So a restore is only assumed after
+// kRoundsOfAnOutage rounds.
 void Group::end_round() {
   constexpr std::size_t kRoundsOfAnOutage = 40;
   const auto given = std::ranges::count(nodes_, Node::Origin::kGiven, &Node::origin);

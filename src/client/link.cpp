@@ -124,7 +124,7 @@ void Link::throw_if_error(const resp::Value& reply, std::string_view command) co
   const std::string* error = error_in(reply);
   if (error == nullptr) return;
   if (resp::classify_error(*error).is_passing()) throw LinkLost(name() + ": " + *error, *error);
-  // A server that lacks a command quotes its arguments, which for AUTH are the password.
+  // Cut off the arguments that an "unknown command" error quotes: for AUTH, they are the password.
   const std::string cause = error->substr(0, error->find(", with args beginning with"));
   throw Failure(name() + " refuses " + std::string(command) + ": " + cause, cause);
 }

@@ -20,12 +20,12 @@ struct Server {
   std::string url() const { return (access.tls ? "rediss://" : "redis://") + address.to_string(); }
 };
 
-// A connection to one server, of Holdfast or of Redis. It takes replies in while it sends, so a
-// pipeline may have any length. Its functions throw LinkLost, after which it must not be used any
-// more, and Interrupted.
+// A connection to one Holdfast or Redis server. It buffers replies while it sends, so a pipeline
+// may have any length. Its functions may throw Interrupted or LinkLost. After LinkLost, the link
+// must not be used again.
 class Link {
  public:
-  // A wait ends after this time without a byte in either direction, unless it names another time.
+  // The default timeout: a wait fails after this long without a byte sent or received.
   static constexpr Duration kSilenceMax = std::chrono::minutes(2);
 
   // Connects and logs in. Throws Failure if the login is refused.
@@ -33,8 +33,8 @@ class Link {
        Duration connect_time = std::chrono::seconds(10));
   void log_in(const Access& access);
 
-  // From now on, a silence of `time` makes the link ask the server on a second connection whether
-  // it is alive, and give up if it does not say so within the same time. `while_waiting` is called
+  // Enables hang detection: after `time` without traffic, the link sends PING on a second
+  // connection, and gives up unless that is answered within `time`. `while_waiting` is called
   // several times a second during each wait, and may throw.
   void notice_hangs(Duration time, std::function<void()> while_waiting);
 
@@ -42,12 +42,12 @@ class Link {
   void send_command(const Words& words);
   resp::Value receive(Duration silence_max = kSilenceMax);
   resp::Value call(const Words& words, Duration silence_max = kSilenceMax);
-  // Like call(), but throws an error reply: as LinkLost if it is passing, and otherwise as Failure.
+  // Like call(), but throws for an error reply: LinkLost if it is transient, and otherwise Failure.
   resp::Value demand(const Words& words, Duration silence_max = kSilenceMax);
-  // Does the same with a reply that was received.
+  // Throws as demand() does if `reply` is an error.
   void throw_if_error(const resp::Value& reply, std::string_view command) const;
-  // Returns the bytes that arrive first within this time, or none. This is for bytes that are no
-  // replies, such as a replication stream.
+  // Waits up to `time` for raw bytes, such as a replication stream, and returns the first that
+  // arrive. Returns an empty string on timeout.
   std::string receive_bytes(Duration time);
 
   const Address& address() const { return server_.address; }
@@ -55,7 +55,7 @@ class Link {
 
  private:
   bool transfer(Instant until);
-  // Returns when bytes have moved.
+  // Blocks until some bytes were sent or received.
   void wait(Duration silence_max);
   bool is_alive() const;
   LinkLost lost(const std::string& reason, bool is_silence) const;
@@ -63,10 +63,10 @@ class Link {
   Environment* environment_;
   Server server_;
   std::unique_ptr<Stream> stream_;
-  std::string arrived_;  // and not yet given to the parser
-  // The dump of a collection has no limit in Redis.
+  std::string arrived_;  // received bytes that the parser has not seen yet
+  // The limit is huge because Redis does not limit the size of a collection's DUMP.
   resp::ReplyParser parser_{resp::ReplyLimits{.bulk_bytes_max = std::int64_t{1} << 40}};
-  std::string command_;  // the one that call() waits for
+  std::string command_;  // the name of the command whose reply call() is waiting for
   Duration hang_time_ = Duration::max();
   std::function<void()> while_waiting_;
 };

@@ -10,7 +10,7 @@
 #include "resp/errors.hpp"
 #include "resp/value.hpp"
 
-// Takes replies apart. Each function returns nothing, or an empty result, for another type.
+// Accessors for replies. Each returns null, nullopt or an empty value if the type does not match.
 namespace holdfast::client {
 
 using Words = std::vector<std::string>;
@@ -18,12 +18,12 @@ using Words = std::vector<std::string>;
 const std::string* error_in(const resp::Value& reply);
 // Whether the reply is an error with this code.
 bool is_error(const resp::Value& reply, resp::ErrorCode code);
-std::string text_in(const resp::Value& reply);  // also of a status or a number
+std::string text_in(const resp::Value& reply);  // accepts a bulk string, status or integer
 std::optional<std::uint64_t> number_in(const resp::Value& reply);
 const std::vector<resp::Value>& items_in(const resp::Value& reply);
-// The reply to RAFT ID, or the field `cluster` of RAFT STATUS.
+// Parses the cluster id in the reply to RAFT ID, or in the field `cluster` of RAFT STATUS.
 std::optional<std::uint64_t> cluster_id_in(const resp::Value& reply);
-// The number that follows the id in the reply to RAFT ID. Zero if the store has no shards.
+// Parses the shard number in the reply to RAFT ID. Returns zero if the store has no shards.
 ShardId shard_in(const resp::Value& reply);
 
 // Named fields from a server's reply, such as those of RAFT STATUS, of one member in RAFT MEMBERS,
@@ -36,7 +36,7 @@ struct NodeStatus {
   static std::vector<NodeStatus> of_rows(const resp::Value& reply);
   static NodeStatus of_info(const resp::Value& reply);
 
-  // These two also read the first digits of a text.
+  // If the field is a string, these two functions parse its leading digits.
   std::uint64_t number(const std::string& name) const;  // zero if the field is missing
   std::optional<std::uint64_t> maybe_number(const std::string& name) const;
   std::string text(const std::string& name) const;

@@ -6,16 +6,16 @@
 
 namespace holdfast::client {
 
-// The way of a command to its shard. A ShardRouter shares it with its cores.
+// The routing state of the current command, which a ShardRouter shares with its ClerkCores.
 struct Route {
   ShardMap map;
-  bool is_map_stale = true;  // so the core asks its node for a new one
-  // The slot of the command's probable key, unless its database is not sharded.
+  bool is_map_stale = true;  // if set, the ClerkCore asks its node for a new map
+  // The slot of the argument that is probably the key. Empty if the database is not sharded.
   std::optional<std::uint16_t> slot;
-  ShardId redirected_to;      // by the last MOVED, which knows better
-  bool is_elsewhere = false;  // the core has given the command up, because it is for another shard
-  // The command may have been executed under these numbers, at the shard that had its slot. The
-  // reply has moved with the slot, so the next core repeats it under the same ones.
+  ShardId redirected_to;      // the shard in the last MOVED, which overrides `slot`
+  bool is_elsewhere = false;  // the ClerkCore gave up, because the command is for another shard
+  // The session and request number under which the slot's previous shard may have executed the
+  // command. Recorded replies move with the slot, so the retry at the new shard uses the same ids.
   struct Attempt {
     std::int64_t session = 0;
     std::uint64_t request = 0;
@@ -23,7 +23,7 @@ struct Route {
   std::optional<Attempt> earlier;
 
   const ShardMap::Shard* shard() const {
-    // A node that lags may redirect to a shard that was removed.
+    // Ignore a redirect to an unknown shard: a lagging node may name one that was removed.
     if (const ShardMap::Shard* named = map.find(redirected_to)) return named;
     return slot ? map.owner_of(*slot) : map.find(kHomeShard);
   }

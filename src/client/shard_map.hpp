@@ -24,13 +24,14 @@ struct ShardMap {
     std::vector<Address> client_addresses() const;
   };
 
-  // Has no shards if the reply is another one.
+  // Parses the reply to SHARD STATUS. Any other reply gives an empty map.
   static ShardMap of(const resp::Value& reply);
 
   // These return null if there is no such shard.
   const Shard* find(ShardId id) const;
   const Shard* owner_of(std::uint16_t slot) const;
-  const Shard* shard_at(const Address& address) const;  // a client port or a shard port
+  // Finds the shard by the client address or the shard address of one of its nodes.
+  const Shard* shard_at(const Address& address) const;
 
   std::vector<Shard> shards;
 };

@@ -8,7 +8,7 @@ namespace holdfast::client {
 
 namespace {
 
-// The client has no table of commands. A wrong guess costs a redirect.
+// Guesses the key, because the client has no command table. A wrong guess only costs a redirect.
 std::string_view probable_key(const std::vector<std::string>& args) {
   std::string name = args.front();
   std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::tolower(c); });
@@ -47,9 +47,9 @@ void ShardRouter::use(const ShardMap::Shard* shard) {
   auto addresses = shard == nullptr ? std::vector<Address>() : shard->client_addresses();
   link_ = addresses.empty() ? 0 : shard->id.value();
   if (link_ == 0) return;
-  // Another cluster may have taken the number of a shard that was removed or lost.
+  // Drop the old core if a new cluster has taken the number of a removed or lost shard.
   if (cores_.contains(link_) && core().cluster() != shard->cluster) cores_.erase(link_);
-  // The addresses that the user has named may be the only ones that work from this machine.
+  // Also try the user's addresses, which may be the only ones reachable from this machine.
   const bool is_new = !cores_.contains(link_);
   if (is_new && cores_.at(0).cluster() == shard->cluster)
     addresses.insert(addresses.end(), endpoints_.begin(), endpoints_.end());
@@ -58,8 +58,8 @@ void ShardRouter::use(const ShardMap::Shard* shard) {
   for (const Address& address : endpoints_) core().consider(address);
 }
 
-// A silent shard may have other members by now, or have given the slot away before it was stopped.
-// The other shards are asked in turn.
+// Fetches a new map from the other shards, round-robin, because the command's shard does not
+// answer. That shard may have new members, or may have given the slot away before it was stopped.
 ShardRouter::Action ShardRouter::ask_for_map(Instant now) {
   waiting_link_ = link_;
   const ShardMap::Shard& shard = route_.map.shards[maps_asked_++ % route_.map.shards.size()];
@@ -80,7 +80,8 @@ ShardRouter::Action ShardRouter::resume(Instant now) {
   return go_on(now, has_left ? core().leave_to_other_shard() : core().timed_out(now));
 }
 
-// Two shards send a command to each other while one of them has not yet learned that it has a slot.
+// Handles a core's action, and reroutes a command that is for another shard. After a few redirects
+// it pauses, because two shards redirect to each other until the new owner learns of its slot.
 ShardRouter::Action ShardRouter::go_on(Instant now, Action action) {
   constexpr std::size_t kDetoursAtOnce = 3;
   const auto* done = std::get_if<ClerkCore::Done>(&action);

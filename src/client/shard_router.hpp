@@ -6,11 +6,11 @@
 
 namespace holdfast::client {
 
-// A ClerkCore for stores with any number of shards. It has a core for each shard, with a connection
-// and a session of its own, so a shard that is down holds up only the commands for its slots. A
-// further core begins at the given endpoints, and does all the work if the store has no shards.
+// Like ClerkCore, but for a store with any number of shards. It has one ClerkCore per shard, each
+// with its own connection and session, so a shard that is down delays only its own commands. An
+// extra ClerkCore connects to `endpoints`, and handles all commands if the store has no shards.
 //
-// It is used as ClerkCore is, but each Action is about the connection with the number link().
+// Each returned Action applies to the connection whose number is link().
 class ShardRouter {
  public:
   using Action = ClerkCore::Action;
@@ -43,15 +43,17 @@ class ShardRouter {
   ClerkOptions options_;
   std::vector<Address> endpoints_;
   Route route_;
-  std::map<std::uint64_t, ClerkCore> cores_;  // by the number of the shard; zero: the first one
+  std::map<std::uint64_t, ClerkCore> cores_;  // by shard number; core 0 connects to endpoints_
   std::uint64_t link_ = 0;
-  // That shard may have other members by now, so its next command asks the endpoints for them.
+  // The shard that last failed to answer. Its members may have changed, so its next command goes to
+  // endpoints_ first, to fetch a new map.
   std::uint64_t silent_link_ = 0;
   ClerkCore::Kind kind_ = ClerkCore::Kind::kRead;
   Instant deadline_;
-  std::size_t detours_ = 0;  // of this command
+  std::size_t detours_ = 0;  // how often the current command was rerouted to another shard
   bool is_pausing_ = false;
-  std::uint64_t waiting_link_ = 0;  // has the command, while link_ asks for the map
+  // The link whose command is suspended while link_ fetches a new map, or zero.
+  std::uint64_t waiting_link_ = 0;
   Instant map_due_;
   std::size_t maps_asked_ = 0;
 };

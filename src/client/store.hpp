@@ -7,10 +7,10 @@
 
 namespace holdfast::client {
 
-// A Cluster for each shard of a store, for the tools that work on all of it.
+// Holds a Cluster for each shard, for the tools that work on a whole store.
 class Store {
  public:
-  // Asks `entry`, which may be any shard, for the others. Its map may be old. Throws Failure.
+  // Fetches a possibly stale shard map from `entry`, which may be any shard. Throws Failure.
   Store(Environment& environment, Cluster& entry, Attempts attempts = {});
   Store(Environment& environment, Cluster& entry, ShardMap map);
 
