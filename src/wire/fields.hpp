@@ -19,7 +19,7 @@ namespace holdfast::wire {
 template <class M, class T>
 concept Is = std::same_as<std::remove_const_t<M>, T>;
 
-// These are the parts of a report.
+// The structs that are nested in a wire::Report.
 void fields(auto& io, Is<StateDigest> auto& m) {
   io.field(m.index);
   io.field(m.digest);
@@ -144,8 +144,8 @@ class FieldReader {
   template <class T>
   void field(std::vector<T>& items) {
     const std::uint32_t count = in_.u32();
-    // `count` may be too large, so no memory is reserved for it. Every item takes bytes, so the
-    // loop ends with the input at the latest.
+    // `count` is untrusted, so no memory is reserved for it. Every item consumes bytes, so the loop
+    // stops at the end of the input at the latest.
     for (std::uint32_t i = 0; i < count && in_.ok() && !damaged_; ++i) field(items.emplace_back());
   }
   void field(ReportPart auto& part) { fields(*this, part); }

@@ -17,7 +17,8 @@ enum class OlderType : std::uint8_t {
   kCacheReport = 22,
 };
 
-// Returns false if there is no such type. REQUIRES: a report for kStateDigest has one digest.
+// Reads or writes the fields of an old message. Returns false if `type` is unknown.
+// REQUIRES: for kStateDigest, the report has one digest.
 bool older_fields(auto& io, OlderType type, Is<Report> auto& m) {
   const auto all = [&](auto&... field) { return (io.field(field), ..., true); };
   switch (type) {
@@ -50,7 +51,8 @@ std::vector<OlderReport> split_for(OlderPeer peer, const Report& report) {
   if (report.unix_ms && peer.knows_clock) add(OlderType::kWallClock, report);
   if (report.serving && peer.knows_serving_state) add(OlderType::kServingState, report);
   if (report.waiters && peer.knows_serving_state) add(OlderType::kWaiters, report);
-  // A report has a limit only while caches are declared, and then all members know this message.
+  // `peer` need not be checked: data_bytes_max is only set while caches are declared, which implies
+  // that all members understand kCacheReport.
   if (report.data_bytes_max) add(OlderType::kCacheReport, report);
   return parts;
 }

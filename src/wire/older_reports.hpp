@@ -8,24 +8,25 @@
 #include "base/codec.hpp"
 #include "wire/frame.hpp"
 
-// Releases up to 0.3.0 have six messages in the place of wire::Report. These functions translate
-// between the two forms, so that no other code needs to know those messages. Nothing is added here:
-// a new field of a report does not reach such a release.
+// Releases up to 0.3.0 send six separate messages instead of wire::Report. These functions convert
+// between the two forms, so that no other code needs to know the old messages. The old form is
+// frozen: new fields of Report are not sent to those releases.
 
 namespace holdfast::wire {
 
-// What a peer understands, besides digests and full disks.
+// The optional messages that an old peer understands. All understand kStateDigest and kDiskFull.
 struct OlderPeer {
   bool knows_clock = false;
-  bool knows_serving_state = false;  // and waiters
+  bool knows_serving_state = false;  // covers both ServingState and Waiters
 };
 
-// The messages that tell as much of the report as the peer understands.
+// Splits a report into old messages, and omits those that the peer does not understand.
 std::vector<OlderReport> split_for(OlderPeer peer, const Report& report);
-// The first report of a connection. A peer that never tells its serving state counts as current.
+// Derives a connection's first report from its Hello. A peer that is too old to send its serving
+// state is assumed to be up to date.
 Report report_in(const Hello& hello, OlderPeer peer);
 
-// These two are a part of put_fields() and get_message().
+// put_fields() and get_message() call these functions to encode and decode the old messages.
 void put_older_report(const OlderReport& older, Writer& out, std::vector<Payload>& payloads);
 std::expected<PeerMessage, FrameError> get_older_report(std::string_view bytes,
                                                         std::string payloads);
