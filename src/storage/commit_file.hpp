@@ -12,14 +12,15 @@ namespace holdfast::storage {
 
 inline constexpr std::string_view kCommitFileName = "committed";
 
-// DIR/committed tells what a node knew when it last stopped in order. That stays true for good, so
-// the file may be old. Raft does not need it, so it may also be missing.
+// DIR/committed records the commit position at the node's last clean shutdown. Committed entries
+// stay committed, so a stale file is harmless. Raft does not need the file, so it may be missing.
 struct CommitFile {
   std::uint64_t directory = 0;  // the id of the data folder
   raft::Position committed = {};
-  bool is_contradicted = false;  // the leader lacked committed entries of this folder
-  // The last committed entry that this node's own disk had. It is zero if that is not known, as in
-  // the files of 0.5.0.
+  // Set if the leader turned out to lack entries that are committed in this folder.
+  bool is_contradicted = false;
+  // The last committed entry that was durable on this node's own disk. Zero if unknown, as in files
+  // written by release 0.5.0.
   Index stored = {};
 
   bool operator==(const CommitFile&) const = default;
@@ -31,8 +32,8 @@ struct CommitFile {
 // Returns nothing if the file is missing or damaged.
 std::optional<CommitFile> read_commit_file(Disk& disk, const std::string& dir);
 
-// Returns the path of the newest DIR/damaged-N that has writes which its cluster has lost, or an
-// empty string. Needs no lock.
+// Returns the path of the newest DIR/damaged-N that holds committed writes which the cluster has
+// lost, or an empty string. The caller need not hold the lock of DIR.
 std::string find_lost_writes(Disk& disk, const std::string& dir);
 
 }  // namespace holdfast::storage

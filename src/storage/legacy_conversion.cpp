@@ -68,8 +68,8 @@ class SegmentCopier final : public LogVisitor {
  private:
   std::uint64_t end() const { return flushed_ + buffer_.size(); }
 
-  // Nobody reads a copy before all of it is durable. So each record may say that of those before
-  // it, and later damage is never taken for a torn write.
+  // A copy is only read once all of it is durable. So each record can declare all earlier records
+  // as synced, and later corruption is never mistaken for a torn write.
   RecordWriter writer() {
     return {buffer_, segment_seed(header_.identity, header_.sequence), end(), end()};
   }
@@ -80,7 +80,7 @@ class SegmentCopier final : public LogVisitor {
     buffer_.clear();
   }
 
-  // The header comes last, because it has the size of the file.
+  // The header is written last, because it contains the size of the file.
   void close() {
     flush();
     header_.file_bytes = flushed_ + kTrailerBytes;
@@ -95,17 +95,17 @@ class SegmentCopier final : public LogVisitor {
   const std::size_t segments_;
   const Report& report_;
   std::size_t begun_ = 0;
-  std::uint64_t bytes_ = 0;  // of all copies that are closed
+  std::uint64_t bytes_ = 0;  // the total size of the finished copies
   IoResult<void> outcome_;
-  // These describe the current copy.
+  // The fields below describe the copy that is being written.
   SegmentHeader header_;
   std::unique_ptr<File> file_;
   std::uint64_t flushed_ = 0;  // the offset of buffer_ in the file
   std::string buffer_;
 };
 
-// Returns the paths of the files in `dir` whose names have this suffix, sorted. A directory that is
-// missing has none; those who read the log or the snapshots report it.
+// Returns the sorted paths of the files in `dir` whose names have this suffix. A missing directory
+// counts as empty, because the readers of the log and the snapshots report that error.
 IoResult<std::vector<std::string>> paths_ending_with(Disk& disk, const std::string& dir,
                                                      std::string_view suffix) {
   const auto names = disk.list(dir);
@@ -155,7 +155,7 @@ StorageError no_room(const IoError& error, const std::string& dir, std::uint64_t
               "the earlier version."};
 }
 
-// This is step 1.
+// Step 1 of the conversion: writes a converted copy beside each segment of the log.
 std::expected<void, StorageError> write_copies(Disk& disk, const std::string& dir,
                                                const IdentityFile& folder, const Report& report) {
   const auto snapshot = check_snapshot(disk, dir, report);
@@ -185,14 +185,15 @@ std::expected<void, StorageError> convert_folder(Disk& disk, const std::string& 
                                                  const IdentityFile& folder, const Report& report) {
   const Report say = report ? report : [](const std::string&) {};
   say(dir + " was written by the first release of Holdfast, and is converted now");
-  // The first release may have run since an interrupted conversion, and deleted segments.
+  // Copies from an interrupted conversion may be stale, because the first release may have run
+  // since then and deleted segments.
   if (auto removed = remove_copies(disk, dir); !removed) return std::unexpected(removed.error());
   if (auto written = write_copies(disk, dir, folder, say); !written) {
     // This frees the space at once. If it fails, the next conversion removes the copies.
     static_cast<void>(remove_copies(disk, dir));  // NOLINT(bugprone-unused-return-value)
     return written;
   }
-  // The copies stay after an error here, because the new file may have its name already.
+  // Keep the copies even if this fails, because the new identity file may already be in place.
   const auto identity =
       create_durably(disk, identity_path(dir), encode(folder.identity, kConvertedFolderVersion));
   if (!identity) return std::unexpected(identity.error());

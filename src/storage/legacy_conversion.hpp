@@ -29,7 +29,8 @@ using Report = std::function<void(const std::string& line)>;
                                                                const IdentityFile& folder,
                                                                const Report& report);
 
-// Does what is left of step 3. REQUIRES: step 2 is durable, and the caller holds the lock.
+// Does step 3: renames all remaining copies over their segments.
+// REQUIRES: step 2 is durable, and the caller holds the folder's lock.
 [[nodiscard]] IoResult<void> finish_conversion(Disk& disk, const std::string& dir);
 
 }  // namespace holdfast::storage::legacy

@@ -56,10 +56,10 @@ std::optional<raft::Entry> convert_entry(Index index, raft::Entry entry,
   const raft::Membership& first = folder.first_members;
   switch (entry.kind) {
     case raft::EntryKind::kNoop:
-      // Today's log begins with the first membership. The first release had that in the identity
-      // file, and its log began with the first leader's no-op, which has no effect on the state
-      // either. A node that joined later does not know the first members and does not need them:
-      // the entry that added it has all members.
+      // In the current format, entry 1 is the initial membership. The first release kept that in
+      // the identity file, and entry 1 was a no-op, which can be replaced because neither affects
+      // the state machine. A node that joined later does not know the initial members and keeps the
+      // no-op: the entry that added the node lists all members.
       if (index != Index(1) || first.members.empty()) return entry;
       return raft::Entry{entry.term, raft::EntryKind::kMembership, Payload(raft::encode(first))};
     case raft::EntryKind::kCommand: {

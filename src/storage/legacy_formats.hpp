@@ -19,8 +19,8 @@ inline constexpr std::uint32_t kOldLogVersion = 3;
 // `fields` are the lines of the file between its version and its checksum.
 std::optional<IdentityFile> decode_old_identity(std::string_view fields);
 
-// Returns the entry at `index` of the log of `folder`, as today's log has it. The term stays, and
-// so does the effect on the state.
+// Converts the entry at `index` of the old log of `folder` to the current format. The entry keeps
+// its term and its effect on the state machine.
 std::optional<raft::Entry> convert_entry(Index index, raft::Entry entry,
                                          const IdentityFile& folder);
 

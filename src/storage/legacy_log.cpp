@@ -43,7 +43,7 @@ class Translator final : public LogVisitor {
 
   const IdentityFile& folder_;
   LogVisitor& next_;
-  std::string path_;  // of the current segment
+  std::string path_;  // the path of the current segment
   std::optional<StorageError> error_;
 };
 
@@ -51,7 +51,7 @@ class Translator final : public LogVisitor {
 
 std::expected<LogEnd, StorageError> read_old_log(Disk& disk, const std::string& dir,
                                                  const IdentityFile& folder, LogVisitor& visitor) {
-  // The segments have today's layout, with the id of the cluster in the place of the directory id.
+  // Old segments have the current layout, but store the cluster id instead of the directory id.
   const Identity in_segments{folder.first_members.cluster, folder.identity.node};
   Translator translator(folder, visitor);
   auto end = read_log(disk, dir, translator, in_segments, kOldLogVersion);

@@ -9,7 +9,7 @@
 namespace holdfast::storage::legacy {
 
 // Like read_log(), for a folder of the first release whose identity file is `folder`. The visitor
-// gets today's entries and today's identity, but the offsets and sizes of the old files.
+// gets entries and identity in the current format, but the offsets and sizes of the old files.
 [[nodiscard]] std::expected<LogEnd, StorageError> read_old_log(Disk& disk, const std::string& dir,
                                                                const IdentityFile& folder,
                                                                LogVisitor& visitor);

@@ -7,11 +7,11 @@
 #include "base/ids.hpp"
 #include "storage/disk/disk.hpp"
 
-// For a data folder whose files somebody may have deleted, moved or replaced while its node runs.
+// Detects and handles files of a data folder being deleted, moved or replaced while the node runs.
 namespace holdfast::storage {
 
-// Returns the last entry of the newest snapshot in DIR, which is zero if there is none, and higher
-// than all entries if the disk fails to tell. The error says what DIR lacks; see WalOptions.
+// Returns the last index of the newest snapshot in DIR: zero if there is no snapshot, and INT64_MAX
+// if the snapshots can't be listed. The error names the missing file or directory; see WalOptions.
 std::expected<Index, std::string> check_folder(Disk& disk, const std::string& dir);
 
 // Creates DIR and its folder for snapshots if they are missing. Fails if DIR now is a data folder

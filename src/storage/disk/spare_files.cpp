@@ -7,14 +7,15 @@
 namespace holdfast::storage {
 namespace {
 
-// The log is idle if it grows by less than these bytes during this many checks.
+// The log is idle if it grows by less than kBusyLogBytes during kChecksUntilIdle checks.
 constexpr std::uint64_t kBusyLogBytes = 1 << 20;
 constexpr int kChecksUntilIdle = 10;
-// Freeing the files keeps a disk busy, so each node waits this many checks longer than the one with
-// the id before. The Reclaimer frees about a gigabyte in that time.
+// Freeing the files keeps a disk busy, so node N waits this many checks longer than node N-1. The
+// Reclaimer frees about a gigabyte in that time.
 constexpr int kChecksBetweenNodes = 5;
 constexpr std::uint64_t kNodesStaggered = 7;
-// Compactions drop whole files, so a steady load leaves up to this many unused.
+// This many unused files survive a compaction. Compactions drop only whole files, so even a steady
+// load can leave that many over.
 constexpr std::size_t kSparesCarriedOver = 2;
 
 int checks_until_idle(NodeId node) {
@@ -42,7 +43,7 @@ SpareFiles::SpareFiles(Disk& disk, std::string dir, std::uint64_t file_bytes,
 IoResult<void> SpareFiles::retire(const std::string& path) {
   std::string spare = path + std::string(kSpareSuffix);
   if (!can_keep(path) || !disk_->rename(path, spare)) return disk_->remove_durably(path);
-  // The old name must not come back after the file was overwritten.
+  // Sync the rename, so that a crash can't restore the old name after the file was overwritten.
   if (auto done = disk_->sync_dir(dir_); !done) {
     std::ignore = disk_->remove(spare);
     return done;
@@ -65,7 +66,7 @@ IoResult<std::optional<std::string>> SpareFiles::reuse(std::string_view bytes) {
     const auto done = overwrite_front(*disk_, spare, bytes);
     if (done) return spare;
     std::ignore = disk_->remove(spare);
-    // A snapshot may have removed the file for its space.
+    // If the file is gone, try the next: a snapshot may have removed it to free disk space.
     if (done.error().kind != IoError::Kind::kNotFound) return std::unexpected(done.error());
   }
   return std::nullopt;
@@ -94,7 +95,7 @@ void SpareFiles::check_space() {
     clear();
     return;
   }
-  // Each removal also adds to the free space, so half of the difference is enough.
+  // Removing a file also adds to the free space, so removing half of the excess files is enough.
   const std::size_t allowed = std::min(paths_.size(), (free - free_bytes_min_) / file_bytes_);
   surplus_ = std::max(surplus_, (paths_.size() - allowed + 1) / 2);
 }

@@ -11,26 +11,26 @@
 
 namespace holdfast::storage {
 
-// A spare file is temporary, so every version of Holdfast removes it at the start.
+// The suffix ends in ".tmp", so every version of Holdfast removes spare files at startup.
 inline constexpr std::string_view kSpareSuffix = ".spare.tmp";
 
-// Keeps files that the log has dropped, so that it can overwrite them. A sync of overwritten blocks
-// has no metadata to write, which a new file achieves only if it is first filled with zeros.
+// Recycles the segment files that the log has dropped. Syncing overwritten blocks writes no
+// metadata, whereas a new file would have to be filled with zeros first for the same effect.
 //
-// Spare files become surplus if they take more space than the disk has left, if the log is idle, or
-// if they were not used between two compactions.
+// Spare files become surplus, and shrink() removes them, if they take more space than the disk has
+// left, if the log is idle, or if they were not used between two compactions.
 class SpareFiles {
  public:
-  // Only files of `file_bytes` are kept; zero keeps none. All are removed at once if the disk has
-  // less than `free_bytes_min`. The nodes of a cluster become idle together, so `node` decides how
-  // long the files stay after that.
+  // Only files of exactly `file_bytes` are kept; zero keeps none. All are removed at once if the
+  // free space falls below `free_bytes_min`. The idle timeout depends on `node`, so that the nodes
+  // of a cluster do not all remove their files at the same time.
   SpareFiles(Disk& disk, std::string dir, std::uint64_t file_bytes, std::uint64_t free_bytes_min,
              NodeId node);
 
   // Durably removes the name `path`, and keeps the file if it can be reused.
   [[nodiscard]] IoResult<void> retire(const std::string& path);
-  // Like write_temporary(), but the file has its old contents after `bytes`. Returns the path of
-  // the file, which now belongs to the caller, or nothing if there is no spare file.
+  // Like write_temporary(), but overwrites the start of a spare file and leaves the rest as it was.
+  // Returns the file's path, which the caller now owns, or nothing if there is no spare file.
   [[nodiscard]] IoResult<std::optional<std::string>> reuse(std::string_view bytes);
   std::uint64_t file_bytes() const { return file_bytes_; }
 
@@ -55,10 +55,10 @@ class SpareFiles {
   std::uint64_t file_bytes_;
   std::uint64_t free_bytes_min_;
   std::vector<std::string> paths_;
-  std::size_t surplus_ = 0;  // at most paths_.size()
+  std::size_t surplus_ = 0;  // the number of files to remove; at most paths_.size()
   int checks_until_idle_;
   int idle_checks_ = 0;
-  std::uint64_t growth_bytes_ = 0;  // of the log, during these checks
+  std::uint64_t growth_bytes_ = 0;  // the growth of the log since idle_checks_ was reset
 };
 
 // Removes one spare file in `dir`, and returns false if there is none. Any thread may call this.

@@ -6,17 +6,17 @@
 
 #include "storage/snapshot/snapshot_file.hpp"
 
-// The header of the first release's snapshots, and the membership in it. Its log has the same
-// membership; see storage/legacy_formats.hpp. A decoder returns nothing for malformed input.
+// Decodes the snapshot headers of the first release. Its log encodes memberships in the same way;
+// see storage/legacy_formats.hpp. A decoder returns nothing for malformed input.
 namespace holdfast::storage::legacy {
 
 inline constexpr std::uint32_t kOldSnapshotVersion = 1;
 
-// The first release had no directory ids. Each node converts its folder without asking the others,
-// and all must agree on the ids of all members. So these follow from what every node knows.
+// Derives a directory id, which the first release did not have, from the ids of cluster and node.
+// So all nodes agree on each member's id, although each converts its folder on its own.
 std::uint64_t directory_of(std::uint64_t cluster, NodeId node);
 
-// Completes a membership of the first release, and checks its invariants.
+// Adds the cluster id and the directory ids to a membership of the first release, and validates it.
 std::optional<raft::Membership> in_cluster(raft::Membership membership, std::uint64_t cluster);
 std::optional<raft::Membership> decode_old_membership(std::string_view bytes,
                                                       std::uint64_t cluster);
