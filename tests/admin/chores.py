@@ -1,4 +1,4 @@
-"""Steps and checks that the tests of members share."""
+"""Steps and checks shared by the tests of cluster membership."""
 
 import contextlib
 import json
@@ -46,7 +46,7 @@ def await_equal_replicas(shape):
 
 
 def joining(cluster):
-    """Returns the options with which one of the first nodes starts with --join."""
+    """Returns the options that make an initial member start with --join instead of --cluster."""
     return "--cluster=", f"--join={cluster.endpoints}"
 
 
@@ -58,7 +58,11 @@ def damage_log(node):
 
 
 def await_value_after_loss(shape, node, value):
-    """A shard stops serving if the others have heard of the lost write. Then this accepts the loss."""
+    """Waits until GET k returns `value`.
+
+    A shard stops serving if other shards know that it has lost a write. In that case, this runs `shard replace
+    --accept-loss`.
+    """
     def has_it():
         reply = node.ask("GET", "k")
         if shape.has_shards and "put back" in str(reply):
@@ -69,7 +73,7 @@ def await_value_after_loss(shape, node, value):
 
 
 def copy_disk(node):
-    """Kills the node, and copies its folder, as a snapshot of its volume does."""
+    """Kills the node and copies its data directory, to imitate a volume snapshot."""
     node.kill()
     shutil.copytree(node.data, node.data.with_name("copy"), ignore=shutil.ignore_patterns("reserve*"))
 
@@ -81,7 +85,7 @@ def put_disk_back(node):
 
 @contextlib.contextmanager
 def writing(shape):
-    """Pushes numbers to lists in several slots and databases. No acknowledged one may be lost or doubled."""
+    """Pushes numbers to lists in several slots and databases. No acknowledged push may be lost or duplicated."""
     lists = [(db, f"list{n}") for n, db in enumerate((0, 0, 0, 1))]
     clients = {db: shape.connect(db=db) for db in (0, 1)}
     replies = []

@@ -1,4 +1,4 @@
-"""A node lives on the disk that docs/sizing.md asks for."""
+"""The disk size that docs/sizing.md recommends is enough for a node."""
 
 import random
 import subprocess
@@ -11,7 +11,7 @@ from harness.marks import shapeless
 pytestmark = shapeless("one node gets a small disk")
 
 KEYS, VALUE_BYTES = 200, 100_000
-# With these settings, 8 MB take the place of the manual's 1 GB.
+# These settings scale the fixed disk overhead down from the 1 GB of docs/sizing.md to 8 MB.
 SMALL = ("--segment-bytes=1mb", "--disk-reserve=1mb", "--snapshot-log-bytes=1mb")
 
 

@@ -18,7 +18,7 @@ def cluster(shape):
 
 @pytest.fixture
 def victim(shape, cluster):
-    """A voter that neither leads nor serves the test."""
+    """A follower other than the node to which the test's clients connect."""
     await_equal_replicas(shape)
     return next(node for node in cluster.followers() if node is not shape.entry)
 
@@ -34,7 +34,7 @@ def test_NewNode_BecomesAVoterAndNeedsNoFlagsLater(shape, cluster):
     await_value(node, "v")
     assert node.stop() == 0
     writer = shape.connect()
-    writer.send("SET", "k", "later")  # of two voters, both are needed
+    writer.send("SET", "k", "later")  # blocks until the node is back, because a quorum needs both voters
     node.start("--join=")
     await_value(node, "later")
     await_equal_replicas(shape)
@@ -153,7 +153,7 @@ def test_RestoredNode_GetsTheDataOfTheClusterInstead(shape, cluster, holdfast, t
     with Cluster(holdfast) as other:
         other.tool.must("put", "k", "of the backup")
         expect(other.tool.run("backup", tmp_path / "backup"), 0, " of term ")
-    # So the cluster's log may have an entry with the index and term at which the backup ends.
+    # Grow the cluster's log, so that it may have an entry with the same index and term as the backup's last entry.
     for _ in range(20):
         shape.ask("APPEND", "other", "x")
     node = cluster.add()
@@ -182,20 +182,21 @@ def test_OutdatedFolder_IsMovedAsideByRepair(cluster, victim):
 @not_in("moving", reason="the lost write must stay in the shard whose disk is put back")
 @started_with(steady=False)
 def test_LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside(shape, cluster, holdfast, tmp_path):
-    """Nodes 1 and 2 acknowledge a write. Node 1 forgets it, and it and node 3 elect a leader."""
+    """Nodes 1 and 2 acknowledge a write. Node 1's disk is rolled back, and then nodes 1 and 3 elect a leader."""
     forgetful, witness, absent = cluster
     await_equal_replicas(shape)
     absent.kill()
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
-    for _ in range(50):  # Raft can't tell two terms with one number apart, unless the lost one has more entries
+    # If the rollback leads to a reused term number, Raft notices the loss only if the lost term has more entries.
+    for _ in range(50):
         witness.ask("SET", "k", "acknowledged")
     await_equal_replicas(shape)
     term = witness.status()["term"]
     witness.suspend()
     put_disk_back(forgetful)
-    # Node 1 may have forgotten a term, too. A second leader in that term would stop node 2.
+    # Force elections until node 1 is past any term that it forgot. A second leader in such a term would stop node 2.
     while forgetful.status().get("term", 0) <= term:
         forgetful.kill()
         absent.kill()
@@ -212,7 +213,7 @@ def test_LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside(shape, 
 @not_in("moving", reason="a node that was alone serves its old state until a member connects")
 @started_with(sizes=(1, 1, 1), steady=False)
 def test_DiskPutBackToWhenTheNodeWasAlone_ItJoinsTheOthers(shape, cluster):
-    """Kills: the first node elects itself, and tells the others that they were removed."""
+    """Guards against a bug in which node 1 elects itself, and tells the other nodes that they were removed."""
     copy_disk(cluster[1])
     cluster.start()
     for node in (cluster.add(), cluster.add()):

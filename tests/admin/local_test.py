@@ -27,7 +27,7 @@ class Local:
     @pytest.fixture
     def start(self, holdfast, cleanup, tmp_path):
         def start(*options):
-            """The variable would keep the nodes from starting if they got it."""
+            """Starts `holdfast local`. The invalid HOLDFAST_JOIN checks that the nodes do not inherit the variable."""
             local = cleanup.enter_context(holdfast.having(HOLDFAST_JOIN="nonsense").start(
                 "local", "--port", 0, "--data", tmp_path / "store", *options))
             local.await_log("Ctrl-C")
@@ -54,7 +54,7 @@ class Local:
 
     def test_Killed_LeavesNoServer(self, start):
         def has_ended(id):
-            """A process that has ended, even if nobody has collected its status, has no command line."""
+            """Tells whether the node has exited. A zombie counts too, because its /proc/PID/cmdline is empty."""
             try:
                 return not Path(f"/proc/{process_of(local, id)}/cmdline").read_bytes()
             except OSError:
@@ -84,7 +84,7 @@ class Demo:
     def test_Interrupted_LeavesNothingBehind(self, holdfast, tmp_path):
         for step in range(14):
             with holdfast.having(TMPDIR=tmp_path).start("demo", start_new_session=True) as demo:
-                time.sleep(0.005 * 1.5**step)  # varies the moment, up to a second
+                time.sleep(0.005 * 1.5**step)  # varies the delay before the signal, up to a second
                 os.killpg(demo.popen.pid, signal.SIGINT)  # as Ctrl-C does
                 assert demo.wait() in (-signal.SIGINT, 128 + signal.SIGINT) or self.PASSED in demo.log()
             assert os.listdir(tmp_path) == [], step

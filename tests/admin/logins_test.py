@@ -1,4 +1,4 @@
-"""No change locks the administrators out, and whoever controls the machines gets back in."""
+"""No change of logins locks the administrators out, and anyone who controls the machines can regain access."""
 
 import json
 import signal

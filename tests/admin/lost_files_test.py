@@ -28,7 +28,7 @@ def replace_by_copy(node):
 
 
 def delete_folder(node):
-    """The folder goes in one step, because the node may create it again."""
+    """Renames the data directory before deleting it, because the running node may recreate it meanwhile."""
     shutil.rmtree(node.data.rename(node.data.with_suffix(".deleted")))
 
 
@@ -54,7 +54,7 @@ def test_OnlyNodeLosesFiles_RefusesWritesAndItsMemoryIsSaved(holdfast, tmp_path,
     with Cluster(holdfast, 1) as cluster:
         node = cluster[1]
         node.connect().must("SET", "k", "v")
-        node.suspend()  # its files must not change between the steps of a mishap
+        node.suspend()  # keeps the node from changing its files while the test tampers with them
         MISHAPS[mishap](node)
         node.resume()
         node.await_log(NOTICED)
@@ -92,7 +92,7 @@ def test_AllFoldersAreDeletedUnderLoad_AllOutputsSaySoAndNoWriteIsLost(holdfast,
         cluster.tool.must("backup", tmp_path / "backup")
         assert int(restored_value(holdfast, tmp_path / "backup", "n")) >= acknowledged[-1]
 
-        # Without that backup, the files that the nodes have saved by themselves are enough.
+        # Recovery also works without the backup, from the snapshots that the nodes have saved by themselves.
         for node in cluster:
             node.stop()
         cluster[1].start()

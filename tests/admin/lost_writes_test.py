@@ -31,14 +31,16 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
-    for _ in range(50):  # Raft can't tell two terms with one number apart, unless the lost one has more entries
+    # If the rollback leads to a reused term number, Raft notices the loss only if the lost term has more entries.
+    for _ in range(50):
         witness.ask("SET", "k", "acknowledged")
     await_value(witness, "acknowledged")
     before = witness.status()
     forgetful.kill()
     assert witness.stop() == 0
     put_disk_back(forgetful)
-    while forgetful.status().get("term", 0) <= before["term"] + 1:  # so the witness can't win an election
+    # Force elections until the term is so high that `witness`, which has the lost writes, can't win one.
+    while forgetful.status().get("term", 0) <= before["term"] + 1:
         cluster.kill()
         forgetful.start()
         absent.start()

@@ -71,7 +71,7 @@ def test_ImpossibleChanges_AreRefusedWithTheReason(shape):
 
 
 def test_NodeThatIsNotRunning_IsWaitedFor(shape):
-    def explained():  # the command may reach its timeout before it has found out why
+    def explained():  # retried, because the command may time out before it knows why it is waiting
         done = shape.cluster.tool.run("member", "add", 4, "127.0.0.1:1", "--timeout", 2)
         return "node 4: waiting until it has joined: start it with --join" in done.stderr and done
 

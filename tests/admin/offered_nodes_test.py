@@ -16,7 +16,7 @@ def port_of(node):
 
 
 def offers(asked, node):
-    """Returns whether SLOTS has the node, its health in SHARDS, and its flags in NODES."""
+    """Returns whether CLUSTER SLOTS lists `node`, its health in CLUSTER SHARDS, and its flags in CLUSTER NODES."""
     slots, shards, lines = (asked.ask("CLUSTER", question) for question in ("SLOTS", "SHARDS", "NODES"))
     health = {fields(one)["port"]: fields(one)["health"] for shard in shards for one in fields(shard)["nodes"]}
     flags = [line.split()[2] for line in lines.splitlines() if f":{port_of(node)}@" in line]
@@ -24,7 +24,7 @@ def offers(asked, node):
 
 
 def await_offer(shape, node, health):
-    """Asks all nodes of all shards, and the sentinel of the node's leader."""
+    """Waits until all running nodes, and the sentinel port of the leader, report `node` with this health."""
     serves = health == "online"
     for asked in shape.nodes:
         if asked.is_running():
@@ -61,10 +61,11 @@ def test_ReplicaReceivesASnapshot_IsNotOfferedAndSendsReadersAway(shape):
         leader = shape.cluster.leader()
         away = next(node for node in shape.cluster.followers() if node is not shape.entry)
         await_offer(shape, away, "online")
-        away.connect().must_all(["EXISTS k", "RAFT SNAPSHOT"])  # so it knows the other shards at its start
+        # The snapshot lets the node know about the other shards as soon as it restarts.
+        away.connect().must_all(["EXISTS k", "RAFT SNAPSHOT"])
         away.kill()
         writer = leader.connect()
-        for number in range(60):  # the transfer takes a minute
+        for number in range(60):  # enough data for the snapshot transfer to take a minute
             writer.must("SET", f"picture:{number}", os.urandom(1_000_000))
         writer.must("RAFT", "SNAPSHOT")
         away.start()

@@ -13,14 +13,14 @@ from harness import HOST, ROOT, free_port, wait_until, wire
 pytestmark = needs_others
 
 VERSION = int(re.findall(r"kVersion = (\d+)", (ROOT / "src/wire/messages.hpp").read_text())[0])
-# Any node that accepts a message adopts its term. Elections alone never reach this one, since each adds only one.
+# A node that accepts a message adopts its term. Elections never get this high, so this term proves acceptance.
 LATER_TERM = 1_000_000
-# Its index is beyond the log, so that it contradicts no committed entry.
+# The message's index is beyond the end of the log, so that it contradicts no committed entry.
 MESSAGE = peer_protocol.append_request(LATER_TERM, 1_000_000, b"payload")
 
 
 class Pretender:
-    """Kills a follower, and connects to `node` in its name."""
+    """Kills one follower, and connects to the other follower, `node`, with the identity of the dead one."""
 
     def __init__(self, shape):
         self.leader, self.node, self.dead = shape.cluster.leader_first()
@@ -85,7 +85,7 @@ def test_NodeOfAnotherClusterOrVersion_IsRefusedAndBothSidesCanSayWhy(peer):
 
 
 def test_NonMember_IsAcceptedAndItsPreVoteRequestChangesNothing(peer):
-    """It may be about to join, or be a member that this node does not know yet. So Raft's rules hold for it."""
+    """The sender may be about to join, or be a member that this node does not know yet, so normal Raft rules apply."""
     with peer.greeting(peer_protocol.pre_vote_request(LATER_TERM), sender=9, peer_address=peer.nowhere):
         peer.node.await_log(f"node 9 at {peer.nowhere}, which is not a member")
         peer.assert_unharmed()
@@ -101,7 +101,7 @@ def test_NodeWithTheIdOfAnother_IsRefused(peer):
 
 
 def test_IntactMessage_IsAccepted(peer):
-    peer.assert_service()  # the message conflicts with these entries, and must not replace them
+    peer.assert_service()  # commits entries that MESSAGE conflicts with and must not replace
     with peer.greeting(MESSAGE):
         wait_until("the later term", lambda: peer.node.status()["term"] >= LATER_TERM)
     peer.assert_service()
@@ -126,7 +126,7 @@ def test_ManySilentConnections_DoNotKeepTheRealPeerOut(shape, peer, cleanup):
     silent = collections.deque(cleanup.enter_context(wire.Connection(peer.leader.ports["peer"])) for _ in range(400))
 
     def hears_the_leader():
-        """The leader closes silent connections after a while. This replaces one each time to keep their number."""
+        """Also replaces the oldest silent connection, because the leader closes such connections after a timeout."""
         silent.popleft().__exit__()
         silent.append(cleanup.enter_context(wire.Connection(peer.leader.ports["peer"])))
         return peer.dead.status().get("leader")

@@ -20,14 +20,14 @@ def text(value):
 
 
 def hello(*, version, sender, receiver, cluster=0, directory=0, client_address, peer_address="", rules=0):
-    """Leaves out the fields that a node may lack."""
+    """Encodes the handshake message of a peer connection, without its optional fields."""
     content = (struct.pack("<7Q", sender, receiver, cluster, directory, 0, 0, 0) + text(client_address)
                + text(peer_address) + struct.pack("<QII", 0, rules, 0) + text("") + struct.pack("<QB", 0, 0))
     return HELLO_HEAD.pack(b"HOLDFAST", version, len(content), checksum(content, version)) + content
 
 
 def read_hello(file):
-    """Returns what hello() needs in order to answer as the node to which this hello was sent."""
+    """Reads a node's handshake message, and returns the arguments for hello() with which to answer it."""
     magic, version, length, _ = HELLO_HEAD.unpack(file.read(HELLO_HEAD.size))
     assert magic == b"HOLDFAST"
     content = file.read(length)

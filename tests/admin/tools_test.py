@@ -1,4 +1,4 @@
-"""The administrative commands beside another cluster, beside a node that hangs, and run twice."""
+"""Administrative commands when another cluster is reachable, when a node hangs, and when they are run twice."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The chores of docs/operating.md on each cluster of a store, while a client writes."""
+"""Runs the maintenance procedures of docs/operating.md on each cluster of a store, while a client writes."""
 
 import pytest
 

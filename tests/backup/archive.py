@@ -8,7 +8,7 @@ from harness import wait_until
 
 
 class Archive:
-    """Logs and indexes belong to one cluster. Here that is `shape.cluster`, whose files are in the folder `part`."""
+    """Runs and inspects an archiver. Log indexes refer to `shape.cluster`, whose files are in the directory `part`."""
 
     def __init__(self, tool, shape):
         self.tool = tool
@@ -17,12 +17,12 @@ class Archive:
         self.command = ("backup", "--follow", "archive", "--endpoints", shape.clusters[0].endpoints)
 
     def follow(self, *options, program=None, at=None):
-        """`at` is the only node that the archiver is told of."""
+        """Starts the archiver. If the node `at` is given, it is the archiver's only endpoint."""
         words = (*self.command[:-1], at.address) if at else self.command
         self.archiver = self.tool.cleanup.enter_context((program or self.tool.program).start(*words, *options))
 
     def begin(self, *options):
-        """Starts the archive. If the slots are moving, it records a move, and then they stay at `shape.cluster`."""
+        """Starts the archiver. If slots are moving, archives one move and then keeps all slots at `shape.cluster`."""
         self.follow(*options)
         self.catch_up()
         self.end_moves()
@@ -36,7 +36,7 @@ class Archive:
         assert self.archiver.stop() == 0, self.archiver.log()
 
     def await_warning(self, text):
-        """Waits until the archiver has printed this for each cluster."""
+        """Waits until the archiver has printed `text` once for each cluster."""
         self.archiver.await_log(text)
         wait_until(text, lambda: self.archiver.log().count(text) >= len(self.shape.clusters))
 
@@ -49,7 +49,7 @@ class Archive:
         return min(report["ranges"][-1]["to_ms"] for report in self.reports())
 
     def catch_up(self):
-        """Waits for all entries that are committed, and returns the gaps of all clusters."""
+        """Waits until all committed entries are archived. Returns the gaps in the archives of all clusters."""
         commits = [cluster.leader().status()["commit_index"] for cluster in self.shape.clusters]
 
         def complete_reports():
@@ -69,7 +69,7 @@ class Archive:
         return re.findall(r' #\d+[^:]*: (?:database \d+\W+)?"?([\w|-]+)', self.find(*options))
 
     def moment_of(self, index):
-        """Returns the value of --until for the whole store."""
+        """Returns the --until argument that selects this log index of `shape.cluster`."""
         return f"{len(self.shape.clusters)}/{index}" if self.shape.has_shards else index
 
     def keys_at(self, *options, folder="archive", **more):

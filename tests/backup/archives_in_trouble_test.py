@@ -1,4 +1,4 @@
-"""An archive meets its limit, a full disk, and wrong clocks."""
+"""Tests an archive at its size limit, on a full disk, and with wrong clocks."""
 
 import contextlib
 import os
@@ -14,7 +14,7 @@ MONTH_S = 30 * 86400
 
 
 def make_three_bases(archive):
-    """Leaves an archive that keeps a day."""
+    """Forces three base backups with a short retention, and then restarts the archiver with --keep=1d."""
     client = archive.shape.connect()
     archive.follow("--keep=6s")
     wait_until("three base backups", lambda: do(client, "INCR n") and len(archive.bases()) >= 3)
@@ -87,7 +87,7 @@ class ArchivesInTrouble:
     def test_FilesAreRemovedWhileTheyAreRead_TheReaderComesToItsEnd(self, holdfast, shape, archive):
         archive.begin("--max-size=1mb")
         bases = archive.bases()
-        # The lines of these requests are more than a pipe holds, and they cause a base backup.
+        # Write enough to trigger a base backup, and for the output of `holdfast log` to overflow a pipe buffer.
         shape.connect().must_all([["SET", "k", os.urandom(100)] for _ in range(3000)])
         wait_until("a new log file", lambda: archive.bases()[-1] != bases[-1])
         do(shape.connect(), "SET last 1")

@@ -1,4 +1,4 @@
-"""An archive is searched, and restores any moment."""
+"""Tests searching an archive, and point-in-time restores from it."""
 
 import datetime
 import json
@@ -107,7 +107,7 @@ class Archives:
         at = datetime.datetime.fromtimestamp(entry["cluster_time_ms"] // 1000, datetime.timezone.utc)
         at += datetime.timedelta(milliseconds=entry["cluster_time_ms"] % 1000)
         local = (at + datetime.timedelta(hours=2)).strftime("%F %T.%f")
-        # The archive also has the time after the last write.
+        # The archive's end time keeps advancing after the last write.
         later = json.loads(archive.find("--key", "c", "--json"))["cluster_time_ms"] + 300
         wait_until("a later time", lambda: archive.end_ms() > later)
         for text in (archive.moment_of(entry["index"]), at.isoformat(), local, f"{at.timestamp():.3f}"):
@@ -149,7 +149,7 @@ class Archives:
 
     def test_LogIsCompactedDuringAPause_IsKeptUnlessTheNodeWasRestarted(self, tool, shape, archive):
         def write_much(key):
-            for _ in range(5):  # a node keeps 16 MiB before a snapshot
+            for _ in range(5):  # exceeds the 16 MiB of log that a node retains after compaction
                 shape.connect().must("SET", key, b"x" * (5 << 20))
             for node in shape.cluster:
                 do(node.connect(), f"EXISTS {key}", "RAFT SNAPSHOT")

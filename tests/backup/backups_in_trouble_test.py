@@ -17,7 +17,7 @@ needs_another_node = not_in("single", reason="there is no other node")
 
 @pytest.fixture
 def lines(new_shape, cleanup):
-    """Leads to a store with 80 keys of 100 kB. If they were moving, they have come to rest at `shape.cluster`."""
+    """Proxies in front of a store with 80 keys of 100 kB. All keys are at `shape.cluster`, and no slots move."""
     shape = new_shape()
     made = cleanup.enter_context(Lines(shape))
     shape.start()
@@ -45,7 +45,7 @@ class HangingDisk:
         shape.start()
         do(shape.connect(), "SET k v")
         set_fault("hang", 1)
-        # Without the limit for the first round, the tool would wait an hour for the first node.
+        # The tool's first attempt at each node has a shorter timeout. Without that, it would wait an hour here.
         done = tool.run("backup", "file", endpoints(shape))
         assert not Path("hang").is_symlink()
         asked = re.findall(r"fetching a snapshot from node \d at (\S+)", done.stderr)

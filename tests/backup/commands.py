@@ -11,12 +11,12 @@ def endpoints(shape):
 
 
 def shard_option(shape, cluster=None):
-    """Returns the words with which `restore` chooses a cluster, by default the one that has the keys."""
+    """Returns the --shard flag of `restore` for `cluster` (default: `shape.cluster`), or no flag without shards."""
     return [f"--shard={shape.clusters.index(cluster or shape.cluster) + 1}"] if shape.has_shards else []
 
 
 def do(client, *commands):
-    """Returns the reply to the last command. Words are quoted as in a shell."""
+    """Runs the commands, whose arguments are quoted as in a shell, and returns the last reply."""
     return [client.must(*shlex.split(command)) for command in commands][-1]
 
 
@@ -49,11 +49,11 @@ class Commands:
         return done
 
     def keys_in(self, backup, name="-"):
-        """Verifies these bytes, or the file `name`."""
+        """Runs `verify` on the bytes `backup`, or on the file `name`, and returns the number of keys."""
         return sum(report["keys"] for report in reports_in(self.run("verify", name, "--json", input=backup).stdout))
 
     def restored(self, like, *words, nodes=None, **options):
-        """Restores and starts a store in the shape of `like`. `nodes` is the size of the cluster with the keys."""
+        """Restores and starts a store with the topology of `like`. `nodes` sizes the cluster that has the keys."""
         nodes = nodes or len(like.cluster)
         name = like.name if like.has_shards else {1: "single", 3: "follower"}[nodes]
         shape = Shape(name, self.program, sizes=(1, 1, nodes))

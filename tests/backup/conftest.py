@@ -21,7 +21,7 @@ def pytest_collection_modifyitems(config, items):
 
 @pytest.fixture
 def tool(holdfast, cleanup, tmp_path, monkeypatch):
-    """Also makes an empty folder the current one."""
+    """A runner for `holdfast` commands. Also changes the working directory to an empty one."""
     monkeypatch.chdir(tmp_path)
     return Commands(holdfast, cleanup)
 
@@ -46,7 +46,7 @@ def fault_library(tmp_path_factory):
 
 @pytest.fixture
 def faulty(holdfast, fault_library, tmp_path):
-    """This program meets the faults of faults.c."""
+    """The `holdfast` program with the fault injection library faults.c preloaded."""
     return holdfast.having(LD_PRELOAD=fault_library, FAULTS=tmp_path,
                            ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
 

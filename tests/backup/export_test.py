@@ -15,7 +15,7 @@ def stream_with_pending(key, *then):
 
 
 def contents_of(server):
-    """Returns all keys, without what differs between servers: their layout, and times of consumers."""
+    """Returns all keys and values, without server-specific details: internal layout and stream consumers' times."""
     def fields(reply, *names):
         found = dict(zip(reply[::2], reply[1::2]))
         return [found[name.encode()] for name in names]

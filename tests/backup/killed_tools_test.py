@@ -18,13 +18,13 @@ pytestmark = started_with(sizes=(1, 1, 1))
 
 @pytest.fixture(autouse=True)
 def keys(shape, cleanup):
-    """The values can't be compressed, so that the commands take some time."""
+    """Fills the store with incompressible values, so that `backup` and `restore` run long enough to be killed."""
     shape.connect().must_all([["SET", key, os.urandom(40_000)] for key in range(100)])
     cleanup.enter_context(shape.at_rest())
 
 
 def is_killed(process, after_s):
-    """Returns False if the command has ended before."""
+    """Kills the process after `after_s` seconds. Returns False if it had already finished."""
     with process, contextlib.suppress(subprocess.TimeoutExpired):
         process.popen.wait(after_s)
     assert process.wait() in (0, -signal.SIGKILL), process.log()
@@ -32,10 +32,10 @@ def is_killed(process, after_s):
 
 
 def kill_later_and_later(attempt):
-    """Calls `attempt` with longer and longer times until it returns False, because its command has ended.
+    """Calls `attempt` with growing kill delays until it returns False, because its command finished before the kill.
 
-    So the kills cover the command's whole run on any machine. If the test was so late that hardly a kill hit, the
-    series starts again.
+    This spreads the kills over the command's whole run on any machine. If too few kills came in time, the series is
+    repeated.
     """
     kills = []
 

@@ -1,4 +1,4 @@
-"""Relays in front of all nodes, at which a test interrupts the download of a snapshot."""
+"""TCP proxies in front of all nodes, with which a test interrupts the download of a snapshot."""
 
 import contextlib
 import socket
@@ -12,12 +12,12 @@ def in_background(work, *arguments):
 
 
 class Lines(contextlib.ExitStack):
-    """Each node advertises its relay, so a tool finds no way around it. REQUIRES: the shape is not started."""
+    """One proxy per node. Nodes advertise their proxies, so no tool bypasses them. REQUIRES: `shape` is not started."""
 
     def __init__(self, shape):
         super().__init__()
         self.shape = shape
-        self.sender = None  # the node of the last event
+        self.sender = None  # the node that was sending when the last event of endpoints() fired
         self._addresses = {}
         self._events = []
         self._carried = 0
@@ -29,9 +29,10 @@ class Lines(contextlib.ExitStack):
             in_background(self._serve, listener, node)
 
     def endpoints(self, *events):
-        """Each event is a number of fetched bytes, and a function that is then called once with the sending node.
+        """Installs the events, and returns the --endpoints flag that connects a tool through the proxies.
 
-        The connection is cut if the function returns true.
+        An event is a pair (byte count, callback). When that many bytes have been fetched, the callback is called once
+        with the sending node. The connection is closed if the callback returns true.
         """
         self._events, self._carried = list(events), 0
         return f"--endpoints={self._addresses[self.shape.entry]}"

@@ -1,4 +1,4 @@
-"""Clients that write while a store is saved."""
+"""Clients that write during a backup."""
 
 import contextlib
 import functools
@@ -31,7 +31,7 @@ class Load(contextlib.ExitStack):
 
 
 def assert_has_each_once(shape, acknowledged):
-    """Returns the numbers in each list."""
+    """Checks that each acknowledged number is in its list exactly once. Returns the numbers in each list."""
     found = {}
     for (db, key), wanted in acknowledged.items():
         numbers = list(map(int, shape.connect(db=db).must("LRANGE", key, 0, -1)))

@@ -1,4 +1,4 @@
-"""A restore from an archive can be finished although "now" and the archive's end have moved."""
+"""A failed restore from an archive can be retried, although the current time and the archive's end have advanced."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-"""`holdfast backup --without-quorum` saves the nodes that still run."""
+"""`holdfast backup --without-quorum` backs up the data of the surviving nodes."""
 
 import json
 
@@ -15,7 +15,7 @@ WARNING = "may lack the last writes"
 @pytest.fixture
 def new_cluster(holdfast, cleanup):
     def start(size, **setup):
-        """Only a cluster of several nodes loses its quorum, which it must notice soon."""
+        """Starts a cluster. With several nodes it gets short timeouts, so that it notices a lost quorum quickly."""
         return cleanup.enter_context(Cluster(holdfast, size, SHORT if size > 1 else (), steady=size == 1, **setup))
 
     return start
@@ -35,7 +35,7 @@ def revision_of(node, key):
 
 
 def await_log(cluster):
-    """Waits until all running nodes have applied and stored the leader's entries. A follower may apply them first."""
+    """Waits until all running nodes have both applied and persisted the leader's entries (either may happen first)."""
     last = cluster.leader().status()["last_index"]
 
     def is_stored():

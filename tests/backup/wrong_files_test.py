@@ -1,4 +1,4 @@
-"""A tool says what a file of another kind is, and takes a compressed backup."""
+"""The tools name the actual type of a wrong input file, and accept a compressed backup."""
 
 import bz2
 import gzip

@@ -62,7 +62,7 @@ def test_a_run_measures_the_chosen_system_with_its_files_in_data(holdfast, tools
     peer = tmp_path / "peer"
     peer.write_text('#!/bin/sh\necho "$@" >>"$0.calls"\nexec redis-server "$@"\n')
     peer.chmod(0o755)
-    # A stand-in replaces bench_load, because a busy machine may answer nothing within a turn.
+    # Use a fake bench_load, because on a busy machine the real one may get no reply during so short a measurement.
     (tmp_path / "bench_relay").symlink_to(tools / "bench_relay")
     figures = dict(seconds=1, offered=7, answered=7, unanswered=0, misses=0, p50=1, p99=1)
     (tmp_path / "bench_load").write_text(f"#!/bin/sh\necho '{json.dumps(figures)}'\n")

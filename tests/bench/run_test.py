@@ -62,7 +62,7 @@ class Loads:
 
 
 class Zones:
-    """Real servers run. A stand-in for bench_load notes where each load would go."""
+    """These tests start real servers, but a fake bench_load only records where each load would be sent."""
 
     @pytest.fixture(autouse=True)
     def prepare(self, holdfast, tools, cleanup, monkeypatch):
@@ -128,7 +128,7 @@ class Timeline:
 
 class Waitaof:
     def errors_after(self, tools, reply):
-        """Plays a server that gets one pipeline of three SETs, and answers its WAITAOF with `reply`."""
+        """Acts as a server that gets one pipeline of three SETs, and answers its WAITAOF with `reply`."""
         with socket.create_server((HOST, 0)) as listener:
             listener.settimeout(60)
             command = [tools / "bench_load", f"{HOST}:{listener.getsockname()[1]}", "--waitaof", "--fill", "--keys=3",

@@ -1,4 +1,4 @@
-"""An archive in a bucket has one history, through kills, outages and a second archiver."""
+"""An archive in an S3 bucket keeps a single consistent history despite kills, outages and a second archiver."""
 
 import os
 
@@ -16,7 +16,7 @@ HEAD = "the archive/archive"
 
 def test_ArchiverIsKilledAndTheBucketIsDown_TheMomentBeforeAFlushComesBack(tool, s3, shape, new_shape):
     archive = Archive(tool, shape)
-    with shape.at_rest():  # a move to a shard without a base backup would be a gap
+    with shape.at_rest():  # moving slots to a shard that has no base backup yet would leave a gap in the archive
         archive.follow()
         wait_until("all base backups", lambda: archive.archiver.log().count("made a base") >= len(shape.clusters))
         archive.catch_up()
@@ -50,7 +50,7 @@ class OneNode:
         archive.catch_up()
 
         def await_next_head(request):
-            """However slow the first archiver is, the second one sees it at work."""
+            """Delays a read of the head object until the first archiver updates it, so the second sees activity."""
             if request.operation == "get" and request.key == HEAD:
                 etag = s3.objects[HEAD].etag
                 wait_until("a new head", lambda: s3.objects[HEAD].etag != etag)

@@ -1,4 +1,4 @@
-"""A backup in a bucket is whole, or is not there."""
+"""A backup in an S3 bucket is either complete or absent."""
 
 import gzip
 import itertools
@@ -16,7 +16,7 @@ ONE_SHAPE = not_in("follower", *WITH_SHARDS, reason="it is about the bucket")
 
 
 def hold_third_part(s3):
-    """Returns an event that is set when the part has arrived, and one that lets the stand-in go on."""
+    """Blocks part 3 of a multipart upload. Returns two events: one signals its arrival, and the other unblocks it."""
     arrived, released = threading.Event(), threading.Event()
 
     def hold(request):

@@ -1,4 +1,4 @@
-"""What the tests do with a store and its bucket."""
+"""Steps shared by the tests of S3 buckets."""
 
 import json
 import os
@@ -27,7 +27,7 @@ class Archive:
         return self.archiver
 
     def catch_up(self):
-        """Waits until the archive has the present of all shards, and returns what `verify` says."""
+        """Waits until the archive has reached the current time of every shard, and returns the report of `verify`."""
         times = [cluster.leader().connect().must("TIME") for cluster in self.shape.clusters]
         now_ms = max(int(seconds) * 1000 + int(micros) // 1000 for seconds, micros in times) + 1
 

@@ -14,7 +14,7 @@ from buckets.stand_in import KEY_ID, SECRET, StandIn
 
 @pytest.fixture
 def tool_for(holdfast, cleanup, tmp_path, monkeypatch):
-    """The commands know only this server, and have no temporary folder."""
+    """Returns a factory for Commands that use only the given S3 server, and whose TMPDIR does not exist."""
     def make(server, **variables):
         own = {name: None for name in os.environ if name.startswith("AWS_")}
         own.update(HOME=tmp_path, TMPDIR=tmp_path / "none", AWS_ENDPOINT_URL=server.url, AWS_ACCESS_KEY_ID=KEY_ID,

@@ -30,7 +30,7 @@ class RealServer(Process):
         wait_until("the bucket", takes_an_object)
 
     def ask(self, method, path, *options):
-        """Returns the status."""
+        """Sends a signed request, and returns the HTTP status code."""
         return subprocess.run(
             ["curl", "-s", "--noproxy", "*", "-m", "20", "-o", os.devnull, "-w", "%{http_code}", "-X", method, *options,
              "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{KEY_ID}:{SECRET}", "-H",

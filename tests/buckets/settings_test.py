@@ -1,4 +1,4 @@
-"""Credentials, TLS and encryption. tests/tools/bucket has the default endpoints, to which nothing may connect."""
+"""Credentials, TLS and encryption. No test may connect to the default endpoints; tests/tools/bucket covers them."""
 
 import base64
 import os

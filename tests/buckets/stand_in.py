@@ -1,4 +1,4 @@
-"""A small S3 and STS on loopback. It checks signatures, has short pages, and fails where a test says so."""
+"""A fake S3 and STS server on loopback. It checks signatures, lists in small pages, and lets tests inject faults."""
 
 import base64
 import hashlib
@@ -42,7 +42,7 @@ class Request:
 @dataclass
 class Object:
     body: bytes
-    headers: dict = field(default_factory=dict)  # of the request that has created it
+    headers: dict = field(default_factory=dict)  # the headers of the request that created the object
     etag: str = field(default_factory=lambda: f'"{uuid.uuid4().hex}"')
 
 
@@ -71,19 +71,22 @@ def signature_of(request, secret):
 
 
 class StandIn:
-    """It has the bucket `saved`. `fault` gets each request first, and may return an answer, or DROP the connection."""
+    """A fake S3 with the bucket `saved`.
+
+    The callback `fault` sees each request first. It may return a response, or DROP to close the connection.
+    """
 
     DROP = object()
 
     def __init__(self, tls=None):
         self.objects, self.uploads, self.requests = {}, {}, []
-        self.logins = {KEY_ID: (SECRET, None)}  # the secret and the session token
+        self.logins = {KEY_ID: (SECRET, None)}  # maps an access key id to its secret key and session token
         self.credentials_last_s = 3600
         self.fault = lambda request: None
         self._lock = threading.Lock()
         self._server = http.server.ThreadingHTTPServer((HOST, 0), Handler)
         self._server.stand_in = self
-        self._server.handle_error = lambda *_: None  # the tests kill clients
+        self._server.handle_error = lambda *_: None  # broken connections are expected, because tests kill clients
         if tls:
             self._server.socket = tls.wrap_socket(self._server.socket, server_side=True)
         self.url = f"{'https' if tls else 'http'}://{HOST}:{self._server.server_port}"

@@ -6,7 +6,7 @@ from harness import HOST, Cluster, Program, wait_until
 
 
 def two_nodes(program):
-    """Node N has its peers' port at 127.0.0.N. Node 2 joins, and no option tells a node its host for clients."""
+    """Node N listens for peers at 127.0.0.N. Node 2 joins, and neither node is told which client host to advertise."""
     cluster = Cluster(program, 1, listeners=["sentinel"])
     cluster[1].options += ["--id=1", f"--cluster=1={cluster[1].peer_address}"]
     cluster.add()
@@ -28,7 +28,7 @@ with two_nodes(Program(sys.argv[1])) as (first, second):
     first.await_answer("RAFT", "TRANSFER", 2)
     assert events.read()[2].split()[1:] == [HOST, str(first.port), *address]
     wait_until("the master", lambda: ask_sentinel("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") == address)
-    # Probes made for Sentinel restart a node that does not answer PONG.
+    # The sentinel port must answer PONG even without a quorum, or liveness probes would restart the node.
     second.kill()
     wait_until("node 1 to be cut off", lambda: "cut off" in first.ask("PING"))
     assert ask_sentinel("PING") == "PONG"

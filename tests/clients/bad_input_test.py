@@ -121,7 +121,7 @@ def test_ClientNeverReadsReplies_UsesBoundedMemoryAndBlocksNobody(shape):
 @started_with("--heartbeat-interval=10s", "--election-timeout-min=30s", "--election-timeout-max=1m",
               "--request-timeout=1m")
 def test_ClientReadsLargeRepliesSlowly_AllArriveInOrder(shape):
-    """Kills: a server that goes on with such a client only at its next heartbeat."""
+    """Guards against a bug in which the server resumes serving a slow reader only at its next heartbeat."""
     texts = [b"%d" % number + b"p" * 100_000 for number in range(100, 700)]
     with ThreadPoolExecutor(2) as pool, wire.Connection(shape.entry.port) as connection:
         pool.submit(connection.socket.sendall, b"".join(encode("ECHO", text) for text in texts))

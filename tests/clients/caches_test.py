@@ -42,7 +42,7 @@ def test_Frequency_CountsUsesAndIsRefusedWhereNodesCouldDiffer(shape):
     client, quiet = shape.redis(), shape.connect()
     page, other = "page:{1}", "other{1}"
     client.config_set("caches", "prefix=page: budget=1mb policy=lfu")
-    # OBJECT FREQ also works right behind a write.
+    # OBJECT FREQ also works directly after a write in the same pipeline.
     first = client.pipeline(False).mset({page: 1, other: 1}).object("freq", page).execute()[1]
     quiet.must_all(["CLIENT NO-TOUCH ON", f"GET {page}"])
     assert client.object("freq", page) == first
@@ -73,7 +73,7 @@ def test_Policy_IsNoevictionUnlessTheWholeDatabaseIsACache(shape):
 
 
 def limit_memory(shape, policy):
-    """Returns a number of values of 16 kB that is too large for the limit."""
+    """Sets maxmemory and the eviction policy. Returns how many values of 16 kB are sure to exceed the limit."""
     limited = executing_node(shape).redis()
     maxmemory = limited.info("memory")["used_memory"] + 20_000_000
     limited.config_set("maxmemory", maxmemory, "maxmemory-policy", policy)

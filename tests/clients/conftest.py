@@ -7,8 +7,8 @@ import pytest
 
 
 @pytest.fixture
-def new_shape(new_shape, shape_name):  # pytest looks for `shape_name` only in the fixture that overrides
-    """The nodes serve their sockets on 0, 1 and 2 I/O threads in turn."""
+def new_shape(new_shape, shape_name):  # `shape_name` is unused, but pytest parametrizes only if it is listed here
+    """Overrides the harness's fixture to give the nodes 0, 1 and 2 I/O threads, round-robin."""
     def make(*options, **setup):
         shape = new_shape(*options, **setup)
         for position, node in enumerate(shape.nodes):

@@ -28,7 +28,11 @@ class Info:
             assert shape.connect().must_all([greeting, "INFO"])[-1].count("\nmodule:") == 3
 
     def test_ClientMayBeHangfire_NamesDifferUnlessModulesAreAskedFor(self, shape):
-        """Old versions of StackExchange.Redis send no library name, and an application may replace both names."""
+        """Hangfire, which uses StackExchange.Redis, fails if INFO repeats a field name.
+
+        The server also detects that library by its ECHO of a GUID, because old versions send no library name, and an
+        application may override both the library name and the client name.
+        """
         for greeting in ("CLIENT SETINFO LIB-NAME SE.Redis", "CLIENT SETNAME web(SE.Redis-v2.6.66)",
                          ["ECHO", uuid.uuid4().bytes_le]):
             client = shape.connect()
@@ -115,7 +119,7 @@ class Info:
 def test_Read_IsCachedUntilAnotherNodeChangesTheKey(shape):
     config = importlib.import_module("redis.cache").CacheConfig()
     client, cached = shape.redis(), shape.redis(protocol=3, cache_config=config, decode_responses=False)
-    with shape.at_rest():  # a move empties the cache
+    with shape.at_rest():  # a slot move would invalidate the client-side cache
         client.set("k", "old")
         assert [cached.get("k"), cached.get("k")] == [b"old", b"old"]
     assert client.info("commandstats")["cmdstat_get"]["calls"] == 1
@@ -124,7 +128,7 @@ def test_Read_IsCachedUntilAnotherNodeChangesTheKey(shape):
 
 
 def scan(shape, *words, count, after_page=lambda: None):
-    """Returns all pages."""
+    """Runs a SCAN-like command to its end, and returns the list of pages."""
     found, cursor = [], 0
     while not found or cursor != "0":
         cursor, page = shape.ask(*words, cursor, "COUNT", count)
@@ -134,7 +138,7 @@ def scan(shape, *words, count, after_page=lambda: None):
 
 
 def fill_collections(client, names):
-    """Returns the command that scans each collection, and how many items of a page are one element."""
+    """Fills a hash, a set and a sorted set. Returns each one's scan command and its reply items per element."""
     client.hset("hash", mapping=dict.fromkeys(names, 1))
     client.sadd("set", *names)
     client.zadd("zset", dict.fromkeys(names, 1))
@@ -205,7 +209,7 @@ class Nchan:
         program = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
         assert program, "scripts/setup --tests installs nginx"
         nginx = Process([program, "-p", folder, "-c", "nginx.conf", "-e", "stderr"])
-        cleanup.callback(nginx.stop)  # its workers would outlive a kill
+        cleanup.callback(nginx.stop)  # uses SIGTERM, because nginx's workers would survive a SIGKILL of their master
         nginx.await_log("store: ready")  # Nchan may never answer a request that arrives while it connects
         return f"http://{address}"
 

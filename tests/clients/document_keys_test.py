@@ -13,7 +13,7 @@ from monitoring.watching import get
 DOCUMENT, FILTER = KEYS = "{k}:document", "{k}:filter"
 CREATE = [["JSON.SET", DOCUMENT, "$", '{"n":0}'], ["BF.ADD", FILTER, "first"]]
 CHANGE = [["JSON.NUMINCRBY", DOCUMENT, "$.n", 1], ["BF.ADD", FILTER, "second"]]
-# A snapshot has these values in several pieces.
+# These commands make the values so large that a snapshot has to split them.
 ENLARGE = [["JSON.SET", DOCUMENT, "$.rows", json.dumps([f"{n:0300}" for n in range(1000)])], ["DEL", FILTER],
            ["BF.INSERT", FILTER, "CAPACITY", 20, "EXPANSION", 20000, "ITEMS", *range(200)]]
 SCRIPT = "local n, new = redis.call('json.numincrby', KEYS[1], '.n', 1), redis.call('bf.add', KEYS[2], ARGV[1]) "

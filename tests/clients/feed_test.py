@@ -29,7 +29,7 @@ def take(watch, count):
 
 
 def interrupt(watch):
-    """Returns the notices."""
+    """Stops `holdfast watch` with SIGINT, and returns the messages that it has logged."""
     watch.popen.send_signal(signal.SIGINT)
     return watch.finish()
 

@@ -1,4 +1,4 @@
-"""The id of a connection means that connection at every node of the store."""
+"""A client id identifies the same connection at every node of the store."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def test_IdsOfAllPorts_DifferAndAreExactAsDoubles(shape):
 class ConnectionOfAnotherNode:
     @pytest.fixture
     def other(self, shape):
-        """With shards, this node belongs to another one than the entry."""
+        """A follower other than `shape.entry`. With shards, it is also in a different shard."""
         node = next(node for node in shape.cluster.followers() if node is not shape.entry)
         number = with_id(node)[1]
         wait_until("the entry to reach the node", lambda: shape.ask("CLIENT", "UNBLOCK", number) == 0)
@@ -42,7 +42,7 @@ class ConnectionOfAnotherNode:
     def test_ListAndKill_ReachItBesideAnOwnOne(self, shape, other):
         (far, far_id), (near, near_id), spared = with_id(other), with_id(shape.entry), other.connect()
         operator = shape.connect()
-        operator.must("CLUSTER", "SLOTS")  # without ids, it would now list only its own node
+        operator.must("CLUSTER", "SLOTS")  # marks a cluster client, whose CLIENT LIST without ids is node-local
         assert listed(operator, far_id, near_id) == {far_id, near_id}
         assert operator.must("CLIENT", "KILL", "ID", near_id, far_id) == 2
         assert (read_until_closed(far), read_until_closed(near), spared.do("PING")) == ([], [], "PONG")

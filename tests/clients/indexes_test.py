@@ -1,4 +1,4 @@
-"""The life of search indexes, and what a search sees."""
+"""The lifecycle of search indexes, and which writes are visible to a search."""
 
 import itertools
 import socket
@@ -217,7 +217,7 @@ class Pages:
 def test_writers_wait_for_an_index_that_is_behind(shape, in_transactions):
     client, count = shape.connect(), 24
     client.must_all(["FT.CREATE i PREFIX 1 d: SCHEMA t TEXT", "FT.INFO i"])
-    text = " ".join(f"word{n:015}" for n in range(5000))  # of 100 KB
+    text = " ".join(f"word{n:015}" for n in range(5000))  # 100 KB
     writes = [("HSET", f"d:{n}", "t", text) for n in range(count)]
     client.must_all([word for write in writes for word in (["MULTI", write, "EXEC"] if in_transactions else [write])])
     states = [dict(pair.split("=") for pair in node.connect().info("search")["index0"].split(","))

@@ -27,7 +27,7 @@ def places_in(value):
 
 
 class Model:
-    """Each change returns the name of its command, the words after the path, and the expected reply."""
+    """A JSON document in Python. Each mutator returns a command name, its arguments after the path, and the reply."""
 
     __test__ = False
 
@@ -44,7 +44,7 @@ class Model:
         return (size, size / 4, self.random.choice((True, False, None)), self.random.choice(NAMES) * size**4)[kind]
 
     def step(self):
-        """Changes a random place. Returns the command and its reply."""
+        """Changes the value at a random path. Returns the equivalent command and its expected reply."""
         path, value = "$", self.root
         while True:
             parent, place = value, self.random.choice(places_in(value))

@@ -1,4 +1,4 @@
-"""Meets the limits of requests, transactions, scripts and connections."""
+"""Tests the limits of requests, transactions, scripts and connections."""
 
 from clients.steps import executing_node, fills_one_shard, read_until_closed, refused, subscribe
 from harness import wire

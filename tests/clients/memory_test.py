@@ -1,4 +1,4 @@
-"""The limits of memory, eviction, expiry and waiting on real servers. No test measures a time."""
+"""Memory limits, eviction, expiry and blocking commands on real servers. No test measures a duration."""
 
 import pytest
 
@@ -13,7 +13,7 @@ counts_log_entries = not_in("moving", reason="it counts the entries of a log, to
 
 
 def write_keys(client, prefix, count, size):
-    """Returns how many were accepted."""
+    """Writes `count` keys of `size` bytes each, and returns how many writes were accepted."""
     script = "return redis.call('set', KEYS[1], ('v'):rep(ARGV[1]))"
     accepted = 0
     for first in range(0, count, 100):
@@ -48,7 +48,7 @@ class Limits:
     @started_with("--maxmemory=32mb")
     def test_SmallMaxmemory_IsMostlyForTheData(self, shape):
         assert write_keys(shape.redis(), "page:", 3300, 10_000) > 2600
-        # A slow machine makes a snapshot meanwhile, whose buffers count too.
+        # Poll, because on a slow machine a snapshot may be in progress, and its buffers count as used memory.
         wait_until("the memory to be near its limit", lambda: used_memory(executing_node(shape)) < 34 * MIB)
 
     @started_with("--maxmemory=32mb", "--maxmemory-policy=volatile-lru")
@@ -93,7 +93,7 @@ class OneProcess:
     def test_ManyPatterns_StayUntilTheDataNeedsTheirMemory(self, start_node):
         node = start_node("--memory-limit=256mb")
         gateway = node.connect()
-        for number in range(6000):  # these take twice maxmemory-clients
+        for number in range(6000):  # these subscriptions need twice as much memory as maxmemory-clients allows
             assert gateway.do("PSUBSCRIBE", f"device:{number}:*")[2] == number + 1
         assert write_keys(node.redis(), "early", 10, MIB - 100) == 10
         assert node.ask("PUBLISH", "device:5999:up", "1") == 1
@@ -174,7 +174,7 @@ def test_WaitsThatTimeOut_WriteNothing(shape):
         assert client.blmove("a", "{a}b", 0.01) is None
         assert client.bzpopmin("z", 0.01) is None
         assert not client.xreadgroup("group", "worker", {"stream": ">"}, block=10)
-    # The nodes may still write their settings, and a slow machine the time of the consumer.
+    # Allow a few log entries: the nodes' settings and, on a slow machine, updates of the consumer's seen time.
     assert leader.status()["last_index"] - before < 8
 
 
@@ -192,7 +192,7 @@ def test_Read_NeverSeesAKeyThatIsDue(shape):
     client, leader = shape.redis(), shape.cluster.leader().redis()
     for _ in range(300):
         leader.set("brief", "v", px=2)
-        # PTTL has the leader's time, and would answer 0 for a key that is due but still there.
+        # PTTL uses the leader's clock, and would return 0 for a key that has expired but is still visible.
         while (left := client.pttl("brief")) != -2:
             assert left > 0
 

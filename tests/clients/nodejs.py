@@ -11,7 +11,7 @@ HERE = Path(__file__).resolve().parent
 
 
 def install_libraries():
-    """Several processes may call this at once."""
+    """Runs `npm ci` if needed. A file lock makes this safe to call from several processes at once."""
     installed, wanted = HERE / "node_modules/.package-lock.json", HERE / "package-lock.json"
     with wanted.open() as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -1,4 +1,4 @@
-"""The writes of a closed connection come before later requests, and nothing overtakes a write of its pipeline."""
+"""A closed connection's writes run before later requests, and no request overtakes a write in the same pipeline."""
 
 import contextlib
 import socket
@@ -28,7 +28,7 @@ def test_NodeIsSuspended_ClosedConnectionsGoBeforeAnOlderOne(holdfast, threads):
         pooled = node.connect()
         pooled.must("SET", "order", "new")
         node.suspend()
-        pooled.send("PING")  # so the kernel reports this connection first
+        pooled.send("PING")  # makes the kernel report this connection as readable before the others
         for number in range(300):
             send_and_close(node, [("GET", "order"), ("APPEND", "order", f" {number}"), ("INFO", "keyspace")])
         pooled.send("GET", "order")

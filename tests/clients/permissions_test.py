@@ -15,7 +15,7 @@ pytestmark = started_with(password="secret")
 
 @pytest.fixture
 def admin(shape):
-    """A client of another node than the entry, if there is one, that has created the manual's user."""
+    """A client of the leader, which has created the example user of docs/security.md."""
     client = shape.cluster.leader().connect()
     client.must_all(["ACL SETUSER orders on >a-long-password ~order:* &orders +@all -@dangerous"])
     return client

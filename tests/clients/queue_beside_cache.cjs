@@ -1,5 +1,5 @@
 // The application of tests/clients/queue-beside-cache. Until its standard input ends, it adds and
-// works off BullMQ jobs and writes to a cache. Then it prints what has become of the jobs, as JSON.
+// processes BullMQ jobs and writes to a cache. Then it prints the outcome of the jobs, as JSON.
 const { Queue, Worker } = require("bullmq");
 const Redis = require("ioredis");
 

@@ -1,5 +1,7 @@
-"""Replays what StackExchange.Redis sends and believes. It sends no write to a node that has called itself a replica,
-and asks again only on a new connection, or after a message on its channel.
+"""Imitates how StackExchange.Redis discovers the roles of nodes.
+
+The library sends no write to a node that has reported itself as a replica. It asks for the role again only on a new
+connection, or after a message on its Pub/Sub channel.
 """
 
 import pytest
@@ -23,7 +25,7 @@ def ask_for_role(client):
 
 
 def misled(node, port, *first):
-    """Returns a connection that takes the node for a replica."""
+    """Returns a connection to which the node has reported itself as a replica."""
     client = node.connect(port=port)
     client.must_all(first)
     wait_until("a replica", lambda: ask_for_role(client) == "slave")
@@ -82,7 +84,7 @@ def test_NodeThatWasCutOff_TellsTheLibraryThatItIsAMasterAgain(shape):
     node = shape.cluster.followers()[0]
     assert node.ask("RAFT", "CUT", *(other.id for other in shape.cluster if other is not node)) == "OK"
     client = node.connect()
-    client.must_all([LIBRARY, "CLIENT NO-EVICT ON"])  # a node that is cut off keeps such a connection
+    client.must_all([LIBRARY, "CLIENT NO-EVICT ON"])  # NO-EVICT keeps the partitioned node from disconnecting us
     wait_until("a replica", lambda: client.info("replication")["role"] == "slave")
     assert node.ask("RAFT", "HEAL") == "OK"
     assert read_until_closed(client) == []

@@ -1,4 +1,4 @@
-"""Reads avoid the log where that is faster, and take it where that saves a round trip."""
+"""Reads bypass the Raft log where that is faster, and go through the log where that saves a round trip."""
 
 from harness import Error
 from harness.marks import not_in
@@ -7,7 +7,7 @@ in_one_log = not_in("moving", reason="a move adds entries of its own")
 
 
 def entries(shape):
-    """Counts the entries of the shard with the keys."""
+    """Returns the last log index of the cluster that has the keys."""
     return int(shape.cluster.leader().info()["raft_last_index"])
 
 

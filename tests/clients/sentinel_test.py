@@ -1,4 +1,4 @@
-"""Tests the sentinel port with real clients: what it tells, whom it lets in, and failovers."""
+"""Tests the sentinel port with real clients: its replies, authentication, and failovers."""
 
 import subprocess
 import sys
@@ -18,7 +18,7 @@ pytestmark = started_with(listeners=["sentinel"], sizes=(1, 3, 1))
 
 @pytest.fixture
 def cluster(shape):
-    """The clients know the sentinels of these nodes. With shards, the keys are elsewhere."""
+    """The cluster whose sentinel ports the clients use. With shards, the keys are in another cluster."""
     return shape.cluster_of(shape.entry)
 
 
@@ -36,7 +36,7 @@ def master_port(node, name="mymaster"):
 
 
 def start_writers(cluster, cleanup, *libraries):
-    """The sentinel of the leader comes first, so the clients lose it together with their master."""
+    """Starts a Writer per library. The leader's sentinel is listed first, so it fails together with the master."""
     ports = [node.ports["sentinel"] for node in cluster.leader_first()]
     writers = [cleanup.enter_context(Writer(library, ports)) for library in libraries]
     for writer in writers:
@@ -52,7 +52,7 @@ def expect_to_go_on(writers, node):
 
 
 def await_replicas(cluster):
-    """Returns the addresses of the sentinels."""
+    """Waits until every sentinel reports two replicas, and returns the addresses of the sentinels."""
     addresses = [(HOST, node.ports["sentinel"]) for node in cluster]
     wait_until("two replicas", lambda: all(len(Sentinel([one]).discover_slaves("shop")) == 2 for one in addresses))
     return addresses

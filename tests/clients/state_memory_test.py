@@ -1,4 +1,4 @@
-"""The memory beside the keys has limits, and removed data gives its memory back. bench/memory-limit has more cases."""
+"""State other than keys has memory limits, and removing data frees memory. bench/memory-limit has more cases."""
 
 from clients.steps import fills_one_shard, open_session, total
 from harness import Error, wait_until
@@ -65,7 +65,7 @@ class SmallestLimit:
 @started_with("--activedefrag=no")
 def test_TrimmedSortedSet_GivesItsMemoryBackAtAllNodes(shape):
     client = shape.connect()
-    with shape.at_rest():  # a move would make a new set
+    with shape.at_rest():  # a slot move would rebuild the sorted set
         client.must("EVAL", "for i = 1, 3000 do redis.call('zadd', KEYS[1], i, ('v'):rep(1e4) .. i) end", 1, "z")
         for node in shape.cluster:
             node.await_answer("ZCARD", "z")

@@ -1,4 +1,4 @@
-"""Steps that several tests take, in the form that is right for each shape."""
+"""Steps shared by several tests. Each works in every server topology of harness/shapes.py."""
 
 import contextlib
 import itertools
@@ -18,18 +18,21 @@ def refused(pattern):
 
 
 def three_nodes(shape):
-    """Returns the entry, the leader that has the keys, and another node. A single node is all of these."""
+    """Returns `shape.entry`, the leader that has the keys, and another node. A single node is returned three times."""
     nodes = dict.fromkeys([shape.entry, shape.cluster.leader(), *shape.nodes])
     return list(itertools.islice(itertools.cycle(nodes), 3))
 
 
 def executing_node(shape):
-    """Returns the node that executes the entry's reads, and whose memory limits its writes, while no slot moves."""
+    """Returns the node that executes reads sent to `shape.entry`, and whose memory limit applies to writes.
+
+    The result is valid only while no slot moves.
+    """
     return shape.cluster.leader() if shape.has_shards else shape.entry
 
 
 def cluster_port(node):
-    """Returns the port that clients in cluster mode are told."""
+    """Returns the port that the node advertises to cluster-mode clients."""
     return node.ports.get("shard", node.port)
 
 
@@ -39,19 +42,22 @@ def total(shape, field):
 
 
 def await_waiting(shape, count=1):
-    """A client that waits for a key of another shard is counted at that shard."""
+    """Waits until `count` clients are blocked in the whole store. Each is counted at the shard that owns its key."""
     wait_until(f"{count} clients wait", lambda: total(shape, "blocked_clients") == count)
 
 
 def kill_leader(shape):
-    """With shards, waits until the entry has noticed, because a write that it forwards to a dead node gets UNKNOWN."""
+    """Kills the leader that has the keys.
+
+    With shards, waits until `shape.entry` has noticed, because a write forwarded to a dead node would get UNKNOWN.
+    """
     shape.cluster.leader().kill()
     if shape.has_shards:
         shape.entry.await_answer("DBSIZE")
 
 
 def open_session(shape):
-    with shape.at_rest():  # a session is not valid for a slot that changes its shard at this moment
+    with shape.at_rest():  # a session that is opened during a move is not valid for the moving slots
         return shape.connect().must("SESSION", "OPEN")
 
 

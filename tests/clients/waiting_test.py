@@ -15,7 +15,7 @@ def start_waiting(shape, *commands):
 
 
 def test_ClientsWait_AreServedInTheirOrder(shape):
-    """Clients at different nodes take the elements of one push in any order, so each push is for the first six."""
+    """Each push of six elements must serve the six longest waiters. Within one push, order holds only per node."""
     nodes = [shape.entry, *(cluster.leader() for cluster in shape.clusters if shape.entry not in cluster)]
     workers = [node.connect() for node in nodes * 6]
     with shape.at_rest():
@@ -92,7 +92,7 @@ def test_NothingArrives_WaitEndsAtItsTimeoutOrInATransactionAtOnce(shape):
 
 
 def test_ClientHasLeft_TakesNoElement(shape):
-    with shape.at_rest():  # a client that follows its slot is counted nowhere for a moment
+    with shape.at_rest():  # during a slot move, a blocked client is briefly missing from blocked_clients
         start_waiting(shape, "BLPOP jobs 0").close()
         await_waiting(shape, 0)
     assert shape.ask("RPUSH", "jobs", "a") == 1

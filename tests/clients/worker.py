@@ -1,4 +1,4 @@
-"""usage: worker.py NAME PORT…  Works off jobs as in docs/recipes.md, and lists them in `{jobs}:done`."""
+"""usage: worker.py NAME PORT…  Processes jobs as in docs/recipes.md, and lists them in `{jobs}:done`."""
 
 import random
 import sys

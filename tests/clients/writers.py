@@ -33,7 +33,7 @@ class Writer(Process):
                 self.acknowledged.append((time.monotonic(), line.strip()))
 
     def wait_for_writes(self, count=10, seconds=PATIENCE_S):
-        """Waits for so many further acknowledgements."""
+        """Waits for `count` more acknowledged writes."""
         wanted = len(self.acknowledged) + count
         wait_until(f"writes of {self.key}", lambda: len(self.acknowledged) >= wanted, seconds)
 

@@ -1,6 +1,6 @@
 """Replies on which Redis 8 and Valkey 9 agree, and that the random commands do not reach.
 
-They are written down, so that Holdfast is also checked where neither server is installed.
+The replies are hard-coded, so that Holdfast is also checked where neither server is installed.
 """
 
 import shlex
@@ -9,7 +9,7 @@ from harness.wire import Connection
 
 ABORTED = "-EXECABORT Transaction discarded because of: "
 IN_SCRIPT = "-ERR ACL failure in script: "
-# A command, and a part of its reply.
+# Pairs of a command and a substring of its expected reply.
 DIALOGUE = [
     ("ZADD {t}five 5 m", ":1"),
     ("ZADD {t}endless inf m", ":1"),

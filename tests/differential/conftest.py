@@ -45,7 +45,7 @@ def options(pytestconfig):
 
 @pytest.fixture
 def new_panel(shape, cleanup, options):
-    """Starts the other servers with these arguments, and returns a Panel of them and of the shape."""
+    """Returns a function that starts the reference servers, and returns a Panel that compares Holdfast with them."""
     def make(*arguments):
         programs = {OLD: "redis-server", REDIS: options.redis8, VALKEY: options.valkey}
         references = {name: cleanup.enter_context(reference_server(program, arguments))

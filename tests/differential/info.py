@@ -14,7 +14,7 @@ ABSENT = """
     total_client_processing_events avg_pipeline_length* acl_access_denied_db acl_access_denied_tls_cert
     used_active_time_main_thread db*_distrib_* tls_*_serial tls_client_* sentinel_total_tilt
     eventloop_cycles_with_clients_processing""".split()
-# Whether a server has these depends on its settings, its compiler, its allocator, or what clients have sent.
+# Whether a server has these fields depends on its settings, its compiler, its allocator, or what clients have sent.
 OCCASIONAL = "module cmdstat_* errorstat_* latency_percentiles_* tls_*_seconds allocator_* rss_overhead_*".split()
 
 
@@ -28,7 +28,7 @@ def is_among(name, patterns):
 
 
 def different_names(there, here):
-    """Returns a line of text for each difference that is not listed, and for each wrong item of the list."""
+    """Returns a message for each INFO field that is unexpectedly missing, wrongly listed in ABSENT, or duplicated."""
     found = [f"INFO lacks {name}" for name in there if name not in here and not is_among(name, ABSENT + OCCASIONAL)]
     found += [f"INFO has {name}, which is listed as absent" for name in here if is_among(name, ABSENT)]
     return found + [f"INFO has {name} twice" for name in set(here) - {"module"} if here.count(name) > 1]

@@ -107,7 +107,7 @@ def pipeline(_):
            for command in ([b"SET", key, b"%*d" % (size, number)], [b"GET", key])]
 
 
-# Scans in which the cursor passes through Lua's numbers. Each returns the number of different elements.
+# This script scans with a cursor that is converted to a Lua number and back. It returns the count of distinct elements.
 SCAN = b"""
 local seen, count, cursor = {}, 0, 0
 repeat
@@ -130,7 +130,7 @@ def scans(count):
 
 CASES = [lists, hashes, sets, sorted_sets, streams, scans, long_values, transaction, transaction_of_scripts,
          transaction_with_long_replies, long_scripts, pipeline]
-# A request of these cases has keys of many slots.
+# The cases that send cross-slot requests.
 SPANNING = [scans, transaction, transaction_of_scripts, long_scripts]
 
 
@@ -148,7 +148,7 @@ def first_difference(panel, case, count):
 
 
 def excerpts(replies):
-    """Returns the part of each reply in which the first one begins to differ from the last one."""
+    """Returns an excerpt of each reply, around the offset at which the first and the last reply begin to differ."""
     first, *_, last = replies.values()
     at = next((i for i, (one, other) in enumerate(zip(first, last)) if one != other), 0)
     return {name: reply[max(0, at - 40):at + 200] for name, reply in replies.items()}

@@ -5,7 +5,7 @@ from differential.arguments import SET_EXPIRY, future, integer, key, many, maybe
 
 
 def counted(name, part):
-    """Draws the word, a number, and that many parts."""
+    """Returns a generator of the keyword `name`, a random count, and that many results of `part`."""
     def draw(rng):
         count = rng.randint(1, 3)
         return [*word(name)(rng), b"%d" % count, *many(part, count, count)(rng)]

@@ -9,7 +9,7 @@ from differential.arguments import Key, tagged
 from harness.wire import parse
 
 YEAR_2100 = "4102444800"
-# These commands have no generator. A word that begins with @ is a key. No command here may wait.
+# Examples of the commands that have no random generator. A word that begins with @ is a key. No command may block.
 EXAMPLES = f"""
     RPUSH @l a b c d e f; BLPOP @l 1; BRPOP @none @l 1; BLMOVE @l @m LEFT RIGHT 1; BRPOPLPUSH @l @m 1
     BLMPOP 1 1 @l LEFT COUNT 2; ZADD @z 1 a 2 b 3 c; BZPOPMIN @z 1; BZPOPMAX @z 1; BZMPOP 1 1 @z MIN
@@ -32,7 +32,7 @@ EXAMPLES = f"""
     FEED CREATE @changes {{t}}fed; SET @fed v; XLEN @changes; FEED LIST; FEED DROP @changes
     FUNCTION DUMP; FUNCTION RESTORE bad; SCRIPT SHOW 0; CLUSTER COUNTKEYSINSLOT 1; CLUSTER GETKEYSINSLOT 1 1
 """
-# These are the protocols of sessions and of `holdfast import`, which choose their own paths.
+# The commands of sessions and of `holdfast import` are not tested here, because they choose their own execution paths.
 LEFT_OUT = ("once", "session", "import|")
 
 # These replies are random, or depend on the time or on earlier batches. Only their types must agree.
@@ -40,10 +40,10 @@ VARYING = {"randomkey", "srandmember", "hrandfield", "zrandmember", "ttl", "pttl
            "pexpiretime", "revision", "xpending", "xinfo|stream", "xinfo|consumers", "feed|create", "feed|list"}
 # The manual says that these commands can't be part of a transaction or of ONCE.
 ONLY_ALONE = ("feed|", "ft._list", "ft._definitions", "ft.search", "ft.tagvals", "ft.aggregate", "ft.info", "ft.cursor")
-# With shards, the same holds for these, also in a script.
+# With shards, these commands can't be part of a transaction, of ONCE or of a script.
 OF_ALL_SHARDS = {"keys", "scan", "dbsize", "randomkey", "flushdb", "flushall", "swapdb", "cluster|countkeysinslot",
                  "cluster|getkeysinslot"}
-# A script and ONCE have their own words for these errors, as scripts have in Redis.
+# These errors are worded differently inside a script (as in Redis) and inside ONCE.
 MALFORMED = (b"-ERR wrong number of arguments", b"-ERR unknown subcommand", b"-ERR unknown command")
 
 
@@ -60,12 +60,12 @@ def examples():
 
 def command_named(dice, name, generators):
     while name_of(command := commands.random_command(dice, [name], generators)) != name:
-        pass  # it was a FLUSHALL, or its name was damaged
+        pass  # try again: the generator returned a FLUSHALL, or corrupted the command's name
     return command
 
 
 def batches(seed):
-    """Yields lists of commands, in which all keys have one slot. Each name with a generator comes at least once."""
+    """Yields lists of commands whose keys share one slot. Each command that has a generator occurs at least once."""
     dice = random.Random(seed)
     yield [tagged(command) for command in examples()]
     with_own_keys = {name for generators, _ in commands.TYPES for name in generators}
@@ -88,7 +88,7 @@ CALL = b"return redis.pcall(unpack(ARGV))"
 
 
 class Forms:
-    """Each method sends a command in one way, if it can take that way, and returns its reply."""
+    """Each method sends a command in one form, such as in a script, if the command allows it, and returns the reply."""
 
     def __init__(self, connection):
         self.connection = connection
@@ -145,7 +145,7 @@ def replies_to(batch, forms, form, has_shards):
 
 
 def as_lua_sees(reply):
-    """Lua keeps integers in doubles, and has only one kind of null."""
+    """Converts the integers in a reply to floats. Lua keeps integers in doubles, and has only one kind of null."""
     if isinstance(reply, list):
         return [as_lua_sees(item) for item in reply]
     return float(reply) if isinstance(reply, int) else reply
@@ -153,7 +153,7 @@ def as_lua_sees(reply):
 
 def agree(command, form, expected, found):
     if expected.startswith(b"-CROSSSLOT "):
-        return found.startswith(b"-CROSSSLOT ")  # the advice behind it depends on the path
+        return found.startswith(b"-CROSSSLOT ")  # the rest of the message depends on the execution path
     if expected.startswith(MALFORMED):
         return found.startswith(b"-ERR ")
     if name_of(command) in VARYING and not expected.startswith(b"-"):

@@ -1,4 +1,4 @@
-"""A request gets one reply on all paths: as a read, by the log, in a transaction or script, forwarded, by a lease."""
+"""A request gets the same reply on every path: plain read, lease read, Raft log, transaction, script or forwarding."""
 
 from collections import Counter
 
@@ -36,7 +36,7 @@ def test_AllCommands_GetTheRepliesOfTheLeaderOnEachPath(holdfast, cleanup, optio
         return paths.Forms(connection)
 
     def differences(forms):
-        # Lua changes the types of RESP3, as in Redis.
+        # Scripts are compared only in RESP2, because Lua changes the reply types of RESP3, as in Redis.
         for form in (form for form in forms if protocol == 2 or form not in paths.SCRIPT_FORMS):
             for batch, replies in zip(batches, expected):
                 own = paths.replies_to(batch, entry, form, shape.has_shards)

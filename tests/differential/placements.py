@@ -41,7 +41,10 @@ class OneSlot(Anywhere):
         return [tagged(args) for args in batch if args[0].lower() != b"select"]
 
     def is_rightly_refused(self, args, reply, redis):
-        """A damaged command may have any word in the place of a key, so Redis is asked which words are keys."""
+        """Tells whether sharding justifies the error `reply`.
+
+        A corrupted command may have any word in the place of a key, so Redis is asked which words are keys.
+        """
         if not reply.startswith((b"-CROSSSLOT ", b"-ERR on several shards, ")):
             return False
         if b"between database 0 and another one" in reply:

@@ -8,7 +8,7 @@ from harness.wire import Connection, parse
 
 # Debian 12 has Redis 7.0, and Debian 13 has 8.0. Both are only asked for the commands of 7.0.
 OLD, REDIS, VALKEY = "Debian's Redis", "Redis 8", "Valkey 9"
-# In Redis 7.0, SORT fails if an earlier command got a number out of range, unless a command like this one follows it.
+# Works around a bug of Redis 7.0: SORT fails after a command with an out-of-range number, unless this is sent between.
 BEFORE_SORT = [b"GEORADIUS_RO", b"none", b"0", b"0", b"1", b"m"]
 
 
@@ -24,7 +24,7 @@ def is_right(args, replies, holdfast, with_old):
     """Whether Holdfast's reply is right. `replies` has those of the other servers, by their names.
 
     `with_old` lists the intended differences from the server OLD.
-    Where Redis 8 and Valkey 9 agree, they are right. Otherwise any server is.
+    If Redis 8 and Valkey 9 agree, Holdfast must match them. Otherwise it may match any server.
     """
     newer = [reply for name, reply in replies.items() if name != OLD]
     if any(differences.is_meant(args, reply, holdfast) for reply in newer):
@@ -32,13 +32,13 @@ def is_right(args, replies, holdfast, with_old):
     if len(newer) == 2 and newer[0] == newer[1]:
         return False
     if OLD not in replies:
-        # Errors of the newest commands have no common texts.
+        # The servers word the errors of the newest commands differently, so any ERR is accepted.
         return holdfast.startswith(b"-ERR ") and any(reply.startswith(b"-ERR ") for reply in newer)
     return differences.is_meant(args, replies[OLD], holdfast, with_old)
 
 
 class Panel:
-    """Holdfast and the servers that judge its replies."""
+    """Holdfast and the reference servers with which its replies are compared."""
 
     def __init__(self, references, holdfast, placement, await_move):
         self.references = references
@@ -53,7 +53,7 @@ class Panel:
         self.with_old = differences.WITH_OLD_REDIS if self.has_7_0 else differences.WITH_REDIS_8_0
 
     def only(self, names):
-        """Returns a panel of those of the named servers that run."""
+        """Returns a Panel with only the reference servers in `names`, as far as they are running."""
         some = {name: server for name, server in self.references.items() if name in names}
         return Panel(some, self.holdfast, self.placement, self.await_move)
 
@@ -68,9 +68,9 @@ class Panel:
     def first_difference(self, batch):
         """Returns the position of the first wrong reply and all replies to that command, or None.
 
-        Servers that disagree about a write have different data afterwards. The rest of the batch is not
-        compared then, and has_same_data is false until the next reset. The other servers do not get a
-        command that shards must refuse, so later replies show whether it has changed nothing.
+        If the servers disagree about a write, their data diverges. The rest of the batch is then skipped, and
+        has_same_data is false until the next reset. A command that Holdfast must reject because of sharding is not sent
+        to the reference servers, so later replies reveal it if the command had an effect.
         """
         redis = self.servers[0]
         executed = [(at, args, reply) for at, (args, reply) in enumerate(zip(batch, self.holdfast.ask_all(batch)))

@@ -56,7 +56,7 @@ def test_NewerCommands_RepliesAreThoseOfRedis8(shape, panel, protocol, options):
 
 def test_InfoHelloAndRole_HaveTheFieldsOfRedis(panel):
     for name, server in panel.references.items():
-        found = set(info.differences((server, panel.holdfast))) - {"INFO lacks db0"}  # the next test checks that
+        found = set(info.differences((server, panel.holdfast))) - {"INFO lacks db0"}  # the next test covers db0
         assert not found, f"beside {name}: {found}"
 
 
@@ -80,7 +80,7 @@ def test_NewerServersAgree_HoldfastRepliesAlike(panel):
 
 
 def test_ServerDescribesItself_TypesAreThoseOfRedis(panel, protocol):
-    """A difference from a newer server counts only if both of them agree."""
+    """A difference from Redis 8 or Valkey 9 counts only if these two servers agree with each other."""
     found = {name: shapes.compare((server, panel.holdfast), protocol) for name, server in panel.references.items()}
     lines = found[OLD] + [line for line in found.get(REDIS, []) if line in found.get(VALKEY, [])]
     assert not lines, "\n".join(lines)

@@ -11,7 +11,7 @@ from harness.marks import shapeless
 
 pytestmark = shapeless("it brings a cluster into several states")
 
-# Monitors conclude the state from these fields, so Holdfast must not have them in other states.
+# Monitoring tools infer a server's state from the presence of these fields, so they must appear only in that state.
 OF_A_STATE = ["loading_*", "master_sync_*", "master_link_*", "slave[0-9]*"]
 
 
@@ -22,7 +22,7 @@ def fields_in(text):
 
 
 def kind_of(value):
-    """Returns None for a text, also for a long id that has only digits."""
+    """Returns int or float for a number, and None for text. A long id that has only digits counts as text."""
     if re.fullmatch(r"0|-?[1-9]\d{0,15}", value):
         return int
     return float if re.fullmatch(r"-?\d+\.\d+%?", value) else None
@@ -113,7 +113,7 @@ def test_FieldsExpireAndScriptsAreEvicted_EachNodeCountsThem(holdfast):
 
     with Cluster(holdfast, 2) as cluster:
         leader, follower = cluster.leader_first()
-        follower.connect().must("SET", "k", "v")  # a node counts only once its session is open
+        follower.connect().must("SET", "k", "v")  # a node updates these counters only once its own session is open
         client = leader.connect()
         for key, fields in (("partly", ["a", "b"]), ("wholly", ["a", "b", "c"])):
             client.must("HSET", key, "a", 1, "b", 2, "c", 3)
@@ -139,8 +139,8 @@ def test_ScriptRuns_CountsAsTimeOfTheEventLoop(holdfast):
 
 
 def test_NodeJoins_IsLikeAReplicaThatSyncsAndLoads(holdfast, start_redis):
-    """A node that joins is in both states at once."""
-    key_us = 100_000  # so 600 keys take a minute
+    """A joining node must look like a Redis replica that is both syncing and loading."""
+    key_us = 100_000  # Redis's delay per key, so that 600 keys take a minute
     texts = []
     for state, slow_primary, slow_replica in (("master_sync_in_progress", key_us, 0), ("loading", 0, key_us)):
         primary = start_redis("--rdb-key-save-delay", slow_primary, "--appendonly", "no")

@@ -13,10 +13,10 @@ from pathlib import Path
 def is_left_out(test):
     params = test.callspec.params if hasattr(test, "callspec") else {}
     if test.path == Path(__file__).with_name("examples_test.py") and not isinstance(params["page"], Path):
-        return True  # pytest makes such a test if none of the named pages is of its kind
+        return True  # pytest creates a placeholder test if none of the chosen pages is a parameter of the function
     return any(params.get("shape_name") in mark.args for mark in test.iter_markers("not_in"))
 
 
 def pytest_collection_modifyitems(items):
-    """The harness leaves out the shapes that a function's mark names, but here each page has a mark of its own."""
+    """Applies the `not_in` marks of individual pages. The harness handles only marks on whole test functions."""
     items[:] = [test for test in items if not is_left_out(test)]

@@ -12,7 +12,7 @@ from docs.shell import FAILED, Shell, ports_of_the_pages
 from harness import ROOT, STEADY
 from harness.marks import WITH_SHARDS, not_in, shapeless
 
-# Programs write these pages, and the only commands in them are benchmarks.
+# These pages are not tested: they are generated, and their only commands are benchmarks.
 GENERATED = ("benchmarks.md", "commands.md", "settings.md")
 LOG_LINES = 15
 
@@ -69,14 +69,14 @@ def problems_of(shell, block, shape_name=None):
     try:
         printed = shell.paste(lines)
     except OSError as error:
-        report(shell, [f"{block.place}: {error}"])  # the shell takes no further block
+        report(shell, [f"{block.place}: {error}"])  # fail now, because the shell can't run another block
     found = "\n".join(printed) if any(line.startswith(FAILED) for line in printed) else difference(block, printed)
     print(f"{time.monotonic() - begin:.1f} s", *printed[-LOG_LINES:], sep="\n    ")
     return [f"{block.place}:\n{found}"] if found else []
 
 
 def prepare(shell, line):
-    """Runs a command of the test itself, which must print nothing."""
+    """Runs a setup command that is not from the page. Any output fails the test."""
     report(shell, shell.paste([line]))
 
 

@@ -1,11 +1,11 @@
-"""Runs a shape in place of the README's `scripts/local`, in the network and the folder of a page.
+"""Starts a topology of harness/shapes.py in place of `scripts/local`, in the network and directory of a page's test.
 
 usage: python3 -m docs.stage SHAPE
 
 With shards, the ports of the quick start lead to the three nodes of shard 2, and the keys are at shard 3. Shard 1 has
 the port 7010.
 
-The program reads the lines `move` and `rest`. It repeats each one when all slots have moved, or have come to rest.
+The program reads lines from stdin. It echoes `move` once all slots have moved, and `rest` once they have stopped.
 """
 
 import contextlib
@@ -15,7 +15,7 @@ from pathlib import Path
 from harness import Program, Shape
 
 FOLDER = Path("holdfast-data")
-PORTS = {"peer": 7100, "sentinel": 7200, "replica": 7300, "http": 7400}  # each node adds its id
+PORTS = {"peer": 7100, "sentinel": 7200, "replica": 7300, "http": 7400}  # base ports, to which each node adds its id
 
 
 def arrange_like_the_quick_start(cluster):

@@ -1,4 +1,4 @@
-"""The C++ Clerk, and clients that append numbers in the background."""
+"""A wrapper for Clerk, the exactly-once C++ client, and clients that append numbers in the background."""
 
 import contextlib
 import functools
@@ -12,7 +12,10 @@ PIPELINE_DEPTH = 8
 
 
 class Clerk(Process):
-    """Runs clerk_driver.cpp, which lists the calls. `store` is a Shape or a Cluster; `nodes` replace its endpoints."""
+    """Drives the C++ client through clerk_driver.cpp, which documents the available calls.
+
+    It connects to `nodes` if any are given, and otherwise to `store`, which is a Shape or a Cluster.
+    """
 
     def __init__(self, store, *nodes):
         driver = built_beside(store.tool, "tests/clerk_driver")
@@ -25,7 +28,7 @@ class Clerk(Process):
             self.kill()
 
     def do(self, *words):
-        """Returns a text, None or an Error."""
+        """Makes one call, and returns its result as a string, None or an Error."""
         print(*words, file=self.popen.stdin, flush=True)
         line = self.popen.stdout.readline()
         assert line, f"{self} has ended: {self.log()}"
@@ -40,19 +43,19 @@ class Clerk(Process):
 class Appends(contextlib.ExitStack):
     """Clients that append "0;", "1;" and so on to keys of their own, during a `with` block.
 
-    At its end, each key must have exactly the appends that were acknowledged, once and in order.
+    When the block ends, each key must have exactly the appends that were acknowledged, once and in order.
     """
 
     def __init__(self, store, keys):
         super().__init__()
         self._store = store
-        self.times = []  # of all acknowledgements
+        self.times = []  # the time of each acknowledgement
         self._counts = dict.fromkeys(keys, 0)
         self._has_failed = False
         self.push(self._check)
 
     def go_on(self, count):
-        """Waits for so many further acknowledgements."""
+        """Waits for `count` more acknowledged appends."""
         wanted = len(self.times) + count
         wait_until("more appends", lambda: self._has_failed or len(self.times) >= wanted)
         assert not self._has_failed, "a client has failed"

@@ -10,7 +10,7 @@ from failover.steps import restart
 from harness import Cluster
 from harness.marks import not_in, shapeless, started_with
 
-# scripts/soak sets this variable. It measures the pauses, so its nodes have the default timeouts.
+# scripts/soak sets this variable. That script measures failover times, so the nodes then use the default timeouts.
 IS_SOAK = "HOLDFAST_KILLS" in os.environ
 KILLS = int(os.environ.get("HOLDFAST_KILLS", 5))
 CLERKS = 4
@@ -44,7 +44,7 @@ class AgainAndAgain:
         await_equal_replicas(shape)
 
 
-@started_with(steady=False)  # after such a restart, the election waits for a timeout
+@started_with(steady=False)  # use short timeouts, because after a full restart the first election waits for one
 def test_AllNodesAreKilledAtOnce_AllAcknowledgedWritesAreKept(shape):
     with Appenders(shape) as appenders:
         for _ in range(3):
@@ -64,7 +64,7 @@ def test_OnlyNodeIsKilled_ItHasTheAcknowledgedWrite(shape):
 
 @shapeless("it needs five nodes")
 def test_DeadNodeIsReplacedWhileAnotherIsDown_OneStepSuffices(holdfast, cleanup):
-    """The three nodes that remain are just a majority."""
+    """The three remaining nodes are the smallest possible majority."""
     cluster = cleanup.enter_context(Cluster(holdfast, 5))
     leader, dead, down, third, _ = cluster.leader_first()
     with Appenders(cluster, leader, third, count=2):

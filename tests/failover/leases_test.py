@@ -1,6 +1,6 @@
 """With --read-mode=lease, the leader's process is suspended and resumed.
 
-The pauses affect only how likely a test finds a bug, not whether it passes without one.
+The sleeps only make it more likely that a bug shows. Correct code passes with any timing.
 """
 
 import time
@@ -31,7 +31,7 @@ def suspend_with_answers_waiting(cluster, leader):
 
 
 def cut_off(cluster, old):
-    """Makes the others drop all messages to and from this node. It still receives those that were sent before."""
+    """Makes the other nodes drop all messages to and from `old`. Messages already sent to `old` still arrive."""
     for node in others(cluster, old):
         assert node.ask("RAFT", "CUT", old.id) == "OK"
 
@@ -76,7 +76,7 @@ def test_LeaderIsSuspendedForLessThanItsLease_AnswersNoStaleRead(shape):
         time.sleep(pause_ms / 1000)
         old.resume()
         assert writer.read() == "OK"
-        late = old.connect()  # a node that is cut off for long closes the connections that are idle
+        late = old.connect()  # a new connection, because a node closes idle ones during a long partition
         late.send("GET", "k")
         heal_when_deposed(cluster, old)
         assert early.read() in (before, newer), "it was sent before the write was acknowledged"

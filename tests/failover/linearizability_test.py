@@ -1,4 +1,4 @@
-"""`holdfast-lab check` judges what Clerks have seen of real servers."""
+"""Records client histories on real servers, and checks them for linearizability with `holdfast-lab check`."""
 
 import contextlib
 import functools

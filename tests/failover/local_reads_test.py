@@ -25,7 +25,7 @@ def local_reads(node):
 
 
 def reads_locally(node, *words):
-    """A loaded machine may cost a node its lease for a while."""
+    """Tells whether the node answers this read under its own lease, which it may briefly lose on a busy machine."""
     before = local_reads(node)
     return not isinstance(node.ask(*words), Error) and local_reads(node) > before
 
@@ -116,7 +116,7 @@ def test_HolderKeepsStalling_LogGaugeAndDoctorShowTheLostLease(holdfast):
 
 
 def record(history, node, client, numbers, connections):
-    """Only the first clients write. After an error, the outcome of a write is unknown."""
+    """Makes one call and adds it to `history`. Only clients up to 3 write. A failed write has an unknown outcome."""
     number = next(numbers)
     writes = client <= 3 and number % 2 == 0
     call = {"op": "put" if writes else "get", "key": f"k{number % 3}"}

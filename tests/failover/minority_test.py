@@ -10,7 +10,10 @@ pytestmark = at_the_keys
 
 
 def shorten_request_timeout(shape):
-    """An election may now take longer than a request. So requests that must succeed go through a Clerk."""
+    """Restarts the cluster with a request timeout of one second.
+
+    An election may take longer than that, so requests that must succeed have to use a Clerk, which retries.
+    """
     shape.cluster.kill()
     for node in shape.cluster:
         node.options.append("--request-timeout=1s")

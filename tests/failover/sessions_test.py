@@ -29,7 +29,7 @@ def test_LeaderDiesAtAnyMomentOfARequest_TheRepetitionCountsOnce(shape):
         leader, follower, _ = shape.cluster.leader_first()
         once = ("ONCE", open_session(shape), 1, "INCR", "counter")
         leader.connect().send(*once)
-        time.sleep((count - 1) * 150e-6)  # varies the moment; the test passes with any
+        time.sleep((count - 1) * 150e-6)  # varies the timing of the kill; the test must pass with any delay
         leader.kill()
         assert [follower.ask(*once), follower.ask(*once)] == [count, count]
         restart(shape)

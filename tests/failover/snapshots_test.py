@@ -1,4 +1,4 @@
-"""A node is killed while it writes a snapshot, or has no room for one that it receives.
+"""A node is killed while it writes a snapshot, or has no disk space for a snapshot that it receives.
 
 The C++ tests CompactionCrash and SnapshotCrash cover a crash after each single step, on a virtual disk.
 """
@@ -16,7 +16,7 @@ pytestmark = started_with("--snapshot-log-bytes=1mb", "--segment-bytes=1mb")
 VALUE_BYTES = 400_000
 KEYS = 15  # 6 MB of data
 FILE_BYTES_MAX = 3 << 20  # less than a snapshot of the data takes
-TAIL_BYTES = 16 << 20  # the log that a node always keeps
+TAIL_BYTES = 16 << 20  # the amount of log that a node retains after a snapshot
 KILLS = 20
 
 
@@ -38,10 +38,10 @@ def test_NodeIsKilledWhileItMakesASnapshot_AcknowledgedWritesAreKept(shape):
         raise AssertionError("no snapshot was made")
 
     kills = unfinished = 0
-    while kills < KILLS or not unfinished:  # it is a matter of chance whether a kill comes in the middle
+    while kills < KILLS or not unfinished:  # go on until at least one kill has interrupted a snapshot
         assert kills < 10 * KILLS, "no kill came in the middle"
         overwrite_until_a_snapshot_is_made(shape.connect())
-        time.sleep(kills % KILLS / 1000)  # varies the moment
+        time.sleep(kills % KILLS / 1000)  # varies the timing of the kill
         node.kill()
         kills += 1
         unfinished += files(node, ".tmp")
@@ -54,7 +54,7 @@ def test_NodeIsKilledWhileItMakesASnapshot_AcknowledgedWritesAreKept(shape):
 
 
 def log_bytes_after_a_snapshot(leader):
-    """Writes more than the log should keep, with values that can't be compressed."""
+    """Writes more incompressible data than the log should retain, takes a snapshot, and returns the log's size."""
     client = leader.connect()
     for number in range(4 * KEYS):
         client.must("SET", f"k{number % KEYS}", random.randbytes(VALUE_BYTES))
@@ -71,7 +71,7 @@ def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
         return leader.log().count(f"node {small.id} did not get the snapshot")
 
     def drops_its_log_between_two_attempts():
-        """The leader rightly keeps its log during an attempt. The pauses double, so one of them is long enough."""
+        """The leader keeps its log during a transfer. The retry delay doubles, so some pause will be long enough."""
         before = failures()
         return log_bytes_after_a_snapshot(leader) < TAIL_BYTES + 2 * VALUE_BYTES and failures() == before
 
@@ -84,7 +84,7 @@ def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
     wait_until("the follower says so", lambda: small.status().get("snapshot_trouble"))
     wait_until("the leader says so", lambda: f"node {small.id}" in leader.status()["snapshot_trouble"] and failures())
     small.await_log("a snapshot could not be received")
-    # Kills: keeping the log for a follower that can't take the snapshot. It would have more than 22 MB.
+    # The leader must not retain its log, of over 22 MB, for a follower that can't store the snapshot.
     wait_until("the leader drops its log", drops_its_log_between_two_attempts)
     assert small.is_running()
 

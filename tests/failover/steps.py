@@ -6,7 +6,7 @@ from harness import Program
 from harness.marks import not_in
 
 at_the_keys = not_in("single", "moving", reason="it needs several nodes that have the keys all the time")
-# The election timeouts are short, but no request fails because an election is slow.
+# For tests with short election timeouts: the long request timeout keeps a slow election from failing requests.
 PATIENT_REQUESTS = "--request-timeout=1m"
 
 

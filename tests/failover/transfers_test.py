@@ -1,4 +1,4 @@
-"""The leadership is transferred under clients that never send a request again."""
+"""Leadership transfers while clients write that never retry a request."""
 
 from admin.chores import await_equal_replicas, needs_others
 from failover.clients import Pipeliners
@@ -34,12 +34,12 @@ def test_TargetCannotLead_TheTransferIsRefusedAndTheLeaderStays(shape):
         assert leader.ask("RAFT", "TRANSFER", leader.id) == f"ERR node {leader.id} leads already"
         assert leader.ask("RAFT", "TRANSFER", learner.id) == f"ERR node {learner.id} is a learner, which can't lead"
         assert silent.ask("RAFT", "TRANSFER", follower.id).startswith("ERR this node is not the leader")
-        # The leader notices after an election timeout that the follower is silent. It may accept a transfer before,
-        # and gives that up after another election timeout.
+        # The leader needs an election timeout to notice that the follower is silent. Until then it may accept a
+        # transfer, which it abandons after another election timeout.
         silent.suspend()
         refusal = f"ERR node {silent.id} does not answer"
         wait_until("a refusal", lambda: leader.ask("RAFT", "TRANSFER", silent.id) == refusal)
         clients.go_on(100)
         assert leader.status()["role"] == "leader"
-        silent.resume()  # it may still find a transfer that the leader has given up, and win
+        silent.resume()  # the node may still receive an abandoned transfer request, and become leader
     await_equal_replicas(shape)

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-RUNNABLE_FOR_EACH_CORE = 2  # scripts/test has one of them in the background, at the lowest priority
+RUNNABLE_FOR_EACH_CORE = 2  # includes one thread per core that scripts/test runs at the lowest priority
 SAMPLES = 5
 SAMPLE_PAUSE_S = 0.01
 
@@ -26,7 +26,7 @@ def has_room() -> bool:
 
 @contextlib.contextmanager
 def admitted(folder: Path) -> Iterator[None]:
-    """All processes that run tests share the folder. Each has a file there during a test."""
+    """Waits until another test may start. Each worker keeps a file in the shared `folder` while it runs a test."""
     own = folder / f"running-{os.getpid()}"
     with open(folder / "admission", "w") as queue:
         fcntl.flock(queue, fcntl.LOCK_EX)

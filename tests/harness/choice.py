@@ -1,4 +1,4 @@
-"""Decides which of the collected tests run, and in which shapes."""
+"""Decides which of the collected tests run, and in which shapes (the server topologies of shapes.py)."""
 
 import random
 from collections import defaultdict
@@ -6,7 +6,7 @@ from typing import Any
 
 from .shapes import NAMES
 
-# A test that runs in only one shape gets each with this probability, among those in which it has a meaning.
+# The relative weights with which in_one_shape() picks one of the shapes that a test supports.
 SHARES = {"single": 25, "follower": 30, "sharded": 45}
 
 
@@ -15,14 +15,14 @@ def shape_of(test: Any) -> str | None:
 
 
 def in_shapes(tests: list[Any], shapes: tuple[str, ...]) -> list[Any]:
-    """Tests without a shape are left out, unless all shapes are chosen."""
+    """Returns the tests that use one of `shapes`. Tests without a shape are kept only if all shapes are chosen."""
     return [test for test in tests if shapes == NAMES or shape_of(test) in shapes]
 
 
 def in_one_shape(tests: list[Any]) -> list[Any]:
-    """The shape follows from the test's name alone, so each run has the same one.
+    """Keeps one shape of each test. The choice is seeded with the test's name, so it is the same in every run.
 
-    Each run of `moving` has other moves, so a test gets that shape only if the command line leaves it no other.
+    The shape `moving` is not reproducible, so it is chosen only if the command line excludes all other shapes.
     """
     variants = defaultdict(list)
     for test in tests:

@@ -1,4 +1,4 @@
-"""One connection of redis-py that hides nothing: it never retries, and translates no reply."""
+"""A thin wrapper around one redis-py connection. It never retries, and does not convert replies."""
 
 import contextlib
 from collections.abc import Iterable, Iterator, Sequence
@@ -9,12 +9,12 @@ import redis
 from .ports import HOST
 from .waiting import PATIENCE_S
 
-# A sequence of words, or a text whose words have no blanks.
+# A sequence of arguments, or a string that is split at whitespace.
 Command = str | Sequence[object]
 
 
 class Error(str):
-    """An error reply, with its code."""
+    """The text of an error reply, including its prefix, such as ERR."""
 
 
 class _Parser(redis.connection.DefaultParser):  # type: ignore
@@ -27,7 +27,7 @@ _packer = redis.Connection()
 
 
 def encode(*words: object) -> bytes:
-    """Returns a request as bytes, for a file of commands or a prepared load."""
+    """Encodes one request in RESP, for example to write it to a file of commands."""
     return b"".join(_packer.pack_command(
         *(word if isinstance(word, bytes) else str(word).encode(errors="surrogateescape") for word in words)))
 
@@ -39,7 +39,7 @@ class Client:
                  password: str | None = None, binary: bool = False, timeout: float = PATIENCE_S, ssl: bool = False,
                  **options: Any) -> None:
         if redis.VERSION[0] >= 5:
-            options.update(lib_name=None, lib_version=None)  # otherwise it sends CLIENT SETINFO
+            options.update(lib_name=None, lib_version=None)  # keeps redis-py from sending CLIENT SETINFO
         self._connection = (redis.SSLConnection if ssl else redis.Connection)(
             host=host, port=port, socket_timeout=timeout, parser_class=_Parser, decode_responses=not binary,
             encoding_errors="surrogateescape", **options)
@@ -109,7 +109,7 @@ class Client:
 
     @contextlib.contextmanager
     def _connected(self) -> Iterator[Any]:
-        if self._is_closed:  # redis-py would connect again
+        if self._is_closed:  # without this check, redis-py would silently reconnect
             raise ConnectionError("the connection is closed")
         try:
             yield self._connection

@@ -16,7 +16,7 @@ STEADY = ("--election-timeout-min=5s", "--election-timeout-max=7500ms", "--reque
 
 
 class Servers(contextlib.ExitStack):
-    """Nodes that `with` starts, and that its end kills and removes."""
+    """Base class for a set of nodes. Entering `with` starts them, and leaving it kills them and deletes their data."""
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as unless_started:
@@ -35,7 +35,7 @@ class Cluster(Servers):
     def __init__(self, program: Program, size: int = 3, options: Iterable[str] = (), *, listeners: Iterable[str] = (),
                  password: str | None = None, certs: Path | None = None, parent: Path | str | None = None,
                  steady: bool = True) -> None:
-        """`certs` is a folder of `holdfast certs`, which turns on TLS. The data goes below `parent`.
+        """`certs` turns on TLS, and is a directory made by `holdfast certs`. The data is stored under `parent`.
 
         Without `steady`, the nodes have the default timeouts, so an election may begin at any time.
         """
@@ -49,7 +49,7 @@ class Cluster(Servers):
         self.nodes: dict[int, Node] = {}
         for id in range(1, size + 1):
             self._new_node(id)
-        # With --id, a single node would wait two seconds for members that it may once have had.
+        # A single node gets no --id, because with that flag it would wait two seconds for possible former peers.
         members = "--cluster=" + ",".join(f"{node.id}={node.peer_address}" for node in self)
         for node in self:
             node.options.insert(0, members if size > 1 else "--id=")
@@ -69,7 +69,7 @@ class Cluster(Servers):
 
     @property
     def tool(self) -> Program:
-        """The program with the endpoints of all nodes, and their login."""
+        """The `holdfast` program, configured with the endpoints of all nodes and the credentials for them."""
         return self.tool_at(*self)
 
     def tool_at(self, *nodes: Node) -> Program:
@@ -94,7 +94,7 @@ class Cluster(Servers):
             node.kill()
 
     def add(self, *options: str) -> Node:
-        """Returns a further node, which joins the others when it is started."""
+        """Creates a new node without starting it. The node joins the cluster when it is started."""
         return self._new_node(max(self.nodes) + 1, f"--join={self.endpoints}", *options)
 
     def forget(self, node: Node) -> None:
@@ -119,7 +119,7 @@ class Cluster(Servers):
         return self.leader_first()[1:]
 
     def leader_first(self) -> list[Node]:
-        """Returns the running nodes."""
+        """Returns the running nodes, with the leader first."""
         leader = self.leader()
         return sorted(self.running(), key=lambda node: node is not leader)
 

@@ -11,7 +11,10 @@ found: list[str] = []
 
 
 def look_for(program: object, code: int | None, output: str, is_expected: bool = True) -> None:
-    """`code` is None while the program runs. `is_expected` tells whether the test knows that it has ended."""
+    """Adds a report to `found` if the program has logged a bug, crashed, or exited unexpectedly.
+
+    `code` is the exit code, or None while the program runs. `is_expected` tells whether the test allows an exit.
+    """
     if sign := SIGNS.search(output):
         begin = output.rfind("\n", 0, sign.start()) + 1
         found.append(f"{program} has reported a bug:\n{output[begin:begin + REPORT_CHARACTERS]}")

@@ -10,23 +10,23 @@ __all__ = ["PLAIN", "WITH_SHARDS", "fails_in", "not_in", "shapeless", "started_w
 
 
 def started_with(*options: str, **setup: Any) -> Any:
-    """Gives the fixture `shape` these arguments of Shape. They add to those of the class and the file."""
+    """Sets arguments for the Shape that the fixture `shape` creates. Marks on test, class and file are combined."""
     return pytest.mark.started_with(*options, **setup)
 
 
 def not_in(*shapes: str, reason: str) -> Any:
-    """The test has no meaning in these shapes."""
+    """Excludes the test from these shapes (server topologies), because it does not apply to them."""
     assert reason and set() < set(shapes) < set(NAMES), shapes
     return pytest.mark.not_in(*shapes)
 
 
 def fails_in(*shapes: str, reason: str) -> Any:
-    """A known defect makes the test fail in these shapes. If it passes there, that is a failure."""
+    """Marks the test as a strict xfail in these shapes, because of a known defect."""
     assert reason and set() < set(shapes) <= set(NAMES), shapes
     return pytest.mark.fails_in(*shapes, reason=reason)
 
 
 def shapeless(reason: str) -> Any:
-    """The test needs no server, or an arrangement of its own."""
+    """Marks a test that does not use the fixture `shape`, because it needs no server or starts its own."""
     assert reason
     return pytest.mark.shapeless(reason)

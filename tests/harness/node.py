@@ -12,16 +12,16 @@ from .server import Server
 
 
 class Node(Server):
-    """A test may change the attributes before each start."""
+    """A `holdfast server` process. A test may change the attributes before each start."""
 
     may_end = False
 
     def __init__(self, program: Program, data: Path, id: int = 1, options: Iterable[str] = (),
                  listeners: Iterable[str] = ()) -> None:
-        """`listeners` are further ports: http, sentinel, replica or shard."""
+        """`listeners` names the additional ports to open: http, sentinel, replica or shard."""
         super().__init__()
         self.program = program
-        self.wrapper: list[object] = []  # the words before the program, such as those of `prlimit`
+        self.wrapper: list[object] = []  # a command prefix to run the server under, such as `prlimit` with options
         self.data = data
         self.id = id
         self.options = list(options)
@@ -35,7 +35,11 @@ class Node(Server):
         return f"{HOST}:{self.ports['peer']}"
 
     def flags(self, *options: str) -> list[str]:
-        """An option is one word, `--name=value` or `--name`. It replaces an earlier one; `--name=` only removes it."""
+        """Returns the server's command-line flags, including `options`.
+
+        Each option is `--name=value` or `--name`, and overrides an earlier one of that name. `--name=` removes the
+        flag.
+        """
         listeners = (f"--{name}-listen={HOST}:{port}" for name, port in self.ports.items())
         words = (f"--id={self.id}", f"--data={self.data}", f"--listen={self.address}", *listeners, *self.options,
                  *options)
@@ -44,7 +48,7 @@ class Node(Server):
         return [word for name, word in by_name.items() if word != name + "="]
 
     def start(self, *options: str) -> None:
-        """Does not wait. The options hold only for this start."""
+        """Launches the server without waiting until it is ready. `options` apply only to this launch."""
         self.launch([*self.wrapper, self.program, "server", *self.flags(*options)], env=self.program.environment())
 
     def await_ready(self) -> None:
@@ -52,11 +56,11 @@ class Node(Server):
         self.await_answer("PING")
 
     def wipe(self) -> None:
-        """Kills the node, and gives it an empty disk."""
+        """Kills the node and deletes its data directory."""
         self.kill()
         shutil.rmtree(self.data)
 
     def status(self) -> dict[str, Any]:
-        """Returns the fields of RAFT STATUS, or none if the node does not answer."""
+        """Returns the fields of RAFT STATUS, or an empty dict if the node does not answer."""
         reply = self.ask("RAFT", "STATUS") if self.is_awake() else []
         return {} if isinstance(reply, Error) else dict(zip(reply[::2], reply[1::2]))

@@ -16,7 +16,7 @@ from .program import ROOT, Program
 from .shapes import NAMES, Shape
 
 LOG_LINES = 25
-PATIENCE_FACTOR = 5  # see src/base/patience.hpp
+PATIENCE_FACTOR = 5  # multiplies the fixed timeouts of servers and tools; see src/base/patience.hpp
 
 
 def read_shapes(text: str) -> tuple[str, ...]:
@@ -38,9 +38,10 @@ def pytest_configure(config: pytest.Config) -> None:
     for name in ("started_with", "not_in", "fails_in", "shapeless"):
         config.addinivalue_line("markers", f"{name}: see tests/harness/marks.py")
     config.addinivalue_line("markers", "long: starts early, so that it does not run alone at the end")
-    os.environ["HOLDFAST_TEST_PATIENCE"] = str(PATIENCE_FACTOR)  # for each Program, also in a test's own processes
-    logging.getLogger("redis.cluster").disabled = True  # it reports each redirect
-    # redis-py would read all of the system's authorities for each connection. The tests bring their own.
+    # Every Program inherits this variable, even a Program that is created in a subprocess of a test.
+    os.environ["HOLDFAST_TEST_PATIENCE"] = str(PATIENCE_FACTOR)
+    logging.getLogger("redis.cluster").disabled = True  # this logger would report every redirect
+    # Keep redis-py from loading the system's CA certificates for each connection. The tests use their own CA.
     setattr(ssl.SSLContext, "load_default_certs", lambda *_: None)
 
 
@@ -49,7 +50,7 @@ def pytest_report_header(config: pytest.Config) -> str:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Each worker takes seconds to collect all tests, which is much for the light ones."""
+    """With --weight=light, skips files that have only heavy tests, because collecting costs each worker seconds."""
     if config.option.weight == "light" and collection_path.name.endswith("_test.py"):
         return not weights.has_light_tests(str(collection_path.relative_to(config.rootpath))) or None
     return None
@@ -84,7 +85,8 @@ def pytest_runtest_setup(item: pytest.Function) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport() -> Generator[None, Any, None]:
     report = (yield).get_result()
-    if report.when == "setup" and hasattr(report, "wasxfail"):  # no known defect keeps a shape from starting
+    # An xfail mark does not excuse a failed setup, because no known defect keeps the servers from starting.
+    if report.when == "setup" and hasattr(report, "wasxfail"):
         del report.wasxfail
         report.outcome = "failed"
     if report.failed:
@@ -94,14 +96,14 @@ def pytest_runtest_makereport() -> Generator[None, Any, None]:
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_logreport(report: pytest.TestReport) -> None:
-    """Names a failure at once, because its whole report comes only at the end of a long run."""
+    """Prints each failure immediately, because pytest's full report comes only at the end of a long run."""
     if report.failed:
         reason = getattr(report.longrepr, "reprcrash", None) or report.longrepr
         print(f"\nfailed: {report.nodeid}: {reason!s:.300}", flush=True)
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
-    """Prints the last line. An expected failure has proven nothing, so it counts as skipped."""
+    """Prints the summary line. An expected failure has proven nothing, so it counts as skipped."""
     stats = getattr(config.pluginmanager.get_plugin("terminalreporter"), "stats", None)
     if stats is None or hasattr(config, "workerinput") or config.option.collectonly:
         return
@@ -117,7 +119,7 @@ def holdfast(pytestconfig: pytest.Config) -> Program:
 
 @pytest.fixture(autouse=True)
 def supervised(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Waits for room on the machine before a test. Afterwards, it notes the test's cost, and fails it for a crash."""
+    """Delays a test while the machine is overloaded, records its CPU time, and fails it if a process has crashed."""
     shared = tmp_path_factory.getbasetemp()
     with admission.admitted(shared.parent if hasattr(request.config, "workerinput") else shared):
         cpu_s = sum(os.times()[:4])
@@ -132,7 +134,7 @@ def supervised(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPath
 
 @pytest.fixture
 def cleanup() -> Iterator[contextlib.ExitStack]:
-    """Ends with the test."""
+    """An ExitStack that is closed when the test ends."""
     with contextlib.ExitStack() as stack:
         yield stack
 
@@ -140,7 +142,7 @@ def cleanup() -> Iterator[contextlib.ExitStack]:
 @pytest.fixture
 def new_shape(request: pytest.FixtureRequest, shape_name: str, holdfast: Program,
               cleanup: contextlib.ExitStack) -> Callable[..., Shape]:
-    """Makes servers in the test's shape, with further arguments as for @started_with. The test calls start()."""
+    """Returns a factory for a Shape that is not yet started. The factory takes the same arguments as @started_with."""
     def make(*options: str, **setup: Any) -> Shape:
         for mark in request.node.iter_markers("started_with"):
             options, setup = (*mark.args, *options), {**mark.kwargs, **setup}

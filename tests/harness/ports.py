@@ -19,8 +19,8 @@ def _release_ports(kept: int = 0) -> None:
 def free_port() -> int:
     """Returns a port that stays reserved, also while its server is down.
 
-    It has a socket that is bound with SO_REUSEADDR and never listens. Linux then lets a server
-    listen on the port, but does not give it to a program that asks for any free one.
+    The port is held by a socket that is bound with SO_REUSEADDR and never listens. Linux still lets a server listen on
+    the port, but does not assign it to a program that binds to port 0.
     """
     holder = socket.socket()
     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

@@ -14,18 +14,19 @@ from typing import Any, Self
 from . import crashes
 from .waiting import PATIENCE_S, wait_until
 
-# The processes that were launched, in their order. The report of a failed test shows their logs.
+# An ordered set of the launched processes. The report of a failed test shows their logs.
 launched: "weakref.WeakKeyDictionary[Process, None]" = weakref.WeakKeyDictionary()
 
 
 class Process:
-    """The end of a `with` block kills it. Its log has what it prints, through all its launches."""
+    """A child process that is killed at the end of a `with` block. Its log collects the output of all launches."""
 
     popen: "subprocess.Popen[Any]"
-    may_end = True  # by itself, without a call of wait(), finish() or stop()
+    # If false, the test fails when the process exits without a call of wait(), finish() or stop().
+    may_end = True
 
     def __init__(self, words: Iterable[object] = (), **options: Any) -> None:
-        """Launches the program if there are words. The options are those of subprocess.Popen."""
+        """Launches the command line `words`, unless it is empty. `options` are passed to subprocess.Popen."""
         self._log = tempfile.TemporaryFile("a+b")
         self._is_checked = True
         weakref.finalize(self, self._log.close)
@@ -92,7 +93,7 @@ class Process:
         return self.wait()
 
     def suspend(self) -> None:
-        """Returns when all threads have stopped. They run on until one of them takes the signal."""
+        """Sends SIGSTOP, and waits until all threads have stopped, because the signal is delivered asynchronously."""
         self.popen.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, self.popen.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
@@ -100,7 +101,7 @@ class Process:
         self.popen.send_signal(signal.SIGCONT)
 
     def is_awake(self) -> bool:
-        """Tells whether it runs and is not suspended."""
+        """Tells whether the process is running and not suspended."""
         return self.is_running() and not os.waitid(os.P_PID, self.popen.pid,
                                                    os.WSTOPPED | os.WEXITED | os.WNOWAIT | os.WNOHANG)
 
@@ -120,7 +121,7 @@ class Process:
 
     def cpu_s(self) -> float:
         """Returns the processor time of all threads so far."""
-        return time.clock_gettime(~self.popen.pid << 3 | 2)  # the clock of clock_getcpuclockid(3)
+        return time.clock_gettime(~self.popen.pid << 3 | 2)  # the clock id that clock_getcpuclockid(3) would return
 
     def resident_bytes(self, peak: bool = False) -> int:
         status = Path(f"/proc/{self.popen.pid}/status").read_text()

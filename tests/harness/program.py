@@ -9,12 +9,12 @@ from . import crashes
 from .process import Process
 
 ROOT = Path(__file__).resolve().parents[2]
-# scripts/check-release sets the first of these variables, and plugin.py the second.
+# The only HOLDFAST_* variables that programs inherit. scripts/check-release sets the first, and plugin.py the second.
 INHERITED = ("HOLDFAST_IO_THREADS", "HOLDFAST_TEST_PATIENCE")
 
 
 class Program:
-    """A binary, with the variables that each of its runs gets. Those of the user's own Holdfast are left out."""
+    """A binary with its environment variables. The user's HOLDFAST_* variables are dropped, except for INHERITED."""
 
     def __init__(self, path: str | os.PathLike[str], **variables: object) -> None:
         self.path = Path(path).absolute()
@@ -26,7 +26,7 @@ class Program:
     __str__ = __fspath__
 
     def having(self, **variables: object) -> "Program":
-        """Returns the program with further variables. None removes one."""
+        """Returns a copy with additional environment variables. The value None unsets a variable."""
         return Program(self.path, **{**self.variables, **variables})
 
     def environment(self) -> dict[str, str]:
@@ -35,7 +35,7 @@ class Program:
         return {name: str(value) for name, value in {**inherited, **self.variables}.items() if value is not None}
 
     def run(self, *words: object, binary: bool = False, **options: Any) -> "subprocess.CompletedProcess[Any]":
-        """Input and output are text, or bytes with `binary`. The options are those of subprocess.run."""
+        """Runs a command to completion. I/O is text, or bytes with `binary`. `options` go to subprocess.run."""
         usual: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "timeout": 300}
         if options.get("input") is None:
             usual.update(stdin=subprocess.DEVNULL)

@@ -16,13 +16,13 @@ from .waiting import PATIENCE_S, wait_until
 
 
 class Server(Process):
-    """The end of a `with` block also closes the clients that it has made."""
+    """A process with a RESP port. Leaving a `with` block kills it, and closes the clients of connect() and redis()."""
 
     def __init__(self) -> None:
         super().__init__()
         self.host = HOST
         self.port = free_port()
-        self.login: dict[str, Any] = {}  # the options of redis-py that each client needs
+        self.login: dict[str, Any] = {}  # the password and TLS options that each redis-py client needs
         self._cleanup = contextlib.ExitStack()
 
     def __exit__(self, *_: object) -> None:
@@ -38,11 +38,11 @@ class Server(Process):
         return f"redis://{self.address}"
 
     def connect(self, **options: Any) -> Client:
-        """The options are those of Client, so `port` chooses another listener."""
+        """Opens a Client with these options. Pass `port` to connect to another listener of this server."""
         return self._cleanup.enter_context(Client(**self._reach(options)))
 
     def redis(self, **options: Any) -> Any:
-        """Returns the client of redis-py that an application uses. It decodes replies, and does not retry."""
+        """Returns an ordinary redis-py client, as applications use. It decodes replies, and does not retry."""
         usual = {"decode_responses": True, "socket_timeout": PATIENCE_S, "retry": Retry(NoBackoff(), 0)}
         client = redis.Redis(**self._reach(usual | options))
         self._cleanup.callback(client.connection_pool.disconnect)
@@ -86,6 +86,6 @@ class Redis(Server):
         return self
 
     def start(self) -> None:
-        """Returns when it has loaded its data."""
+        """Launches the server, and waits until it has loaded its data."""
         self.launch([self.program, *self.options])
         self.await_answer("PING", seconds=600)

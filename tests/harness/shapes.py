@@ -1,11 +1,11 @@
-"""The shapes in which a test runs. Each one starts a store, and says where the test connects and what it may break.
+"""A shape is a server topology in which a test runs. The test connects to `entry`, and injects faults into `cluster`.
 
 | shape    | servers                           | `entry`    | `cluster`, which has the keys of database 0 |
 |----------|-----------------------------------|------------|---------------------------------------------|
 | single   | one node                          | that node  | that node                                   |
 | follower | three nodes                       | a follower | all three                                   |
 | sharded  | shards with 1, 1 and 3 nodes      | shard 2    | shard 3                                     |
-| moving   | the same                          | shard 2    | shard 3, but all slots keep going round     |
+| moving   | the same                          | shard 2    | shard 3, but all slots migrate continuously |
 """
 
 import contextlib
@@ -28,17 +28,17 @@ OWNER = 3
 
 
 class Shape(Servers):
-    entry: Node  # where the test connects; known after the start
-    move_options: tuple[str, ...] = ("--allow-eviction",)  # of the moves that run beside the test
+    entry: Node  # the node to which the test connects; set by start()
+    move_options: tuple[str, ...] = ("--allow-eviction",)  # flags for the background runs of `holdfast shard move`
 
     def __init__(self, name: str, program: Program, options: Iterable[str] = (), *, sizes: Iterable[int] = (1, 1, 3),
                  **setup: Any) -> None:
-        """`sizes` counts the nodes of the three shards, if there are shards. `setup` has the arguments of Cluster."""
+        """`sizes` has the node count of each of the three shards, if there are shards. `setup` goes to Cluster."""
         super().__init__()
         assert name in NAMES, f"there is no shape '{name}'"
         self.name = name
         self.has_shards = name in WITH_SHARDS
-        # A request whose keys span slots needs this database. With shards, it is at shard 1.
+        # A database that is not split by slot, for cross-slot requests. With shards, this is database 1, on shard 1.
         self.whole_db = int(self.has_shards)
         if self.has_shards:
             self.store = Store(program, sizes, options, **setup)
@@ -58,7 +58,7 @@ class Shape(Servers):
 
     @property
     def tool(self) -> Program:
-        """The program with the endpoints of all nodes of the entry's cluster, the entry first."""
+        """The `holdfast` program, configured with the endpoints of `entry` and then of the rest of its cluster."""
         cluster = self.cluster_of(self.entry)
         return cluster.tool_at(*sorted(cluster, key=lambda node: node is not self.entry))
 
@@ -66,7 +66,7 @@ class Shape(Servers):
         return next(cluster for cluster in self.clusters if node in cluster)
 
     def start(self) -> None:
-        """A further call starts the nodes that were killed."""
+        """Starts all nodes. Calling this again restarts the nodes that were killed."""
         self._servers.start()
         if hasattr(self, "entry"):
             return
@@ -115,7 +115,7 @@ class Shape(Servers):
 
 
 class Mover(contextlib.ExitStack):
-    """Moves all slots from shard to shard until it is closed. It repeats a move that a fault of the test has ended."""
+    """Moves all slots from shard to shard until close(). A move that fails, as after an injected fault, is retried."""
 
     def __init__(self, store: Store, options: tuple[str, ...]) -> None:
         super().__init__()
@@ -129,7 +129,7 @@ class Mover(contextlib.ExitStack):
         self.callback(self._is_closing.set)
 
     def await_move(self) -> None:
-        wanted = self._moves + 2  # the move that is under way may be as good as done
+        wanted = self._moves + 2  # the move in progress may be nearly finished, so it does not count
         wait_until("a move of all slots", lambda: self._moves >= wanted)
 
     def _move(self) -> None:
@@ -141,5 +141,5 @@ class Mover(contextlib.ExitStack):
             self._moves += 1
             self._target = next(self._targets)
         else:
-            self._last_failure = command  # the report of a failed test shows the log of each process that exists
+            self._last_failure = command  # keeps the object alive, so that a test failure shows its log
             self._is_closing.wait(0.2)

@@ -13,7 +13,7 @@ def keys_at(cluster):
 
 
 class Collected:
-    """Stands for a test in one of its shapes."""
+    """A fake pytest item: one test, parametrized with one shape."""
 
     def __init__(self, name, shape):
         self.nodeid = f"{name}[{shape}]"
@@ -47,7 +47,7 @@ def test_Follower_DoesNotLead(shape):
 def test_MovesAreAwaited_OnlyInMovingAllShardsGiveTheSlotsAway(shape):
     for _ in shape.clusters:
         shape.await_move()
-    for cluster in shape.clusters[1:]:  # shard 1 gives them away at the start
+    for cluster in shape.clusters[1:]:  # skip shard 1, which always gives its slots away during setup
         assert any("have moved to shard" in node.log() for node in cluster) == (shape.name == "moving")
 
 

@@ -43,7 +43,7 @@ class Store(Servers):
         return self[1].tool
 
     def new_shard(self, number: int, size: int = 1, *options: str) -> Cluster:
-        """Returns a cluster with empty folders that is not started. It takes the place of an earlier `self[number]`."""
+        """Creates an empty cluster for this shard, without starting it. It replaces any earlier `self[number]`."""
         shard = Cluster(self.program, size, (f"--shard={number}", *self._options, *options), **self._setup)
         self.shards[number] = shard
         self.push(shard)

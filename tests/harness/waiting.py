@@ -1,4 +1,4 @@
-"""Waits for conditions, and works in the background."""
+"""Polls for conditions, and repeats a function in a background thread."""
 
 import contextlib
 import threading
@@ -8,11 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
 T = TypeVar("T")
-PATIENCE_S = 120  # only a failure takes so long, also on a busy machine
+PATIENCE_S = 120  # the default timeout; long enough that only a real failure reaches it, even on a busy machine
 
 
 def wait_until(what: str, holds: Callable[[], T | None], seconds: float = PATIENCE_S) -> T:
-    """Returns the first result of `holds` that is true."""
+    """Polls `holds` and returns its first truthy result. After `seconds`, fails with a message that names `what`."""
     deadline = time.monotonic() + seconds
     pause_s = 0.005
     while not (result := holds()):
@@ -25,7 +25,7 @@ def wait_until(what: str, holds: Callable[[], T | None], seconds: float = PATIEN
 
 @contextlib.contextmanager
 def repeating(step: Callable[[], object], pause_s: float = 0) -> Iterator[None]:
-    """Calls `step` again and again in another thread until the block ends, and then raises what it has raised."""
+    """Calls `step` in a loop in another thread during the block. An exception of `step` is re-raised at the end."""
     stop = threading.Event()
 
     def work() -> None:

@@ -1,4 +1,4 @@
-"""Tells which tests are heavy, in C++ and in Python. tests/heavy.txt explains its patterns."""
+"""Tells which C++ and Python tests are heavy (left out of a plain scripts/test), according to tests/heavy.txt."""
 
 import functools
 import re

@@ -20,7 +20,7 @@ def test_FileIsListed_OnlyItsExceptionsAreLight():
 
 
 def test_EachLineForPython_NamesSomethingThatExists():
-    """Otherwise a renamed test would leave the light ones unnoticed."""
+    """Without this check, renaming a test could silently drop it from the set of light tests."""
     for line in (line for line in weights.patterns() if ".py" in line):
         file, *names = line.removeprefix("!").partition("[")[0].split("::")
         text = (TESTS / file).read_text()

@@ -25,7 +25,7 @@ def test_wait_of_helm_ends_although_the_job_ends_before_the_pods_are_ready(relea
 
 @in_namespaces
 def test_wait_of_helm_ends_before_the_first_backup(release):
-    """The stand-in binds a claim for its first pod, like a storage class with WaitForFirstConsumer."""
+    """The fake kubelet binds a volume claim only when a pod uses it, like WaitForFirstConsumer."""
     release.helm("backup.schedule=0 0 29 2 *", options=[*WAIT, "--wait-for-jobs"])
     release.helm("backup.keepDays=30", options=WAIT)
     assert "holdfast-bind" not in release.kubectl("get", "jobs")
@@ -209,7 +209,7 @@ def test_full_disks_stay_in_the_service_and_deleting_helps(release):
         release.redis(0, "-x", "SET", f"large:{number}", stdin=os.urandom(500_000).hex())
     assert release.holdfast("snapshot")[0] == 0  # so one node has a short log and a large snapshot
 
-    def is_full_everywhere():  # another program takes all space that is free, again and again
+    def is_full_everywhere():  # imitates another program that keeps taking all free disk space
         for volume in volumes:
             subprocess.run(f"cat /dev/zero >>{volume}/other", shell=True, stderr=subprocess.DEVNULL)
         return all(f"the disk of node {ordinal + 1} is full" in release.redis(ordinal, "SET", "key:0", "0")

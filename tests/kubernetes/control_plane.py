@@ -28,10 +28,10 @@ class Api:
         self.connection.close()
 
     def call(self, method, path, body=None):
-        """Returns None if the object is missing, or has changed meanwhile."""
+        """Sends a request and returns the response, or None if the object is missing or was changed concurrently."""
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         if self.connection.sock and select.select([self.connection.sock], [], [], 0)[0]:
-            self.connection.close()  # the server has closed it, because it was idle
+            self.connection.close()  # the server has closed the idle connection, so reconnect
         self.connection.request(method, path, body and json.dumps(body),
                                 {"Authorization": f"Bearer {self.token}", "Content-Type": kind})
         response = self.connection.getresponse()

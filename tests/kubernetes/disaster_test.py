@@ -14,7 +14,7 @@ WAIT_FOR_JOBS = [*WAIT, "--wait-for-jobs"]
 
 
 def lose(release, *pods):
-    """The pods come back with empty volumes."""
+    """Deletes the pods and their volume claims, so that the pods come back with empty volumes."""
     release.kubelet.sick |= set(pods)
     wait("the pods to die", lambda: not any(release.kubelet.nodes()[pod].is_running() for pod in pods))
     release.kubectl("delete", "--wait=false", "pvc", *(f"data-{pod}" for pod in pods))

@@ -54,7 +54,7 @@ class Pod:
 
 
 class Kubelet:
-    """Serves one namespace. `binaries` has the program for each tag of the image, and for None the default."""
+    """Runs the pods of one namespace. `binaries` maps image tags to programs, with the default under the key None."""
 
     def __init__(self, api, namespace, folder, binaries):
         self.api, self.namespace, self.folder, self.binaries = api, namespace, folder, binaries
@@ -62,8 +62,8 @@ class Kubelet:
         self.addresses = (f"10.1.1.{number}" for number in itertools.count(1))
         self.pods = {}  # by their uid
         self.sick = set()  # the names of the pods that are killed, and can't start
-        self.starts = []  # the name of the pod for each start of a node
-        self.fewest_nodes = 0  # that have run at once since a test has set this
+        self.starts = []  # the pod's name is appended each time a node starts
+        self.fewest_nodes = 0  # the minimum number of running nodes since a test last set this field
         self.failure, self.is_stopping = None, False
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
@@ -83,7 +83,7 @@ class Kubelet:
         return (self.folder / f"{name}.log").read_text()
 
     def volume(self, claim):
-        """Returns the folder of a claim, which the API server has described."""
+        """Returns the directory that backs `claim`, a PersistentVolumeClaim object from the API server."""
         folder = self.folder / claim["metadata"]["uid"]
         (folder / "lost+found").mkdir(parents=True, exist_ok=True)
         return folder

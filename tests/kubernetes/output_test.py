@@ -169,7 +169,7 @@ def test_usual_values_reach_all_objects_and_pods(task):
 
 
 def test_values_of_chart_0_5_0_give_the_same_objects(tmp_path):
-    """That is what `helm upgrade --reuse-values` renders."""
+    """Renders the current templates with the old chart's values, as `helm upgrade --reuse-values` does."""
     chart = shutil.copytree(CHART, tmp_path / "chart")
     (chart / "values.yaml").write_text(
         run("git", "-c", "safe.directory=*", "-C", ROOT, "show", "da20be4e:packaging/chart/values.yaml"))

@@ -1,4 +1,4 @@
-"""Shards under the commands of deployment pipelines. None of them may take a shard away that has slots."""
+"""Runs typical commands of deployment pipelines. No command may remove a shard that still owns slots."""
 
 import concurrent.futures
 import json

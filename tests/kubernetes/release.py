@@ -32,11 +32,12 @@ def run(*words, stdin=None, succeeds=True, env=None):
 
 
 def wait(what, holds):
-    return wait_until(what, lambda: holds() or time.sleep(0.2), PATIENCE_SECONDS)  # each attempt may start a program
+    # Poll slowly, because each attempt may start a program.
+    return wait_until(what, lambda: holds() or time.sleep(0.2), PATIENCE_SECONDS)
 
 
 class Release:
-    """It begins as a namespace with the Secret. `binaries` are those of Kubelet."""
+    """A Helm release. At first only its namespace and its Secret exist. `binaries` is passed to Kubelet."""
 
     def __init__(self, plane, binaries):
         self.environment = plane.environment
@@ -76,7 +77,7 @@ class Release:
         """Like `kubectl exec holdfast-1 -- holdfast …`. Returns the exit code and the output."""
         pod = self.kubelet.nodes().get("holdfast-1") or self.kubelet.nodes()["holdfast-0"]
         host = f"[{pod.address}]" if ":" in pod.address else pod.address
-        endpoints = [] if self.tls else [f"--endpoints={host}:6379"]  # it does not listen at 127.0.0.1 here
+        endpoints = [] if self.tls else [f"--endpoints={host}:6379"]  # fake pods do not listen at 127.0.0.1
         process = self.kubelet.execute(pod, ["holdfast", *words, *endpoints], self.api, stdout=subprocess.PIPE,
                                        stderr=subprocess.STDOUT, text=True)
         output = process.communicate()[0]
@@ -141,7 +142,7 @@ class Release:
         wait("all values", lambda: self.redis(0, stdin=reads).split() == [f"value:{number}" for number in range(KEYS)])
 
     def served_pods(self):
-        """Returns the names of the pods to which the clients' service leads."""
+        """Returns the names of the pods to which the clients' Service routes connections."""
         selector = self.get("services", "holdfast")["spec"]["selector"]
         return {name for name, pod in self.kubelet.nodes().items()
                 if pod.status == ("Running", True) and "deletionTimestamp" not in pod.description["metadata"]

@@ -1,4 +1,4 @@
-"""An application in Go writes while its master dies, and the next one hands over.
+"""A Go application writes while its master dies, and while the next master transfers its leadership.
 
 The cluster client of go-redis 5 is left out, because it can't read the reply to COMMAND of Redis 6 or later.
 """

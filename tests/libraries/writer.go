@@ -47,7 +47,7 @@ func open(library string, addresses []string) addNumber {
 			return dial(master)
 		})
 	case "redigo-cluster":
-		// redisc asks only masters for the slots. So when the only one is dead, it must begin again.
+		// redisc asks only masters for the slot map, so it must start over when the only master is dead.
 		cluster := &redisc.Cluster{StartupNodes: addresses}
 		add := withRedigo(func() (redigo.Conn, error) {
 			return redisc.RetryConn(cluster.Get(), 3, 100*time.Millisecond)

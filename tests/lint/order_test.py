@@ -1,4 +1,4 @@
-"""Tests the order in which scripts/test runs its stages. The scripts that it calls only note their calls."""
+"""Tests the order in which scripts/test runs its stages. The scripts that it calls are stubs that record each call."""
 
 import shutil
 import subprocess
@@ -14,7 +14,7 @@ TEXT_CHECKS = ["check-docs", "check-format", "check-layers", "lint --no-tidy", "
 
 @pytest.fixture
 def run_tier(tmp_path):
-    """The folder has no sources, so each build fails at once."""
+    """Returns a function that runs scripts/test in a directory without sources, where each build fails at once."""
     def run(tier, failing=""):
         (tmp_path / "tests").mkdir()
         shutil.copytree(ROOT / "scripts/testing", tmp_path / "scripts/testing")

@@ -25,7 +25,7 @@ from upgrade.versions import may_build, program_of
 
 PASSWORD = "password-of-the-clients"
 SECRET = 'cluster-secret-file = "secret"'
-CHANGING = [SECRET, "allow-plaintext = true"]  # see docs/security.md
+CHANGING = [SECRET, "allow-plaintext = true"]  # the settings while old and new versions mix; see docs/security.md
 
 
 def shell(command):
@@ -217,7 +217,7 @@ def old():
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 @needs("ip", "tc")
 @may_build
-@pytest.mark.usefixtures("old")  # builds it outside of the namespaces, where packages can be installed
+@pytest.mark.usefixtures("old")  # builds the old version outside the namespaces, where packages can be installed
 @isolated
 def test_procedures_one_after_the_other_lose_no_write(old, holdfast, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

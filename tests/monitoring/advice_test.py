@@ -18,14 +18,14 @@ pytestmark = shapeless("the tests destroy their own stores")
 
 class Advice:
     def __init__(self, tool, *words):
-        """Waits until the doctor's text has these words."""
+        """Waits until the output of `holdfast doctor` contains all `words`."""
         def ask():
             self.text = " ".join(tool.run("doctor").stdout.split())
             return all(word in self.text for word in words)
         wait_until(f"the doctor says {words}", ask)
 
     def follow(self, tool, beginning, *options, **values):
-        """Runs the first command with this beginning, with the values for its words in capitals."""
+        """Runs the first suggested command that starts with `beginning`. `values` fill its uppercase placeholders."""
         named = re.search(f"`holdfast ({beginning}[^`]*)`", self.text)
         assert named, self.text
         tool.must(*(values[word] if word.isupper() else word for word in named[1].split()), *options)

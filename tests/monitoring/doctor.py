@@ -1,4 +1,4 @@
-"""Asks the doctor at the entry of a shape, and chooses the nodes at which something goes wrong."""
+"""Runs `holdfast doctor` against a test's servers, and chooses the nodes at which to inject faults."""
 
 import json
 
@@ -9,7 +9,7 @@ needs_peers = not_in("single", reason="it needs several nodes in one cluster")
 
 
 def doctor(shape, *options, at=None):
-    """The doctor gets the address of only one node."""
+    """Runs `holdfast doctor` with a single endpoint: the node `at`, or by default `shape.entry`."""
     return shape.cluster.tool_at(at or shape.entry).run("doctor", *options)
 
 
@@ -18,7 +18,7 @@ def problems(shape, *options, at=None):
 
 
 def await_answer(what, ask, find):
-    """Returns the first true result of `find` for an answer. A failure shows the last answer."""
+    """Polls until `find(ask())` is truthy, and returns that result. A timeout reports the last answer of `ask`."""
     answers = []
 
     def found():
@@ -31,7 +31,7 @@ def await_answer(what, ask, find):
 
 
 def await_problem(shape, check, *words, options=(), at=None):
-    """Returns the problem of this check whose text has all the words."""
+    """Waits until the doctor reports a problem for `check` whose text contains all `words`, and returns it."""
     return await_answer(f"{check} with {words}", lambda: problems(shape, *options, at=at), lambda seen: next(
         (one for one in seen if one["check"] == check and all(word in one["text"] for word in words)), None))
 
@@ -44,16 +44,16 @@ def await_doctor(shape, *texts, code=None, options=()):
 
 
 def is_only_slow(done):
-    """A busy machine may have a slow or nearly full disk."""
+    """Tells whether the doctor warned only about disks, which may be slow or nearly full on a busy test machine."""
     warnings = [line for line in done.stdout.splitlines() if line.startswith("warning")]
     return done.returncode == 3 and all("The disk of" in line for line in warnings)
 
 
 def keeper(shape):
-    """Returns the node that executes the entry's requests for database 0, while no slots move."""
+    """Returns the node that executes the requests for database 0 sent to `shape.entry`, while no slots move."""
     return shape.cluster.leader() if shape.has_shards else shape.entry
 
 
 def bystander(shape):
-    """Returns a follower in the cluster that has the keys. It is not the entry."""
+    """Returns a follower other than `shape.entry` in the cluster that has the keys."""
     return next(node for node in shape.cluster.followers() if node is not shape.entry)

@@ -1,4 +1,4 @@
-"""A node's settings against the state of its cluster, and changes of the password and the secret."""
+"""Tests node settings that conflict with the cluster's state, and rotation of the password and the cluster secret."""
 
 import collections
 import contextlib
@@ -19,7 +19,10 @@ OFF = "maxmemory-policy = 'noeviction'"
 
 @pytest.fixture
 def configured(new_shape):
-    """Starts a shape in which each node has a file of its own. `first` has other texts for the first nodes."""
+    """Returns a function that starts the nodes with `text` as their configuration files.
+
+    The texts in `first` replace `text` for the first nodes.
+    """
     def start(text, first=(), password=None):
         shape, texts = new_shape(), iter(first)
         for node in shape.nodes:
@@ -34,7 +37,7 @@ def configured(new_shape):
 
 @pytest.fixture
 def secrets(tmp_path):
-    """Makes the text of a file with these secrets."""
+    """Returns a function that writes secrets to files, and returns the configuration lines that name the files."""
     def line(name, text):
         (tmp_path / text).write_text(text + "\n")
         return f"{name} = '{tmp_path / text}'"
@@ -77,7 +80,10 @@ def await_writes(node):
 
 
 def setting(node, name="maxmemory-policy"):
-    """The write comes after the node's own declaration. With shards, its database is at the shard that decides."""
+    """Returns the value of a setting, once the node's own configuration has been committed.
+
+    The write serves as a barrier. It uses database 1, because that is at shard 1, which decides the settings.
+    """
     wait_until("a write", lambda: node.ask("SET", "k", "v", db=1) == "OK")
     return node.ask("CONFIG", "GET", name)[1]
 
@@ -99,7 +105,7 @@ def admits(node, password):
 
 
 class Load(contextlib.ExitStack):
-    """Clients that log in for each write, at one node after the other. Only a node that is restarted may fail them."""
+    """Logs in and writes at each node in turn. Only the restart of a node may cause a failure."""
 
     def __init__(self, shape):
         super().__init__()
@@ -121,7 +127,7 @@ class Load(contextlib.ExitStack):
         wait_until("more writes", lambda: self.replies["OK"] >= count)
 
     def check(self):
-        # A busy machine may cause an election, and a node that stops sends its clients away.
+        # Tolerate transient errors: a busy machine may cause an election, and a stopping node rejects requests.
         passing = {"CLUSTERDOWN", "UNKNOWN", "TRYAGAIN", "LOADING"}
         assert set(self.replies) - passing == {"OK", "stranger: NOAUTH"}, self.replies
 
@@ -223,7 +229,8 @@ class Password:
         for password in ("new", None):
             restart(shape, shape.nodes, secrets(password))
             log_in(shape, "new")
-            for node in reversed(shape.nodes):  # the node that has declared its password last comes first
+            # Begin with the node that was the last to report its password to the cluster.
+            for node in reversed(shape.nodes):
                 await_writes(node)
                 assert node.ask("GET", "k", password=None).startswith("NOAUTH")
 
@@ -257,7 +264,7 @@ class Secret:
     @needs_peers
     @pytest.mark.long
     def test_ChangedAsTheDocsSay_NodesStayConnectedAndTheOldOneIsRefused(self, configured, secrets):
-        # The password is the first secret, as in a cluster that was given no other.
+        # No cluster secret is configured at first, so the password serves as the secret.
         shape = configured(secrets("old", None), password="old")
         with Load(shape) as load:
             for secret, other in ((None, "new"), ("new", "old"), ("new", None)):

@@ -1,4 +1,4 @@
-"""Prometheus, the page and the doctor watch a cluster whose nodes fail."""
+"""Checks what Prometheus, the status page and `holdfast doctor` report when nodes fail."""
 
 import json
 import re

@@ -109,7 +109,8 @@ class Starts:
 class Rights:
     @started_with(password="pä:ss")
     def test_SlowLog_NeedsAUserWhoMaySeeIt(self, shape, cleanup):
-        cleanup.enter_context(shape.at_rest())  # the slow log is that of the node which executes the command
+        # Stop slot moves, because only the executing node has the slow log entry.
+        cleanup.enter_context(shape.at_rest())
         client, node = shape.connect(), keeper(shape)
         client.must_all(["ACL SETUSER app on >a ~* +@read", "ACL SETUSER ops on >oo +slowlog|get"])
         node.ask("CONFIG", "SET", "slowlog-log-slower-than", 0)

@@ -1,4 +1,4 @@
-"""Operators see the search indexes, and the documents that they lack."""
+"""Monitoring shows the search indexes, and the documents that are missing from them."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The survey of the keys at /keys: its numbers, and what each user may see of them."""
+"""The key statistics at the HTTP path /keys: their numbers, and what each user may see of them."""
 
 import json
 
@@ -26,7 +26,7 @@ FILL = [*(f"SET user:{i:03}:name ab" for i in range(300)),
 
 @pytest.fixture
 def node(shape):
-    """A node that has the keys of database 0. It surveys only its own shard, so the slots rest after one move."""
+    """A node that has the keys of database 0. /keys covers only its own shard, so slots stop after one move."""
     shape.connect().must_all(FILL)
     shape.await_move()
     with shape.at_rest():
@@ -48,7 +48,7 @@ def survey(node, login=None, holds=lambda report: True):
 
 
 def amounts(shape, login=None):
-    """Returns the prefixes that all shards list together. No two of them may list the same."""
+    """Returns the key count and bytes of each prefix, from all shards. No prefix may be listed by two shards."""
     nodes = [shape.entry if shape.entry in cluster else cluster.leader() for cluster in shape.clusters]
     rows = [row for node in nodes for row in survey(node, login)["prefixes"]]
     found = {(row["database"], row["prefix"]): (row["keys"], row["bytes"]) for row in rows}
@@ -91,7 +91,7 @@ class Survey:
         assert sorted(names(report["largest"])) == ["app:orders", "app:queue:mail", "app:queue:sms"]
         assert report["streams"][0]["group_count"] == 2
 
-        # The survey for the user's earlier rights is not shown any more.
+        # After the user's permissions change, the report made for the old permissions must not be shown.
         login = user(shape, "app", "%W~app:o* ~app:queue:* ~app:e* +@read -llen +select|3")
         report = survey(node, login)
         assert (set(amounts(shape, login)), report["lists"]) == ({(0, "app:"), (3, "app:")}, [])
@@ -111,7 +111,8 @@ class Changes:
             assert survey(node)["largest"] == []
             shape.connect().must_all([["SET", b"\xff\x00\x1b:" + b"k" * 1000, ""], ["SET", "", "x" * 100],
                                       *(["SET", f"{i}:k", ""] for i in range(600))])
-            report = survey(node, holds=lambda report: report["other_keys"] >= 592)  # one that began after the writes
+            # Wait for a survey that began after the writes.
+            report = survey(node, holds=lambda report: report["other_keys"] >= 592)
             assert names(report["largest"])[:2] == ["\\xff\\x00\\x1b:" + "k" * 196 + "…", ""]
             assert (len(report["prefixes"]), report["other_keys"]) == (10, 592)
             shape.ask("FLUSHALL")

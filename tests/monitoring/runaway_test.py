@@ -1,4 +1,4 @@
-"""Workers call an endless script. The cluster throttles it, and tells the operator whose it is."""
+"""Workers call an endless script. The cluster throttles the script, and reports which user runs it."""
 
 import time
 
@@ -17,7 +17,7 @@ SHOP = {"username": "shop", "password": "secret"}
 
 
 def prepare(shape):
-    """Returns the hash of the script."""
+    """Creates the user `shop`, loads the script, and returns its SHA-1."""
     return shape.connect().must_all(["ACL SETUSER shop on >secret ~* +@all", ("SCRIPT", "LOAD", SCRIPT)])[1]
 
 
@@ -34,9 +34,9 @@ class Throttling:
     @pytest.mark.parametrize("command", ["EVALSHA", "EVALSHA_RO"])
     @started_with("--max-work-ms=20")
     def test_ManyWorkers_AreThrottledAndNamed(self, shape, command, cleanup):
-        cleanup.enter_context(shape.at_rest())  # each shard has its own counts
+        cleanup.enter_context(shape.at_rest())  # stop slot moves, because each shard counts a script's runs separately
         sha, node, worker = prepare(shape), keeper(shape), shape.connect(**SHOP)
-        assert 3 <= full_runs(shape, command, sha) < 12  # on a busy machine, a pause may end in between
+        assert 3 <= full_runs(shape, command, sha) < 12  # on a busy machine, the throttling may expire between calls
         assert shape.ask(command, sha, 1, "k", "harmless", **SHOP) == 1
         name = f"the script '{sha}' of the user 'shop'"
         node.await_log(name + " was stopped")

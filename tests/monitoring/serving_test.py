@@ -1,4 +1,4 @@
-"""Whenever a store refuses or holds requests, all that speaks of its health says so."""
+"""Whenever a store rejects or delays requests, every health report must show it."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""An operator makes a slip on a real cluster, and the doctor names its cause, also from another shard."""
+"""An operator makes a mistake on a real cluster, and `holdfast doctor` names the cause, even from another shard."""
 
 import shutil
 
@@ -83,7 +83,7 @@ class Settings:
         shape = new_shape(f"--cluster-secret-file={secret}", password="clients")
         shape.start()
         node = bystander(shape)
-        node.program = holdfast  # it has no password
+        node.program = holdfast  # without the variable HOLDFAST_PASSWORD
         restart(node)
         await_problem(shape, "settings", "password differs", f"not set on node {node.id}", options=["--user=default"])
         other = written(tmp_path / "other", "another secret for nodes")
@@ -91,7 +91,7 @@ class Settings:
         await_doctor(shape, "same secret")
 
     def test_LearnerNeverPromoted_IsNamed(self, shape):
-        # The doctor names learners only if their votes would let the cluster survive more.
+        # Add two learners, because the doctor reports learners only if promoting them would improve fault tolerance.
         for _ in range(2):
             learner = shape.cluster.add("--join-as=learner")
             learner.start()
@@ -115,7 +115,7 @@ class Certificates:
         node = bystander(shape)
         restart(node, f"--advertise=127.1:{node.port}")  # another name of 127.0.0.1
         await_problem(shape, "no_answer", f"Node {node.id}", "certificate")
-        # Nodes of other shards have the same id, so this one gets its own copies.
+        # Give this node its own copy of the certificate files, which it shares with same-id nodes of other shards.
         own, new, name = shutil.copytree(certs, tmp_path / "own"), tmp_path / "new", f"node-{node.id}"
         restart(node, f"--tls-cert-file={own}/{name}.crt", f"--tls-key-file={own}/{name}.key")
 

@@ -1,4 +1,4 @@
-"""All tools give one verdict on a store with shards, at any of its nodes."""
+"""All tools report the same health for a sharded store, whichever node they ask."""
 
 import json
 import re
@@ -27,7 +27,7 @@ def diagnosis(store, *nodes):
 
 
 def checks(verdict):
-    """A busy machine may have a slow or nearly full disk."""
+    """Returns (check, shard) for each problem. Disk problems are ignored, because a busy test machine may have them."""
     return {(one["check"], one["shard"]) for one in verdict["problems"] if not one["check"].startswith("disk_")}
 
 

@@ -1,4 +1,4 @@
-"""What must be noticed while nobody looks: backups that stop, and nodes that return after their removal."""
+"""Problems that must be detected automatically: backups that stop, and nodes that return after their removal."""
 
 import re
 import socket
@@ -56,7 +56,7 @@ class Backups:
 
 class Nodes:
     @needs_peers
-    @started_with(steady=False)  # the removed node needs several election timeouts to find out
+    @started_with(steady=False)  # use short election timeouts: a node needs several to notice its removal
     def test_RemovedNodeKnowsOnlyAFollower_SaysSoAndEnds(self, shape):
         tool, removed = shape.cluster.tool_at(shape.cluster[1]), shape.cluster[3]
         removed.kill()

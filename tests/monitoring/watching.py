@@ -45,7 +45,7 @@ def await_readyz(nodes):
 
 
 def metrics(node):
-    """Leaves out the label with the node's shard."""
+    """Returns the samples of /metrics by name, with the label `shard` stripped from the names."""
     lines = re.sub(r'\{shard="\d+"\}|shard="\d+",', "", get(node, "/metrics")[1]).splitlines()
     return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if line[0] != "#")}
 

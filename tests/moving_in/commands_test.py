@@ -42,26 +42,26 @@ class Imports:
         assert "nothing was sent" in target.run("import", "--endpoints", f"{HOST}:{free_port()}", code=1)
 
     def test_DatabaseThatTheServerLacks_StopsTheImport(self, target, client):
-        """Kills: writing a key of the missing database to another one."""
+        """Guards against a bug in which a key of the missing database is written to another database."""
         output = target.load(b"SET a 1\nSELECT 16\nSET b 2\n", code=1)
         assert "command 2 at offset 8 selects a database that the server does not have" in output
         assert client.do("DBSIZE") == 1
 
     def test_LargeReplies_DoNotBlockSending(self, new_target):
-        """The replies are much larger than the commands, so the server stops reading until they are taken."""
+        """The replies are much larger than the commands, so the server stops reading until the tool reads replies."""
         target = new_target()
         target.set("large", "x" * 200_000)
         assert totals(target.load(b"".join(b"GET large\nSET k%d v\n" % n for n in range(500)))) == (1000, 0)
 
     @not_in("single", *WITH_SHARDS, reason="it needs an entry whose own cluster loses its majority")
     def test_ClusterHasNoLeader_RefusedCommandsAreSentAgain(self, new_target):
-        """Kills: an import that gives up when the cluster has no leader for a while."""
+        """Guards against a bug in which the import gives up when the cluster briefly has no leader."""
         target = new_target("--request-timeout=5s", steady=False)
         cluster = target.shape.cluster
         survivor, *others = cluster.leader_first()
         for node in others:
             node.kill()
-        # As a leader it would propose the writes, and their outcome would be unknown instead of refused.
+        # Wait until the survivor steps down. As leader it would propose the writes, leaving their outcome unknown.
         wait_until("it leads no more", lambda: survivor.status()["leader"] == 0)
         (file := target.folder / "input").write_bytes(b"".join(b"SET k%d v\n" % number for number in range(200)))
         with cluster.tool_at(survivor).start("import", file) as tool:

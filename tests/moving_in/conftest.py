@@ -27,7 +27,7 @@ def source(program):
 
 @pytest.fixture(scope="session")
 def json_modules(tmp_path_factory):
-    """Maps the names of RedisJSON and valkey-json to the options with which a server loads their stand-in."""
+    """Builds json_module.c as a fake RedisJSON and valkey-json. Maps each module name to the options that load it."""
     folder = tmp_path_factory.mktemp("modules")
     for name, version in (("ReJSON", 20411), ("json", 10002)):
         subprocess.run(["cc", "-shared", "-fPIC", f'-DNAME="{name}"', f"-DVERSION={version}", "-o", folder / name,
@@ -45,7 +45,7 @@ def new_source(source, cleanup):
 
 @pytest.fixture
 def new_target(new_shape, cleanup, tmp_path):
-    """Takes the arguments of `new_shape`."""
+    """Returns a factory for a started Target. The factory takes the same arguments as `new_shape`."""
     return lambda *options, **setup: cleanup.enter_context(Target(new_shape(*options, **setup), tmp_path))
 
 
@@ -56,7 +56,7 @@ def target(new_target):
 
 @pytest.fixture
 def one_node(holdfast, cleanup, tmp_path):
-    """The target of a test that has no shape."""
+    """A single-node import target, for tests that do not use the fixture `shape`."""
     return cleanup.enter_context(Target(cleanup.push(Shape("single", holdfast, LIMITS)), tmp_path))
 
 

@@ -46,7 +46,7 @@ def value_of(client: Client, key: bytes, with_fields: bool) -> Any:
 
 
 def contents(server: Server | Shape, source: Source) -> dict[Any, Any]:
-    """Reads all keys of a server with ordinary commands, as far as `source` has these too."""
+    """Reads all keys of `server`, using only ordinary commands that `source` supports too."""
     found = {}
     with_fields, with_times = source.has("HPEXPIRETIME"), source.has("PEXPIRETIME")
     with server.connect(binary=True) as client:

@@ -1,4 +1,4 @@
-"""JSON documents and Bloom filters move in and out."""
+"""Imports and exports JSON documents and Bloom filters."""
 
 import json
 import struct
@@ -14,7 +14,7 @@ from moving_in.workload import LATER
 
 ITEMS = [b"visitor %d" % n**3 for n in range(400)]
 SMALL = Filter(100, 0.2, ITEMS[:90])
-LARGE = Filter(300_000, 0.01, ITEMS[:90])  # no single command has room for it
+LARGE = Filter(300_000, 0.01, ITEMS[:90])  # too large for a single command
 TEXT = '{"z":[0.1,-9007199254740993,null],"a":"ü"}'.encode()
 LONGEST = json.dumps("x" * (VALUE_BYTES - 2)).encode()
 EXPIRY = b"\xfc" + int(LATER).to_bytes(8, "little")
@@ -145,6 +145,6 @@ def test_OtherEncoding_IsRefusedByNameOrSkipped(one_node, word, value):
 
 @at_one_node
 def test_BadDocument_IsNamedAndNothingIsImported(one_node):
-    falses = b"\x99\x40\x00" + b"\xf4" * 0x4000  # only their text is too long
+    falses = b"\x99\x40\x00" + b"\xf4" * 0x4000  # an array of `false` that exceeds the limit only as JSON text
     for content, version in ((b"[" + LONGEST + b"]", 3), (falses, 4), (b"{", 3), (b"[" * 200 + b"]" * 200, 3)):
         assert "'odd'" in one_node.refused(snapshot(GREETING, document(b"odd", content, version)))

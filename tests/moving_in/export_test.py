@@ -1,4 +1,4 @@
-"""Exports a store to a real server, and puts exports back."""
+"""Exports a store to a real Redis or Valkey, and imports the exports again."""
 
 import os
 import re
@@ -21,7 +21,7 @@ def stream_details(client, key):
 
 
 def large_collections():
-    """Returns commands for values that a backup holds in several pieces."""
+    """Returns commands that create values so large that a backup has to split them."""
     commands = []
     for at in range(0, 3000, 100):
         words = [f"{i:0200}" for i in range(at, at + 100)]
@@ -52,7 +52,7 @@ def export(target, *options, code=0):
 
 
 def loaded(target, program):
-    """Returns a server that has loaded the file."""
+    """Starts a Redis or Valkey that loads the exported file from `target.folder`."""
     return target.enter_context(Source(program, "--dir", target.folder, "--sanitize-dump-payload", "yes"))
 
 

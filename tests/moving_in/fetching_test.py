@@ -20,7 +20,7 @@ def source(program, json_modules):
 
 
 def giving(result, command):
-    """A JSON command without blanks in its words, and the document that the module makes of it."""
+    """Returns a request that makes the fake JSON module store `result` and replicate `command`, split at spaces."""
     return ["STANDIN.WRITE", result, *command.split()]
 
 
@@ -29,7 +29,7 @@ def setting(key, text):
 
 
 def random_writes(dice, tag, databases=3):
-    """A few keys change between documents, lists and nothing. Many of the commands fail at the source."""
+    """Returns writes that turn a few keys into documents or lists, or delete them. Many fail at the source."""
     def one():
         key, other = (f"{{{tag}}}{name}" for name in dice.sample("abcd", 2))
         text, database = f'{{"n":{dice.randrange(10**6)}}}', dice.randrange(databases)
@@ -47,7 +47,7 @@ def random_writes(dice, tag, databases=3):
 
 
 def catch_up(source, target, follower):
-    """The mark is in a database that random_writes() neither flushes nor swaps."""
+    """Writes a marker key and waits until it is imported. random_writes() never flushes or swaps its database."""
     mark = str(random.getrandbits(60))
     source.client.must_all(["SELECT 3", ["SET", "mark", mark], "SELECT 0"])
     wait_until("the mark arrives", lambda: not follower.is_running() or target.shape.ask("GET", "mark", db=3) == mark)
@@ -129,7 +129,8 @@ def test_TimeToLiveArrivesLate_TheExpiryIsThatOfTheSource(source, one_node):
     source.client.must_all([setting("session", "1")])
     follower = one_node.start("import", source.url, "--follow")
     follower.await_log("following at offset")
-    source.client.must_all([f"PEXPIREAT session {LATER}", giving("1", "EXPIRE session 100000")])  # as Redis 6 sends it
+    # Replicate a relative EXPIRE, as Redis 6 does.
+    source.client.must_all([f"PEXPIREAT session {LATER}", giving("1", "EXPIRE session 100000")])
     catch_up(source, one_node, follower)
     assert abs(one_node.client.do("PEXPIRETIME", "session") - int(LATER)) < 2000
 

@@ -6,7 +6,7 @@ from harness import encode
 
 
 def encoded(*commands):
-    """A command is a list of words, or a text whose words have no blanks."""
+    """Encodes commands in RESP. Each command is a list of arguments, or a string that is split at whitespace."""
     return b"".join(encode(*(command.split() if isinstance(command, str) else command)) for command in commands)
 
 

@@ -1,4 +1,4 @@
-"""The definitions and aliases of search indexes move in and out."""
+"""Imports and exports the definitions and aliases of search indexes."""
 
 import pytest
 
@@ -103,7 +103,7 @@ def test_SourceRefusesCommands_ImportSaysWhatIsMissing(source, one_node):
 
 
 def valkey_index(name, *attributes, rest=()):
-    """An attribute is its name, and all that follows the word `type` in FT.INFO of valkey-search."""
+    """Returns an FT.INFO reply of valkey-search. Each attribute lists a field name and the items after `type`."""
     rows = [["identifier", "$." + field, "attribute", field, "user_indexed_memory", 8, "type", *options]
             for field, *options in attributes]
     return ["index_name", name, "index_definition", ["key_type", "JSON", "prefixes", [""], "default_score", "1"],

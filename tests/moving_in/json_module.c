@@ -1,5 +1,5 @@
-// Stands in for RedisJSON and valkey-json, for which Debian and conda-forge have no package. It
-// evaluates no path: the test says what the real module makes of a command.
+// A fake RedisJSON or valkey-json, since Debian and conda-forge package neither. It does not
+// evaluate JSON paths. Instead, the test supplies the result that the real module would compute.
 //
 //   STANDIN.WRITE result command key [argument ...]
 //
@@ -75,7 +75,8 @@ static int get_document(void* context, void** words, int count) {
   return REDIS(int, ReplyWithCString, void*, const char*)(context, *document);
 }
 
-// A replica of the stand-in learns no results, but keeps its place in the stream.
+// Accepts a replicated JSON command without executing it, so that a replica can keep following the
+// replication stream.
 static int ignore(void* context, void** words, int count) {
   return REDIS(int, ReplyWithSimpleString, void*, const char*)(context, "OK");
 }

@@ -6,9 +6,9 @@ from harness import Cluster
 from harness.marks import not_in
 from moving_in.workload import LATER
 
-LIMIT = "--memory-limit=128mb"  # a reply may have 4 MB
+LIMIT = "--memory-limit=128mb"  # limits a reply to 4 MB
 ELEMENTS = [b"%02d" % number + b"x" * 100_000 for number in range(45)]
-# For each type: the command that adds an element, further ones, and one that makes a small difference.
+# For each type: a function that builds the command to add an element, more setup commands, and a small modification.
 TYPES = {
     "list": (lambda n, text: ["RPUSH", "{k}", text], [], "LMOVE {k} {k} LEFT RIGHT"),
     "set": (lambda n, text: ["SADD", "{k}", text], [], "SPOP {k}"),

@@ -1,4 +1,4 @@
-"""The JSON commands of an append-only file get the meanings of the server that has written it.
+"""The JSON commands of an append-only file are imported with the semantics of the server that wrote the file.
 
 The expected documents are those that RedisJSON 2.4.11 and valkey-json 1.0.2 have made of these commands.
 """

@@ -176,7 +176,7 @@ class Damage:
                 _, status, usage = os.wait4(tool.popen.pid, 0)
                 assert os.waitstatus_to_exitcode(status) == 1
                 self.assert_unharmed(client, tool.log())
-                # The peak of a child includes the memory of this process, which it had before exec().
+                # A child's peak RSS includes the memory inherited from this process before exec(), so allow for that.
                 own_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
                 assert usage.ru_maxrss < max(own_kb + 10_000, 140_000)
         self.assert_unharmed(client, target.run("import", stdin=b"*2\r\n$3\r\nGET\r\n$9000000000\r\n", code=1))

@@ -13,12 +13,15 @@ SLOTS = 16384
 
 
 def slot_of(key: str) -> int:
-    """The key must have no hash tag, or be one without its braces."""
+    """Returns the hash slot of `key`. Hash tags are not parsed, so for a tagged key pass only the text in braces."""
     return binascii.crc_hqx(key.encode(), 0) % SLOTS
 
 
 class RedisCluster(contextlib.ExitStack):
-    """The masters have equal ranges of slots. Only the last one has a replica, or a further master has no slots."""
+    """A Redis Cluster whose masters have equal slot ranges.
+
+    One extra node is a replica of the last master or, if `replicates` is false, a master without slots.
+    """
 
     def __init__(self, program: str, masters: int = 3, *options: str, replicates: bool = True) -> None:
         super().__init__()
@@ -64,7 +67,7 @@ class RedisCluster(contextlib.ExitStack):
     def fill(self, count: int) -> None:
         for number, master in enumerate(self.masters):
             master.client.must_all([["RPUSH", key, key] for key in self.keys_of(number, count)])
-        # A new replica gets no writes for up to a second, and a failover would lose them.
+        # Wait for the replica: a new one receives no writes for up to a second, and a failover would lose them.
         if self.replicates and self.replica not in self.masters:
             assert self.masters[-1].client.must("WAIT", 1, 0) >= 1
 

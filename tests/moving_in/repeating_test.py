@@ -1,4 +1,4 @@
-"""An import that is repeated deletes nothing without evidence."""
+"""A repeated import deletes no key without evidence that this is safe."""
 
 import os
 import re
@@ -106,12 +106,12 @@ class Repeating:
 
     @pytest.fixture
     def stock_at_home(self, target):
-        """Only the steps of one shard arrive in order."""
+        """Moves the key `stock` to shard 1, because an import's batches arrive in order only within one shard."""
         if target.shape.has_shards:
             target.shape.store.move(slot_of("stock"), 1)
 
     def cut_a_copy_short(self, target, source, command):
-        """Kills the tool when the cluster has the first step of a copy, with the key `stock`, but not the second."""
+        """Kills the import when the cluster has its first batch, with the key `stock`, but not the second batch."""
         source.client.must_all(["SET stock 6", "SELECT 1", *[["SET", key, os.urandom(10_000)] for key in range(140)],
                                 "SELECT 2", "SET last the-end", "SELECT 0"])
         is_over = threading.Event()

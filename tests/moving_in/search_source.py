@@ -15,7 +15,7 @@ VALKEY = ["redis_version:7.2.4", "valkey_version:9.1.0", "module:name=search,ver
 
 
 def description(name, *attributes, rule="key_type HASH default_score 1", prefixes=("",), stop_words=None, options=()):
-    """Returns a reply to FT.INFO. An attribute has its identifier, name, type and options, between single blanks."""
+    """Returns a reply to FT.INFO. Each attribute is a string: identifier, name, type and options, space-separated."""
     rows = [["identifier", identifier, "attribute", alias, "type", *rest]
             for identifier, alias, *rest in (attribute.split(" ") for attribute in attributes)]
     return ["index_name", name, "index_options", list(options),
@@ -50,9 +50,10 @@ class Session(socketserver.StreamRequestHandler):
 
 
 class SearchSource(socketserver.ThreadingTCPServer):
-    """Has indexes and aliases, but no keys. Its replica gets the commands of replicate().
+    """A fake server with search indexes and aliases, but no keys. replicate() sends commands to its replica.
 
-    `product` has lines of INFO. Only Valkey has other indexes in each database, and all are in `database`.
+    `product` has the INFO lines that identify the server. Only Valkey keeps indexes per database, and the fake then
+    puts them all in `database`.
     """
 
     daemon_threads = allow_reuse_address = True

@@ -118,7 +118,7 @@ class Sending:
         with target.piped() as (tool, pipe):
             pipe.write(b"INCR n\n")
             wait_until("the command", lambda: client.do("GET", "n"))
-            ids = range(first + 32, client.do("SESSION", "OPEN"), 32)  # the remainder names the shard
+            ids = range(first + 32, client.do("SESSION", "OPEN"), 32)  # a session id modulo 32 identifies the shard
             assert b"OK" in client.do_all([["SESSION", "CLOSE", number] for number in ids])
             pipe.write(b"INCR n\n")
             pipe.close()
@@ -151,6 +151,6 @@ class Sending:
         small.run("import", stdin=encoded(*values[:10]))
         assert "evict" in small.run("import", stdin=encoded(*values), code=1)
         small.client.must("FLUSHALL")
-        for node in small.shape.nodes:  # after this read, it has counted all evictions that came before
+        for node in small.shape.nodes:  # a read makes each node catch up, so that it has counted all earlier evictions
             node.await_answer("DBSIZE")
         small.run("import", stdin=encoded(*values[:10]))

@@ -93,7 +93,7 @@ class Following:
     def test_CommandThatHoldfastLacks_StopsTheImportOrIsSkipped(self, target, client, source):
         with target.start("import", source.url, "--follow") as follower:
             follower.await_log("following at offset")
-            # Redis 8.8 has arrays, and renames a key that the cluster has not got.
+            # On Redis 8.8, ARSET creates an unsupported array, so RENAME refers to a key that Holdfast lacks.
             source.client.do_all(["PFADD p a", "PFDEBUG TODENSE p", "ARSET a 0 x", "RENAME a b", "INCR n"])
             assert re.search("PFDEBUG.* --skip-unsupported", follower.finish(1))
         output = target.run("import", source.url, "--follow", "--switch-over", "--skip-unsupported")

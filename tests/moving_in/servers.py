@@ -24,7 +24,7 @@ class Source(Redis):
 
 
 class Sentinel(Source):
-    """It watches the masters under the names of their arguments."""
+    """A Redis Sentinel that monitors each of `masters` under the name of its keyword argument."""
 
     def __init__(self, program: str, **masters: Source) -> None:
         super().__init__(program)

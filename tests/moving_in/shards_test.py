@@ -1,4 +1,4 @@
-"""Moves in from a Redis Cluster, and into a store with several shards."""
+"""Imports from a Redis Cluster, and into a store with several shards."""
 
 import re
 
@@ -96,7 +96,7 @@ class FromRedisCluster:
         giver.client.must_all([["SET", key, 1]])
         with target.start("import", source.url, "--follow") as follower:
             follower.await_log("following 2 masters")
-            # This move is open only within one pipeline, so nothing but the stream shows it.
+            # This slot migration begins and ends within one pipeline, so only the replication stream reveals it.
             importing = ["CLUSTER", "SETSLOT", slot, "IMPORTING", giver.client.do("CLUSTER", "MYID")]
             taker.client.must_all([importing, "ASKING", ["SET", key, 1], ["CLUSTER", "SETSLOT", slot, "STABLE"]])
             assert re.search(f"(?s)keys of slot {slot}.*--start-over", follower.finish(1))

@@ -1,4 +1,4 @@
-"""An import looks at its source."""
+"""Tests how an import detects and handles the role, the restrictions and the users of its source server."""
 
 import shutil
 

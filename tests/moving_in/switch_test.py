@@ -1,4 +1,4 @@
-"""Whatever happens to a switch-over, the two sides never both take writes."""
+"""Whatever happens during a switch-over, the source and Holdfast never both accept writes."""
 
 import threading
 
@@ -20,7 +20,7 @@ def follower(source, target):
 
 
 def held_back(target, port, word):
-    """Returns a proxy, and the event that lets the request pass."""
+    """Returns a proxy that blocks the first request containing `word`, and the event that unblocks it."""
     passes = threading.Event()
     target.callback(passes.set)
     return target.enter_context(Proxy(port, word, passes.wait)), passes
@@ -110,7 +110,7 @@ class Switching:
 
         with Proxy(source.port, b"PAUSE", hang) as line, target.start("import", line.url, "--switch-over") as switch:
             switch.wait()
-            if "Nothing was switched" in switch.log():  # on a busy machine, the election may take all ten seconds
+            if "Nothing was switched" in switch.log():  # on a busy machine, the election may outlast the 10 s timeout
                 target.run("import", line.url, "--switch-over")
         follower.finish()
         assert other.ask("GET", "n") == "1"

@@ -21,7 +21,7 @@ def output_of(tool, *words, code=0, stdin=b""):
 
 
 def switch_over(tool, source):
-    """A switch-over gives up if the last writes take ten seconds, as they may on a busy machine."""
+    """Runs the switch-over, with retries: it gives up if the last writes take ten seconds, as on a busy machine."""
     for _ in range(5):
         with tool.start("import", source.url, "--switch-over") as switch:
             switch.wait()
@@ -31,9 +31,10 @@ def switch_over(tool, source):
 
 
 class Target(contextlib.ExitStack):
-    """Starts the shape. No slot moves while a store follows a source, so the slots of the shape `moving` rest.
+    """Starts the servers of `shape` as the target of imports.
 
-    They move during each run() that is to succeed, or after it if it needs the import mode.
+    Slots can't move while a store follows a source, so the background moves of the shape `moving` are paused. They
+    resume during each run() that is expected to succeed, or after the run if it needs the import mode.
     """
 
     def __init__(self, shape, folder):
@@ -41,7 +42,7 @@ class Target(contextlib.ExitStack):
         shape.start()
         self.shape = shape
         self.folder = folder
-        self.home = shape.clusters[0]  # it decides on the begin and the end of an import
+        self.home = shape.clusters[0]  # the first shard decides when an import begins and ends
         self.client = shape.connect(binary=True)
         self._rest = self.enter_context(contextlib.ExitStack())
         self._rest.enter_context(shape.at_rest())
@@ -82,7 +83,7 @@ class Target(contextlib.ExitStack):
 
     @contextlib.contextmanager
     def piped(self):
-        """Gives an import of a named pipe, and the pipe."""
+        """Starts an import from a named pipe. Yields the process and the write end of the pipe."""
         os.mkfifo(path := self.folder / "pipe")
         with self.start("import", path) as tool, open(path, "wb", buffering=0) as pipe:
             yield tool, pipe
@@ -91,7 +92,7 @@ class Target(contextlib.ExitStack):
         return sorted(self.shape.ask("KEYS", "*", db=db, binary=True))
 
     def values(self, keys):
-        """Does what MGET does within one slot. The keys are separated by blanks."""
+        """Like MGET, but also works across slots. `keys` is a space-separated string."""
         return [self.shape.ask("GET", key, binary=True) for key in keys.split()]
 
     def set(self, keys, value):

@@ -1,4 +1,4 @@
-"""Users arrive from files, and their passwords appear in no message."""
+"""Users are imported from files, and their passwords appear in no message."""
 
 from harness.marks import shapeless
 from moving_in.servers import Source
@@ -18,7 +18,7 @@ class FileOfUsers:
         target.load(b"user default on nopass sanitize-payload ~* &* +@all\n")
         text = b"user default off\n" + USERS.encode()
         assert "not changed: 'default'" in target.load(text, code=1)
-        # A login makes a follower catch up, while ACL USERS shows what it has applied.
+        # AUTH comes first, because it makes a follower catch up. ACL USERS only shows the locally applied state.
         assert target.shape.ask("AUTH", "shop", 'tulip"7') == "OK"
         assert target.shape.ask("ACL", "USERS") == ["default", "idle", "shop"]
         target.load(text, "--only-missing")

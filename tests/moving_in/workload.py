@@ -13,7 +13,7 @@ LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 en
 SCRIPT = """redis.call('INCR', KEYS[1]); redis.call('RPUSH', KEYS[2], ARGV[1]); redis.call('LTRIM', KEYS[2], -50, -1)
             redis.call('PEXPIRE', KEYS[2], 100000000)"""
 
-# Those that a server lacks are refused by it, which does no harm.
+# A server rejects the commands in this list that it does not support, which does no harm.
 FORMS = """
 SET text hello | SET number -70000 | SET max 9223372036854775807 | SETEX soon 100000 v | PSETEX sooner 100000000 v
 SET px v PX 100000000 | SET px w KEEPTTL | GETEX px EX 200000 | EXPIRE px 300000 GT | INCRBYFLOAT float 1.5
@@ -55,7 +55,7 @@ def large_values(size: int) -> list[Any]:
 
 
 def fill(source: Source, size: int = 5000, db: int = 0, whole_db: int = 0) -> None:
-    """Most keys go into `db`. Only those of `whole_db` are copied or moved to another database."""
+    """Fills the source, mostly in database `db`. Only keys of `whole_db` are copied or moved between databases."""
     client = source.client
     client.must("SELECT", db)
     client.must_all(large_values(size))

@@ -13,7 +13,7 @@ from harness.marks import shapeless
 
 pytestmark = shapeless("no server runs")
 SCRIPT = ROOT / "scripts/check-release"
-# It notes its call, and executes the shell command in the variable with its own name.
+# A stub script that records its call, and then runs the shell command in the environment variable named after it.
 STAND_IN = '#!/bin/bash\nname=${0##*/}\necho "$name" >>build/calls\neval "${!name:-}"\n'
 
 
@@ -40,7 +40,7 @@ class CheckRelease:
         self.git("commit", "-q", "--allow-empty", "-m", "a change")
 
     def check(self, *args, code=0, **behavior):
-        """Returns the stand-ins that were called. `self.said` gets the output."""
+        """Runs check-release, stores its output in `self.said`, and returns the names of the stubs that it called."""
         calls = self.root / "build/calls"
         calls.write_text("")
         done = subprocess.run([self.script, *args], env=os.environ | behavior, stdout=subprocess.PIPE,
@@ -90,6 +90,6 @@ class CheckRelease:
         with subprocess.Popen([self.script, "clang", "fuzz"], env=os.environ | behavior,
                               stdout=subprocess.DEVNULL) as process, open(self.root / "build/alive") as alive:
             process.terminate()
-            assert alive.read() == ""  # the pipe ends with the stand-in
+            assert alive.read() == ""  # end of file shows that the stub has exited
         assert process.returncode == 128 + signal.SIGTERM
         assert self.check("clang", "fuzz") == ["setup", "fuzz"]

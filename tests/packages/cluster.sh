@@ -9,7 +9,7 @@ set -Eeuo pipefail
   exit 2
 }
 
-# Other servers of this machine may use the usual ports at 127.0.0.1.
+# Use a random loopback subnet, because other servers on the host may use the same ports at 127.0.0.1.
 network=127.$((RANDOM % 200 + 20)).$((RANDOM % 250))
 endpoints=--endpoints=$network.1:16001,$network.2:16001,$network.3:16001
 pids=()

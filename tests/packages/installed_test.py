@@ -23,7 +23,7 @@ def output(*command):
 
 @pytest.fixture(scope="session")
 def prefix(holdfast):
-    """Installs the program's build folder into a temporary one, unless the program is an installed one."""
+    """Yields the installation prefix. A program in a build directory is first installed into a temporary prefix."""
     build = holdfast.path.parent
     if not (build / "CMakeCache.txt").exists():
         yield build.parent

@@ -1,4 +1,4 @@
--- Applies Lua's operators and functions to numbers and bytes with which processors differ. Returns a
+-- Applies Lua's operators and functions to numbers and bytes that CPU architectures treat differently. Returns a
 -- line for each case, with all bits of its results, and stores a hash of the lines in KEYS[1].
 
 local function from_bits(high) return (struct.unpack('>d', high .. ('\0'):rep(8))) end

@@ -34,7 +34,7 @@ def public_parts(scope: Declaration) -> Iterator[Declaration]:
 
 
 def calls(callee: str, function: Declaration) -> Iterator[str]:
-    """Calls the function with all of its arguments, and with only the required ones."""
+    """Yields C++ statements that call the function with all of its arguments, and with only the required ones."""
     parameters = [part for part in function.get("inner", []) if part["kind"] == "ParmVarDecl"]
     for count in sorted({len(parameters), sum("init" not in parameter for parameter in parameters)}):
         arguments = ", ".join(f"any<{parameter['type']['qualType']}>()" for parameter in parameters[:count])
@@ -42,7 +42,7 @@ def calls(callee: str, function: Declaration) -> Iterator[str]:
 
 
 def uses(part: Declaration, scope: str) -> Iterator[str]:
-    """Yields statements. Of a template, they use only the name."""
+    """Yields C++ statements that use the declaration `part`. A template is only named, not instantiated."""
     kind, name = part["kind"], f"{scope}::{part['name']}"
     if kind in TYPES:
         yield f"(void)sizeof({name}*);"
@@ -74,7 +74,7 @@ def collect(namespace: Declaration, name: str, statements: dict[str, list[str]])
 
 
 def program_for(commit: str) -> str:
-    """The program is meant to be compiled, but not linked."""
+    """Returns C++ source that uses each public name of this commit. It is meant to be compiled, but not linked."""
     with tempfile.TemporaryDirectory() as folder:
         archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit, "src", "cmake"])
         subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)

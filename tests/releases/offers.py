@@ -11,7 +11,7 @@ VARYING_FIELD = re.compile(r"cmdstat_|errorstat_|latency_percentiles_")
 
 
 def flags(program: Program, *path: str) -> Iterator[str]:
-    """The flags of `holdfast server` are also the settings of its configuration file."""
+    """Yields each command and flag in the help. The flags of `holdfast server` also cover the configuration file."""
     text = program.must(*path, "--help")
     name = " ".join(("holdfast", *path))
     yield name
@@ -61,7 +61,7 @@ def offered(program: Program) -> set[str]:
             names.update(commands(node.connect()), fields(node.connect(), role))
         for call in (["log", cluster[1].data], ["status"], ["member list"]):
             names.update(printed_fields(cluster.tool, *call))
-        cluster.tool.must("backup", cluster.folder / "backup")  # it shortens the log, so it comes last
+        cluster.tool.must("backup", cluster.folder / "backup")  # a backup compacts the log, so it must follow `log`
         names.update(printed_fields(program, "verify", cluster.folder / "backup"))
     with Store(program, (1, 1)) as store:
         names.update(printed_fields(store.join().tool, "shard status"))

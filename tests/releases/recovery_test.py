@@ -30,7 +30,7 @@ def test_folders_after_a_replacement_open_whole_and_take_writes(stored):
 
 @pytest.mark.parametrize("source", ["backup", "archive"])
 def test_state_after_a_replacement_is_restored(stored, source):
-    """A restore appends `reset` to each feed, which changes its revision."""
+    """The revisions of change feeds are not compared, because a restore appends a `reset` event to each feed."""
     changed = [["REVISION", f"{tag}changes"] for tag in TAGS]
     expect_answers(stored.restored_store(stored / "recovery" / source).nodes,
                    [answer for answer in stored.read("recovery/replaced") if answer[0] not in changed])

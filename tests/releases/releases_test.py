@@ -11,7 +11,7 @@ from releases import offers
 from releases.stored import (RELEASES, continue_archive, expect_answers, expect_one_digest, expect_whole_archive,
                              fields, files_in, releases_with, serve)
 
-# What the first release offered, and what can't come back. CHANGELOG.md tells users.
+# Names that the first release offered, but that were removed for good. CHANGELOG.md lists them for users.
 WITHDRAWN = {
     # Some clients refuse a line with a field that Redis does not have.
     "leader CLIENT INFO: pending", "follower CLIENT INFO: pending",
@@ -116,7 +116,7 @@ def expect_feed_and_import(cluster):
 @as_recorded
 @pytest.mark.parametrize("release", releases_with("archive"))
 class SinceThirdRelease:
-    """It brought archives, feeds, caches and imports that follow a Redis."""
+    """The third release added archives, feeds, caches and imports that follow a Redis."""
 
     @pytest.fixture
     def archive(self, stored, tmp_path):
@@ -153,7 +153,7 @@ class SinceThirdRelease:
 @as_recorded
 @pytest.mark.parametrize("release", releases_with("restored"))
 class SinceFourthRelease:
-    """It brought new numbers after a restore, and remembers the sources of imports and of settings."""
+    """The fourth release added fresh revisions after a restore, and stores the origin of imports and settings."""
 
     def test_restored_folder_keeps_its_numbers(self, stored):
         (node,) = stored.cluster("restored")
@@ -169,7 +169,7 @@ class SinceFourthRelease:
             assert len(fields(node.ask("IMPORT", "STATUS"))["earlier-sources"]) == 1
 
     def test_declared_setting_ends_when_no_node_has_its_flag(self, stored):
-        """Without the stored declarations, the value would stay like one of CONFIG SET."""
+        """The data must record that a flag set the value. Otherwise the value would persist as if CONFIG SET had."""
         cluster = stored.cluster("three")
         serve(*cluster)
         wait_until("the default", lambda: cluster[2].ask("CONFIG", "GET", "notify-keyspace-events")[1] == "")
@@ -178,7 +178,7 @@ class SinceFourthRelease:
 @as_recorded
 @pytest.mark.parametrize("release", releases_with("refilled"))
 class SinceFifthRelease:
-    """It brought restores into a running store, reused log files, and imports into another database."""
+    """The fifth release added restores into a running store, reused log files, and imports into another database."""
 
     def test_folder_of_a_restore_into_a_running_node_opens_whole(self, stored):
         (node,) = stored.cluster("refilled")

@@ -1,4 +1,4 @@
-"""Tests with the stores with shards that the releases have stored. tests/releases/record describes them."""
+"""Tests with the sharded stores that were recorded for each release. tests/releases/record describes them."""
 
 import json
 import shutil
@@ -33,7 +33,7 @@ def expect_whole(store, answers, slots=HALVES):
 
 
 def expect_restored(store, answers):
-    """A restore appends `reset` to each feed, which changes its revision."""
+    """Checks the answers, except for the revisions of change feeds, to which a restore appends a `reset` event."""
     changed = [["REVISION", f"{tag}changes"] for tag in TAGS]
     expect_whole(store, [answer for answer in answers if answer[0] not in changed])
 

@@ -30,27 +30,27 @@ class Stored:
         return json.loads((self / f"{name}.json").read_text())
 
     def cluster(self, name):
-        """Returns a cluster that is not started, with copies of these folders."""
+        """Returns a cluster that is not started, with copies of the data directories recorded under `name`."""
         cluster = self.cleanup.push(Cluster(self.program, len(list((self / name).iterdir()))))
         self._copy(name, cluster)
         return cluster
 
     def store(self, name=None):
-        """Returns two shards that are not started. Without a name, they have no folders."""
+        """Returns two shards that are not started, with the data recorded under `name`, or empty if it is None."""
         store = self.cleanup.push(Store(self.program, (1, 1)))
         for number in store.shards if name else ():
             self._copy(f"{name}/shard-{number}", store[number])
         return store
 
     def restored(self, *source):
-        """Returns a cluster of one node that serves."""
+        """Restores `source` into a single node, and returns the running cluster."""
         cluster = self.cleanup.push(Cluster(self.program, 1))
         self.program.must("restore", *source, "--id=1", f"--data={cluster[1].data}")
         serve(*cluster)
         return cluster
 
     def restored_store(self, *source):
-        """Returns two shards that serve."""
+        """Restores `source` into two shards, and returns the running store."""
         store = self.store()
         for number, (node,) in store.shards.items():
             self.program.must("restore", *source, "--id=1", f"--shard={number}", f"--data={node.data}")
@@ -70,7 +70,7 @@ def serve(*nodes):
 
 
 def opened(store):
-    """The nodes have new ports, so they must be introduced again. That leaves the plan of moves as it is."""
+    """Starts the store, and joins its shards again because their ports have changed. Planned moves are unaffected."""
     store.start()
     return store.join("--no-rebalance")
 
@@ -106,11 +106,11 @@ def expect_whole_archive(program, archive, shards=1):
 
 
 def continue_archive(tool, archive, writes):
-    """`writes` has keys to set, each with the folder of the archive that must get it."""
+    """Resumes archiving. `writes` maps each key to set to the archive directory in which the write must appear."""
     with tool.start("backup", "--follow", archive) as archiver:
         for key, folder in writes.items():
             tool.must("put", key, "v")
-            # The key alone would also find the archive's old FLUSHALL.
+            # Filter by command too, because --key alone would also match the archive's old FLUSHALL.
             search = ["log", folder, "--command=SET", f"--key={key}"]
             wait_until("the write is archived", lambda: not archiver.is_running() or tool.run(*search).returncode == 0)
         assert archiver.stop() == 0, archiver.log()

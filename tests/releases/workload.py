@@ -1,4 +1,4 @@
-"""The data that tests/releases/record stores, and the questions by which it is recognized."""
+"""The data that tests/releases/record stores, and the commands ("questions") whose replies verify that data."""
 
 import json
 import re
@@ -10,13 +10,13 @@ Command = list[str]  # each character stands for one byte
 YEAR_2100_MS = "4102444800000"
 # A string from DUMP of Valkey 9, with version 80. The first release refused it.
 NEWER_DUMP = "\x00\x01vP\x00\x5e\x22\x07\x23\x87\x6a\xed\x3a"
-TAGS = ("{b}", "{a}")  # of shards 1 and 2
+TAGS = ("{b}", "{a}")  # hash tags that belong to shards 1 and 2
 MOVING = range(4096)  # the slots that go from shard 1 to shard 2; they include the first tag
 PHASES = {"copying": ("start", "stage"), "released": ("release", "seal")}  # see move_entries()
 
 
 def move_entries(store: Store) -> tuple[str, ...]:
-    """Returns the last entry of a move in the log of each shard. A freeze may be refused, and does not count."""
+    """Returns the name of the last `|move-*` entry in each shard's log, ignoring `freeze`, which may be rejected."""
     pattern = r"\|move-(start|release|abort|done|begin|stage|seal|activate|drop)"
     return tuple("".join(re.findall(pattern, store.program.must("log", node.data))[-1:]) for node in store.nodes)
 
@@ -26,7 +26,7 @@ def as_bytes(command: Command) -> list[bytes]:
 
 
 def answers(node: Node, questions: list[Command]) -> list[list]:
-    """Returns each question with the bytes of its reply."""
+    """Sends each command in `questions`, and returns pairs of the command and its raw reply."""
     with wire.Connection(node.port) as connection:
         return [[question, connection.ask(*as_bytes(question)).decode("latin-1")] for question in questions]
 
@@ -61,7 +61,7 @@ def write_what_has_changed(node: Client) -> None:
 
 
 def write_in_session(node: Client) -> list[Command]:
-    """Returns the requests, whose replies the session keeps."""
+    """Sends ONCE requests in a new session, which records their replies. Returns the requests."""
     session = node.must("SESSION", "OPEN")
     requests = split(f"ONCE {session} 1 INCR counter", f"ONCE {session} 2 APPEND appended !",
                      "MULTI", "INCR counter", "MEMORY USAGE counter", "RANDOMKEY", "RANDOMKEY",
@@ -72,7 +72,7 @@ def write_in_session(node: Client) -> list[Command]:
 
 
 def write_runaway(node: Client) -> list[Command]:
-    """Gets a script throttled, and returns that request. Its session keeps the error, also when throttling ends."""
+    """Gets a script throttled, and returns the rejected request. Its session keeps the error after throttling ends."""
     session = node.must("SESSION", "OPEN")
     send(node, [["CONFIG", "SET", "max-work-ms", "20"], ["EVAL", "for i = 1, 200000 do end", "1", "proven"]])
     requests = [["ONCE", str(session), str(number), "EVAL", "while true do end", "1", "runaway"]
@@ -83,7 +83,7 @@ def write_runaway(node: Client) -> list[Command]:
 
 
 def write_other_types(node: Client) -> list[Command]:
-    """Returns the questions about what it has written."""
+    """Writes collections, a stream, a user and scripts. Returns the commands that verify them."""
     send(node, split("RPUSH list a b c", "HSET hash f 1 g 2", "SADD set 1 2 3", "ZADD sorted 1.5 a 2 b",
                      f"HPEXPIREAT hash {YEAR_2100_MS} FIELDS 1 f", "XADD stream 1-1 f v",
                      "XGROUP CREATE stream group 0", "XREADGROUP GROUP group reader STREAMS stream >",
@@ -97,7 +97,7 @@ def write_other_types(node: Client) -> list[Command]:
 
 
 def write_documents(node: Client) -> list[Command]:
-    """Returns the questions about a document, filters, indexes with each type of field, and an alias."""
+    """Writes a document, filters, indexes with each field type, and an alias. Returns commands that verify them."""
     send(node, split("FT.CREATE lamps ON JSON PREFIX 1 lamp: SCHEMA $.name AS name TEXT", "FT.ALIASADD stock lamps",
                      'JSON.SET lamp:1 $ {"name":"reading","watts":7.5}', "BF.RESERVE sold 0.01 2",
                      "BF.MADD sold a b c", "BF.RESERVE fixed 0.001 10 NONSCALING", "BF.ADD fixed a",
@@ -115,8 +115,10 @@ def write_documents(node: Client) -> list[Command]:
 
 
 def write_tuned_index(node: Client) -> list[Command]:
-    """Writes an index with a language and further options, and edits a wide object by a pattern. Returns the
-    questions about them."""
+    """Writes an index with a language and other options, and edits a wide JSON object by a pattern.
+
+    Returns the commands that verify them.
+    """
     wide = {f"name{number}": {"kind": f"k{number}"} for number in range(300)}
     send(node, [*split("FT.CREATE houses PREFIX 1 house: LANGUAGE german NOOFFSETS NOFREQS SCHEMA "
                        "text TEXT WITHSUFFIXTRIE rank NUMERIC SORTABLE NOINDEX",
@@ -126,7 +128,7 @@ def write_tuned_index(node: Client) -> list[Command]:
 
 
 def write_feed_and_cache(node: Client) -> list[Command]:
-    """Returns the questions about them."""
+    """Writes change feeds and overflows a cache. Returns the commands that verify them."""
     pages = [f"page:{number}" for number in range(12)]
     send(node, split("SELECT 1", "FEED CREATE changes config: VALUES 100", "SET config:color blue",
                      "HSET config:sizes small 1", "DEL config:color",
@@ -142,7 +144,7 @@ def write_feed_and_cache(node: Client) -> list[Command]:
 
 
 def write_in_slot(node: Client, tag: str) -> list[Command]:
-    """Writes what moves along with a slot, and returns the questions about it."""
+    """Writes keys, a feed and session replies, which all move with their slot. Returns commands that verify them."""
     session = node.must("SESSION", "OPEN")
     requests = split(f"ONCE {session} 1 INCR {tag}counter", "MULTI", f"RPUSH {tag}list a b", f"ONCE {session} 2 EXEC")
     send(node, split(f"FEED CREATE {tag}changes {tag}config: VALUES 100", f"SET {tag}config:color blue",
@@ -154,7 +156,7 @@ def write_in_slot(node: Client, tag: str) -> list[Command]:
 
 
 def write_for_all_shards(node: Client) -> list[Command]:
-    """Writes an index and the settings that each shard copies, and returns the questions about them."""
+    """Writes an index and the settings that each shard copies. Returns the commands that verify them."""
     send(node, split("CONFIG SET cross-slot-commands split", "CONFIG SET runaway-script-guard no",
                      "CONFIG SET read-mode local",
                      "FT.CREATE counts PREFIX 2 {a}count {b}count SCHEMA n NUMERIC", "FT.ALIASADD tally counts",
@@ -164,7 +166,10 @@ def write_for_all_shards(node: Client) -> list[Command]:
 
 
 def write_large_keys(node: Client, tag: str) -> list[Command]:
-    """Writes a key of each type that is large enough to move by its changes. Returns the questions about them."""
+    """Writes a key of each type, so large that a slot move sends its changes instead of the whole value again.
+
+    Returns the commands that verify the keys.
+    """
     words = [f"{number:03}{'.' * 30}" for number in range(200)]
     pairs = [item for number, word in enumerate(words) for item in (str(number), word)]
     key = f"{tag}large:"

@@ -109,7 +109,7 @@ class CommandLine:
         expect(holdfast.run("log", "--from=-1", folder), 2, "--from")
 
     def test_PeerPortForOtherMachines_NeedsAProof(self, holdfast, folder):
-        """The data folder can't be made, so that the server would end even if it did not refuse the address."""
+        """The data directory can't be created, so the server exits even if it wrongly accepts the address."""
         data = write(folder / "file", "") / "data"
         done = holdfast.run("server", f"--listen={HOST}:0", "--peer-listen=0.0.0.0:0", "--data", data)
         expect(done, 2, "--cluster-secret-file FILE")
@@ -123,7 +123,7 @@ class File:
         expect(server("--id=5", "--config", file), 2, "--id is 5")
 
     def test_SettingsOfEveryType_AreAccepted(self, holdfast, folder):
-        """The port is in use. So the server accepts all settings and then ends."""
+        """The port is deliberately in use, so that the server exits after it has accepted all settings."""
         write(folder / "secret", "secret\n")
         with socket.create_server((HOST, 0)) as listener:
             taken = f"{HOST}:{listener.getsockname()[1]}"

@@ -38,7 +38,7 @@ class Configured:
         return Program(self.node.program, **variables).run("server", "--config", self.file, *flags)
 
     def reload(self):
-        """Returns what the server has logged about it, without the lines about other events."""
+        """Sends SIGHUP, and returns the lines that the server logs about the reload."""
         seen = len(self.node.log())
         self.node.popen.send_signal(signal.SIGHUP)
         wait_until("the reload", lambda: any(end in self.node.log()[seen:] for end in ("reloaded", "stay as they are")))
@@ -46,7 +46,7 @@ class Configured:
 
 
 class ConfiguredEntry(Configured):
-    """Starts a shape and stops its entry, which the test then starts with a file."""
+    """Starts all servers and then stops `shape.entry`, so that the test can restart it with a configuration file."""
 
     def __init__(self, shape, folder):
         shape.start()

@@ -14,7 +14,7 @@ from settings.configured import Configured, ConfiguredEntry
 
 @pytest.fixture
 def folder(cleanup):
-    """Unlike `tmp_path`, its name is short enough for a Unix socket, and other users can be let in."""
+    """A temporary directory. Unlike `tmp_path`, it is short enough for a Unix socket and can be opened to others."""
     return pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
 
 

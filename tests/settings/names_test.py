@@ -43,8 +43,8 @@ def cluster(holdfast):
 def differences(commands, outcome):
     """Yields each command line whose outcome changes if a plain word takes the place of a command's name.
 
-    All pairs would need thousands of processes. So each argument gets the name of its own command, and the next of all
-    names. A surplus argument gets the name of a neighboring command.
+    Trying every name for every argument would need thousands of processes. So each argument is tried with its own
+    command's name and one more name, chosen round-robin. An extra argument is tried with a sibling command's name.
     """
     names = itertools.cycle(names_in(commands))
     for command, arguments in commands.items():
@@ -63,7 +63,7 @@ def differences(commands, outcome):
 
 
 def outcome_in_new_folder(program, words):
-    """Notices and numbers vary, so they are left out."""
+    """Runs a command in an empty directory. Returns its exit code and output, without varying notices and numbers."""
     with tempfile.TemporaryDirectory() as folder:
         done = program.run(*words, cwd=folder)
     return f"exit code {done.returncode}: " + re.sub(r"\d+", "N", done.stderr if done.returncode else done.stdout)
@@ -79,7 +79,7 @@ def test_AnyArgumentOfAnyCommand_IsReadLikeAPlainWord(holdfast, cluster):
         client.must("FLUSHALL")
         return outcome_in_new_folder(tool, words)
 
-    # After a difference, a later line might start a server.
+    # Stop at the first difference, because another misparsed command line might start a server.
     assert not (difference := next(differences(commands, outcome), None)), difference
 
 

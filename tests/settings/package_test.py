@@ -19,7 +19,7 @@ GIB = 1 << 30
 
 
 def memory_rule():
-    """Returns the factor and the further gigabytes that docs/sizing.md asks for."""
+    """Returns (N, M) from the rule in docs/sizing.md that RAM must be N times the data plus M GB."""
     rule = re.search(r"\| RAM \| \[(\d+) times the data\]\S+, plus (\d+) GB", (ROOT / "docs/sizing.md").read_text())
     return int(rule[1]), int(rule[2])
 
@@ -48,7 +48,7 @@ class Package:
         self.installed = self.root / "etc/holdfast/holdfast.toml"
         for folder in ("var/lib/dpkg", "var/lib/holdfast"):
             (self.root / folder).mkdir(parents=True)
-        # The scripts find that the user exists, so they leave this machine's users alone.
+        # A fake getent tells the package's scripts that their user exists, so they do not create it on the host.
         (self.folder / "bin").mkdir()
         (self.folder / "bin/getent").symlink_to(shutil.which("true"))
 
@@ -95,7 +95,7 @@ class Package:
         limits = lone.node.redis().config_get("memory-limit", "maxmemory")
         return int(limits["memory-limit"]) / GIB, int(limits["maxmemory"]) / GIB
 
-    # The room is smallest near 7 GiB, where the node's buffers reach their full size.
+    # The margin is smallest near 7 GiB of data, where the node's buffers reach their full size.
     @pytest.mark.parametrize("data_gib", [0.1, 3.19, 6.93, 20, 200])
     def test_MachineOfTheManualsRule_HoldsTheDataAndASixthMore(self, lone, data_gib):
         times, plus = memory_rule()

@@ -13,7 +13,7 @@ pytestmark = shapeless("the command reads only files")
 
 @pytest.fixture
 def translate(holdfast, tmp_path):
-    """Returns the settings and the messages. The output is also in node.toml."""
+    """Returns a function that translates a redis.conf to node.toml, and returns the settings and the messages."""
     def run(text, code=0, encoding="utf-8"):
         (tmp_path / "redis.conf").write_bytes(text.encode(encoding))
         done = holdfast.run("settings", "--from-redis", tmp_path / "redis.conf")

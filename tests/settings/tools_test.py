@@ -7,7 +7,7 @@ import pytest
 from harness.marks import shapeless
 from settings.configured import ConfiguredEntry, expect, write
 
-# Runs in a network and a file system of its own, where the usual port and the package's file are free.
+# This script runs in its own network and mount namespaces, so it can use the default port and configuration path.
 ON_AN_OWN_MACHINE = """
 set -e
 ip link set lo up

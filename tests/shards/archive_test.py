@@ -27,7 +27,7 @@ class Archive:
         return json.loads(self.program.run("verify", self.folder, "--json").stdout or "null")
 
     def catch_up(self):
-        """Waits until the archive has the present of all shards, and returns that time."""
+        """Waits until the archive has reached the current time of every shard, and returns that time."""
         times = [direct(shard).time() for shard in self.store]
         now_ms = max(seconds * 1000 + micros // 1000 for seconds, micros in times) + 1
 

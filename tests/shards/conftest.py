@@ -7,7 +7,7 @@ from harness import Store
 
 @pytest.fixture
 def new_store(holdfast, cleanup):
-    """Starts shards that are not joined. `restore` has the arguments of `holdfast restore` that make their folders."""
+    """Returns a function that starts unjoined shards. `restore` has arguments for `holdfast restore` to fill them."""
     def start(shards=3, nodes=1, options=(), restore=(), **setup):
         made = cleanup.push(Store(holdfast, [nodes] * shards, options, **setup))
         for number, shard in made.shards.items():

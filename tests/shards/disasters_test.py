@@ -1,4 +1,4 @@
-"""Shards that are lost, replaced, emptied or put back, and changes of shards that fail."""
+"""Shards that are lost, replaced, emptied or rolled back to an old disk, and failed changes to the set of shards."""
 
 import shutil
 
@@ -127,7 +127,7 @@ class Stopping:
         write(store, keys, "late")
         token = plain(store[lost]).execute_command("REVISION", keys[lost])
         wait_until("it is back", lambda: row_of(lost, store[other])["leader"])
-        plain(store[1]).execute_command("ACL", "SETUSER", "late")  # both shards report after this
+        plain(store[1]).execute_command("ACL", "SETUSER", "late")  # an ACL change makes both shards report their state
         lose(store, lost)
         shutil.rmtree(node.data)
         shutil.copytree(tmp_path / "early", node.data)
@@ -135,7 +135,7 @@ class Stopping:
         await_stop(node, "put back")
         wait_until("the other shard knows", lambda: row_of(lost, store[other])["stopped"] == "put back")
 
-        # The stop outlives the memory of both sides.
+        # The rolled-back shard must still refuse to serve after both shards have been killed.
         store[other].kill()
         node.kill()
         node.start()

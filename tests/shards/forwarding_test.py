@@ -50,7 +50,7 @@ def test_ShardRestartsBeforeItsFirstSnapshot_StalledSubscriberMissesNoEvent(hold
     owner.ask("DEL", keys[0])
     assert subscriber.read()[2] == keys[0]
     node.suspend()
-    for key in keys[1:]:  # the first restart ends the stream, and the second one replays a deletion
+    for key in keys[1:]:  # the first restart breaks the notification stream, and the second replays a logged DEL
         owner.kill()
         owner.start()
         owner.await_answer("DEL", key)

@@ -1,4 +1,4 @@
-"""Loses the shards of a store, restores them, and puts their disks back."""
+"""Destroys the shards of a store, restores them, and rolls their disks back."""
 
 import json
 import shutil
@@ -38,12 +38,12 @@ def await_stop(node, reason):
 
 
 def put_back(store, numbers, folder):
-    """Returns when these shards have lost a write and have stopped, one after the other."""
+    """Rolls back the disk of each of these shards so that it loses a write, and waits until it stops serving."""
     for number in numbers:
         shutil.copytree(lose(store, number)[1].data, folder / f"early-{number}")
         store[number].start()
         wait_until("it is back", lambda: all(row_of(number, shard)["leader"] for shard in store))
-    plain(store[1]).execute_command("ACL", "SETUSER", "late")  # all shards report after this
+    plain(store[1]).execute_command("ACL", "SETUSER", "late")  # an ACL change makes all shards report their state
     for number in numbers:
         node = lose(store, number)[1]
         shutil.rmtree(node.data)

@@ -18,7 +18,7 @@ DATA = {f"key{n}": f"value {n}" for n in range(3000)}
 def error_of(function, *args):
     try:
         return f"no error: {function(*args)}"
-    except redis.exceptions.MovedError as error:  # newer versions of redis-py remove the first word
+    except redis.exceptions.MovedError as error:  # newer versions of redis-py strip the prefix MOVED
         return f"MOVED {error}"
     except redis.ResponseError as error:
         return str(error)
@@ -217,7 +217,7 @@ class Failures:
         store[1][1].connect().must_all([("SET", *pair) for pair in self.data.items()])
 
     def begin_slow_move(self, store):
-        """The command is killed when the first step has ended."""
+        """Starts a rate-limited move of all slots, and kills the tool once the first slots have moved."""
         with store.tool.start("shard", "move", "0-16383", "--to=2", "--max-rate=100kb"):
             wait_until("a step has ended", lambda: slots_of(store)[1] < 8192)
 

@@ -1,4 +1,4 @@
-"""Slots move only when somebody asks, and everybody can see it."""
+"""Slots move only on request, and a planned move is visible to all operators."""
 
 import json
 import re

@@ -22,7 +22,7 @@ def routing(store, **options):
 
 
 def contents(store):
-    """Returns the strings of database 0, which each shard is asked for."""
+    """Returns the string keys of database 0 with their values, read directly from each shard."""
     found = {}
     for shard in store:
         client = direct(shard)

@@ -1,4 +1,4 @@
-"""A backup goes into a store of any shape, and out into a Redis Cluster."""
+"""A backup can be restored into any number of shards, and exported to a Redis Cluster."""
 
 import json
 import os

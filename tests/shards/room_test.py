@@ -1,4 +1,4 @@
-"""The target of a move decides whether it has room."""
+"""The target shard of a slot move decides whether it has the capacity for the keys."""
 
 import os
 import subprocess
@@ -15,7 +15,7 @@ MIB = 1 << 20
 
 
 def fill(store, megabytes, prefix="key"):
-    """Returns the number of keys."""
+    """Writes this many megabytes of random values, and returns the number of keys."""
     with store[1][1].connect() as client:
         return len(client.must_all([("SET", f"{prefix}{n}", os.urandom(10_000)) for n in range(100 * megabytes)]))
 

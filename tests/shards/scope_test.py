@@ -13,10 +13,10 @@ CALL = "return redis.call(unpack(ARGV))"
 LIBRARY = "#!lua name=any\nredis.register_function('any', function(_, args) return redis.call(unpack(args)) end)"
 SWEEP = "local n = 0 for _, key in ipairs(redis.call('keys', ARGV[1])) do n = n + redis.call('del', key) end return n"
 
-# The commands without keys that read or change data. SLOT is that of a key at another shard.
+# The keyless commands that read or change data. SLOT is replaced by the slot of a key at another shard.
 ON_DATA = ["dbsize", "keys *", "scan 0 count 1000", "randomkey", "flushdb", "flushall", "swapdb 1 2", "feed|list",
            "cluster|countkeysinslot SLOT", "cluster|getkeysinslot SLOT 9"]
-# A name without a bar also stands for its other subcommands.
+# In the lists below, a name without `|` also covers all its subcommands that are not listed separately.
 SAME_AT_ALL_SHARDS = "acl command config function module"
 TESTED_SEPARATELY = """client import info script session wait waitaof publish spublish pubsub subscribe psubscribe
     ssubscribe unsubscribe punsubscribe sunsubscribe"""
@@ -57,7 +57,7 @@ def at_shard_port(shard):
 
 class TheCommandTable:
     def test_EachCommandWithoutKeys_HasAKnownScope(self, store):
-        """The differential tests send the commands with keys through other shards."""
+        """Checks only keyless commands, because tests/differential covers the forwarding of commands with keys."""
         rows = [row for top in store[2][1].ask("COMMAND") for row in top[9] or [top]]
         keyless = {row[0] for row in rows if not row[3] and "movablekeys" not in row[2] and "|help" not in row[0]}
         others = " ".join([SAME_AT_ALL_SHARDS, TESTED_SEPARATELY, ON_INDEXES, OF_THE_CONNECTION, OF_THE_NODE]).split()
@@ -101,7 +101,7 @@ class TheCommandTable:
         assert list(at_shard_port(store[2]).info("keyspace")) == ["db0"]
 
     def test_PlainInfo_ListsNoEmptyDatabase(self, store, keys):
-        """Datadog's check divides by the number of keys."""
+        """Datadog's Redis integration divides by the key count of each listed database, so the count must not be 0."""
         store[2][1].connect().must("SET", keys[2], 1)
         for sections in ([], ["all"]):
             assert [[name for name in store[shard][1].info(*sections) if name.startswith("db")]

@@ -15,7 +15,7 @@ ALL = [COUNT, *(f"d:{n}" for n in range(COUNT))]
 
 @pytest.fixture
 def store(holdfast, cleanup):
-    """The index is older than the second and third shard."""
+    """Three shards, with an index that was created before shards 2 and 3 were added."""
     store = cleanup.enter_context(Store(holdfast))
     store[1][1].await_answer("DBSIZE")
     store[1][1].connect().must_all(["FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC t TAG",

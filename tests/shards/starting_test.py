@@ -1,4 +1,4 @@
-"""A tool that reaches a node before it has applied the entry that made it a shard."""
+"""A tool connects to a node that has not yet applied the log entry that makes its cluster a shard."""
 
 from harness import STEADY
 from harness.marks import shapeless

@@ -1,4 +1,4 @@
-"""A store with shards is reached as one cluster is: over TLS, and through a sentinel."""
+"""Like a single cluster, a sharded store can be reached over TLS and through a sentinel."""
 
 import os
 

@@ -52,7 +52,7 @@ def test_kill_under_load_with_unequal_logs_and_snapshots_loses_no_write(first, h
         with Load(cluster) as writers:
             for node in (cluster[1], cluster[2]):
                 writers.await_writes(75)
-                # The snapshot then makes the node delete the segments at the front of its log.
+                # Write enough that the following snapshot makes the node delete its oldest log segments.
                 for _ in range(30):
                     node.ask("SET", "large", b"x" * 900_000)
                 assert node.ask("RAFT", "SNAPSHOT") == "OK"
@@ -66,7 +66,7 @@ def test_kill_under_load_with_unequal_logs_and_snapshots_loses_no_write(first, h
 
 
 def test_random_commands_are_executed_again_as_the_first_release_did(first, holdfast):
-    """Node 1 has their results in a snapshot, also their replies. Node 2 executes them again."""
+    """After the upgrade, node 1 loads the commands' results and replies from a snapshot, and node 2 replays them."""
     dice = random.Random(1)
     with Cluster(first, 2, ["--max-value-bytes=1048576", "--snapshot-log-bytes=1gb"]) as cluster:
         with wire.Connection(cluster[1].port) as connection:
@@ -82,7 +82,7 @@ def test_random_commands_are_executed_again_as_the_first_release_did(first, hold
         assert cluster[1].ask("RAFT", "SNAPSHOT") == "OK"
         assert cluster[2].status()["snapshot_index"] == 0, "the first release has made a snapshot by itself"
         upgrade(cluster, holdfast)
-        # As one of two voters, it has every committed entry, and so needs no snapshot of node 1.
+        # With only two voters, node 2 has every committed entry, so it needs no snapshot from node 1.
         assert "log entries after entry 0, a snapshot up to entry 0," in cluster[2].log()
         expect_one_state(cluster)
 

@@ -21,7 +21,7 @@ def old(commit):
 
 
 class Roaming(contextlib.ExitStack):
-    """A connection that goes on at the next node when it is lost. It never repeats a request."""
+    """A client that connects to the next node when it loses its connection. It never retries a request."""
 
     def __init__(self, nodes):
         super().__init__()
@@ -44,8 +44,8 @@ class Application:
         self.numbers = itertools.count(1)
         self.acknowledged = []
         self.taken = []
-        self.reads = []  # what was acknowledged before each, and what it has found
-        self.heard = {}  # for each connection and kind of message
+        self.reads = []  # pairs of the highest number acknowledged before a read, and the number read
+        self.heard = {}  # the numbers received, by connection and then by kind of message
         self.errors = []
 
     def succeeds(self, replies):

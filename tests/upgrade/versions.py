@@ -7,7 +7,7 @@ from upgrade import earlier
 
 OTHER_PROTOCOL = "another version of the peer protocol"
 STATE_DIFFERS = "the data of this node differs"
-may_build = pytest.mark.timeout(func_only=True)  # the limit is not for the fixture that compiles a release
+may_build = pytest.mark.timeout(func_only=True)  # exempts fixtures from the timeout, as they may compile a release
 
 
 def program_of(commit):
@@ -31,7 +31,7 @@ def restart(node, program):
 
 
 def change_version(node, program):
-    """Returns when the node answers a read, for which it needs all that the others have."""
+    """Restarts the node with `program`, and waits until it answers a read, which shows that it has caught up."""
     restart(node, program)
     node.await_ready()
     node.await_answer("DBSIZE")
