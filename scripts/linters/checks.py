@@ -12,7 +12,7 @@ from . import units, verdicts
 
 SETTINGS = Path("scripts/linters")
 BUILD = Path("build/lint")
-# Each check also examines all headers of a unit, so few units take least time. See cmake/Units.cmake.
+# Modules to merge into one translation unit (see cmake/Units.cmake), because clang-tidy rechecks all headers per unit.
 JOINED = ("raft+storage+wire+collection+script+kv+health+replica+config+frontend+node;tools+server+cli;"
           "lincheck+explore+sim+toolsim;scenarios+commands")
 
@@ -50,7 +50,7 @@ class TidyCheck(Check):
         # Code that does not compile is not checked, so that is a failure wherever the error lies.
         if code:
             return super().findings(code, output)
-        # Despite its filter, clang-tidy reports a warning in another file if a note of it points to ours.
+        # Drop warnings in other files. clang-tidy reports them despite its filter if a note points to our files.
         ours = {file.resolve() for file in self.unit.files}
         warnings = re.split(r"^(?=.+:\d+:\d+: warning: )", output, flags=re.MULTILINE)[1:]
         return "".join(text for text in warnings if Path(text.partition(":")[0]).resolve() in ours)
@@ -70,14 +70,14 @@ def tidy_checks(files: list[Path], scratch: Path) -> Iterator[Check]:
 
 
 def mypy_checks(files: list[Path]) -> Iterator[Check]:
-    # Files in different folders may have the same module name, which one run of mypy refuses.
+    # Run mypy once per directory, because it rejects two files with the same module name in one run.
     for folder in sorted({file.parent for file in files}):
         options = [f"--config-file={SETTINGS}/mypy.ini", f"--cache-dir={BUILD}/mypy/{folder}"]
         yield Check(f"mypy {folder}", ["mypy", *options, *(file for file in files if file.parent == folder)])
 
 
 def eslint_check(files: list[Path]) -> Check:
-    # The ESLint of Debian 12 can't parse today's JavaScript.
+    # Install ESLint with npm, because Debian 12's version can't parse current JavaScript.
     installed = SETTINGS / "node_modules/.package-lock.json"
     if not installed.exists() or installed.stat().st_mtime < (SETTINGS / "package-lock.json").stat().st_mtime:
         subprocess.run(["npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"], cwd=SETTINGS, check=True)

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Checks that the manual keeps its form. scripts/check-docs runs it.
+"""Checks the structure and the wording of the manual. scripts/check-docs runs this script.
 
 The users' pages are README.md and those directly in docs/. Every page must be in the index of its folder, every page
 that the code names must exist, every error and check must have its row, and the README may only repeat figures of the
 benchmarks.
 
-A stub keeps an address alive that a message or the package names. It is in no index, and no page may link to it.
+A stub page redirects from an old path that a message or the package still names. No index or page may link to it.
 """
 
 import os
@@ -15,14 +15,14 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-# Each pattern, and what a users' page says instead.
+# Maps each pattern that is forbidden in the users' pages to advice on what to write instead.
 UNWANTED = {
     r"rules\]?(\([^)]*\))?\s+\d": "name the release, or the feature",
     r"goals?|\*\*met\*\*|\| (met|missed) \|": "give only the measured figure",
     r"rights": "say permissions",
     r"processors?": "say CPU or core",
 }
-# The two references repeat the program's own help texts.
+# These two pages are generated from the program's help texts.
 GENERATED = ("commands.md", "settings.md")
 
 
@@ -65,7 +65,7 @@ def visible_waiting_loops() -> Iterator[str]:
 
 
 def missing_pages() -> Iterator[str]:
-    """Looks at comments and messages. A message may name a heading: `docs/operating.md, \\"Snapshots\\"`."""
+    """Reports missing pages and headings that the code names, as in `docs/operating.md, \\"Snapshots\\"`."""
     found = subprocess.run(["git", "grep", "-IoP", r'(?<![\w-])docs/[\w/-]+\.md(, \\"[^\\"]+\\")?', "--", ":!*.md"],
                            stdout=subprocess.PIPE, text=True, check=True)
     for source, page, heading in re.findall(r'(?m)^(.*?):(\S+\.md)(?:, \\"(.*)\\")?$', found.stdout):
@@ -76,7 +76,10 @@ def missing_pages() -> Iterator[str]:
 
 
 def missing_rows() -> Iterator[str]:
-    """Looks for the codes that commands spell out. A test in tests/resp covers those of resp::ErrorCode."""
+    """Reports error codes and doctor checks that the manual's tables lack.
+
+    Only error codes in string literals are found. A test in tests/resp covers resp::ErrorCode.
+    """
     sources = "".join(path.read_text() for path in Path("src").rglob("*.?pp"))
     checks = sources.partition(" kCheckNames = ")[2].partition(";")[0]
     for page, names in (("docs/errors.md", re.findall(r'Reply::error\(\s*"([A-Z]{3,}) ', sources)),

@@ -32,7 +32,8 @@ def read(path: str) -> str:
 class Sources:
     def __init__(self, files: list[str]) -> None:
         self.words: set[str] = set()
-        self.scopes: dict[str, list[set[str]]] = defaultdict(list)  # the words of each file that defines one
+        # Maps the name of a class or namespace to the set of words in each file that defines it.
+        self.scopes: dict[str, list[set[str]]] = defaultdict(list)
         self.paths: set[str] = set()  # every run of consecutive parts of a path
         self.folders: set[str] = set()
         for path in files:
@@ -57,7 +58,7 @@ class Sources:
             self.add_path(f"{os.path.dirname(path)}/{name}")
 
     def lacks(self, name: str) -> bool:
-        """Returns False also for text that is not the name of any code."""
+        """Tells whether `name` looks like an identifier or a path, but does not exist in the sources."""
         if name in FOREIGN or name.startswith("std::"):
             return False
         if re.fullmatch(r"\w+(::\w+)+", name):
@@ -83,7 +84,7 @@ def main() -> int:
                             check=True)
     files = [path for path in listed.stdout.split("\0") if os.path.isfile(path)]
     sources = Sources(files)
-    # The changelog also names what earlier versions had.
+    # Skip the changelog, because it also names code that only earlier versions had.
     pages = [path for path in files if path.endswith(".md") and path not in (GENERATED, "CHANGELOG.md")]
     missing = [(page, name) for page in pages for name in sorted(names_in(page)) if sources.lacks(name)]
     for page, name in missing:

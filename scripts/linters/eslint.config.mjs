@@ -5,7 +5,7 @@ export default [
   js.configs.recommended,
   { rules: { eqeqeq: "error", "no-var": "error", "prefer-const": "error" } },
   { ignores: ["lab/**", "src/**"], languageOptions: { globals: globals.node } },
-  // The scripts of a page share one scope. A comment `global` or `exported` names what they use of each other.
+  // The scripts of a page share one scope. They declare shared names in `global` and `exported` comments.
   { files: ["lab/**/*.js", "src/**/*.js"], languageOptions: { sourceType: "script", globals: globals.browser } },
   // The tests of the pages send functions to the browser.
   { files: ["tests/pages/*.mjs"], languageOptions: { globals: globals.browser } },

@@ -12,7 +12,8 @@ class Compilation:
     """How the build compiles a source file."""
 
     flags: list[str]
-    unit: Path | None  # the file that the compiler gets; the private names in other units may clash
+    # The translation unit that includes the source. Units must not be merged, because file-local names may clash.
+    unit: Path | None
 
 
 @dataclass
@@ -30,7 +31,7 @@ class Unit:
 
 
 def read_compilations(build: Path) -> dict[Path, Compilation]:
-    """Reads a configured build folder. The keys are absolute. Of GCC's flags, Clang needs only a few."""
+    """Maps the absolute path of each source in compile_commands.json to its unit and the flags that Clang needs."""
     compilations = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
@@ -47,7 +48,7 @@ def read_compilations(build: Path) -> dict[Path, Compilation]:
 def compilation_of(file: Path, compilations: dict[Path, Compilation]) -> Compilation:
     if known := compilations.get(file.resolve()):
         return known
-    # A header, or a program that this build leaves out, gets the widest flags of the nearest sources.
+    # A header, or a source that this build omits, borrows the longest flag list among the nearest sources.
     for folder in file.resolve().parents:
         if near := [how for source, how in compilations.items() if source.is_relative_to(folder)]:
             break

@@ -1,4 +1,4 @@
-"""Remembers, for all clones of a user, the units in which clang-tidy has found nothing."""
+"""Caches which translation units have passed clang-tidy. All of a user's clones share the cache."""
 
 import functools
 import hashlib
@@ -16,7 +16,7 @@ def digest_of(file: str) -> str:
 
 
 def mark_for(source: Path, flags: list[str]) -> Path | None:
-    """Returns the file that exists if this unit has passed, with the same headers, flags, checks and linter."""
+    """Returns the path of a marker file that exists if the unit passed with these headers, flags, checks and linter."""
     listed = subprocess.run(["clang++-19", "-M", "-w", *flags, source], capture_output=True, text=True)
     if listed.returncode:
         return None

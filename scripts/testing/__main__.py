@@ -59,13 +59,13 @@ def choose_plan() -> Plan:
 
 
 def install(*options: str) -> None:
-    """This is no stage, because it may ask for a password."""
+    """Runs scripts/setup in the foreground instead of as a Stage, because it may ask for a password."""
     if code := subprocess.call(["scripts/setup", *options]):
         sys.exit(code)
 
 
 def carry_out(plan: Plan, begin: float) -> None:
-    """The first stages need few packages, so they do not wait for the installation of all."""
+    """Runs the plan. Its first stages need few packages, so they run before the other packages are installed."""
     if plan.first_stages:
         install("--text-checks")
         run_all(plan.first_stages, begin)

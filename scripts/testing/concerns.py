@@ -1,9 +1,9 @@
-"""Finds the folders of tests/ that are closest to changed files."""
+"""Maps changed files to the directories of tests/ that are most likely to be affected."""
 
 import subprocess
 from pathlib import Path
 
-# A module's own folder in tests/ is always chosen. The longest of these paths that fits names further ones.
+# Maps a path to the test directories to run in addition to the module's own. The longest matching path wins.
 FURTHER = {
     "src/cli": "settings admin",
     "src/client": "admin failover",
@@ -41,7 +41,7 @@ FURTHER = {
     "scripts/linters": "lint",
     "scripts/mutants": "lint",
 }
-# The tests of these modules compare a page with the code.
+# Maps a page of the manual to the test directory that compares the page with the code.
 READERS = {"checking.md": "commands", "errors.md": "resp", "commands.md": "cli", "log-format.md": "storage",
            "monitoring.md": "monitoring", "settings.md": "settings", "info-and-config.md": "settings",
            "snapshot-format.md": "storage"}
@@ -56,7 +56,7 @@ def changed_files() -> list[Path]:
 
 
 def folders_for(path: Path) -> set[str] | None:
-    """Returns None if the file may concern any test. The path is relative to the repository."""
+    """Returns the test directories for a path relative to the repository, or None if it may affect any test."""
     if path.suffix == ".md" or path.is_relative_to("docs"):
         return {"docs", *READERS.get(path.name, "").split()}
     own = {name for name in path.parts[1:2] if Path("tests", name).is_dir()}

@@ -19,8 +19,9 @@ import weights  # noqa: E402
 
 BATCH_TESTS = 25
 BATCHES_MIN = 5  # so that all cores share a folder with few, slow tests
-SECONDS_MAX = 3600  # only a test that hangs takes so long
-# These tests use threads, sockets and real time. All others only compute, so they leave the cores to the servers.
+SECONDS_MAX = 3600  # a timeout that only a hanging test reaches
+# These tests use threads, sockets and real time, so they run at normal priority. All others only compute, and are
+# niced.
 IN_REAL_TIME = {"client", "server"}
 
 
@@ -36,7 +37,7 @@ def tests_of(program: Path) -> list[str]:
 
 
 def run(build: Path, folder: str, names: list[str]) -> list[ElementTree.Element]:
-    """Returns the results. If the program ends before it has reported them, that is one failed test."""
+    """Runs the named tests and returns their JUnit results. An exit without a report counts as one failed test."""
     with tempfile.NamedTemporaryFile() as report:
         words = [str(build / f"tests/test_{folder}"), f"--gtest_filter={':'.join(names)}",
                  f"--gtest_output=xml:{report.name}"]

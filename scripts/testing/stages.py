@@ -1,4 +1,4 @@
-"""Runs commands side by side, each when those before it have ended, and counts their tests."""
+"""Runs commands in parallel, each as soon as its dependencies have finished, and counts their tests."""
 
 import contextlib
 import math
@@ -25,14 +25,14 @@ def describe(counts: Counter[str]) -> str:
 
 @dataclass(eq=False)
 class Stage:
-    """A command for a shell. If it names the file $REPORT, it writes a JUnit report there; otherwise it is one test."""
+    """A shell command. If it mentions $REPORT, it writes a JUnit report there. Otherwise it counts as one test."""
 
     name: str
     command: str
-    needs: Sequence["Stage"] = ()  # these must have passed
-    after: Sequence["Stage"] = ()  # these must have ended
-    yields: bool = False  # it only computes, so it leaves the cores to the tests that wait for servers
-    test_seconds_max: float = math.inf  # a test that takes more CPU time is named
+    needs: Sequence["Stage"] = ()  # stages that must pass before this one starts
+    after: Sequence["Stage"] = ()  # stages that must finish first, whether or not they pass
+    yields: bool = False  # runs a CPU-bound stage at the lowest priority, so that it does not delay server tests
+    test_seconds_max: float = math.inf  # tests that use more CPU time than this are listed in the output
     counts: Counter[str] = field(default_factory=Counter)
     seconds: float = 0
     cpu_seconds: float = 0
@@ -83,7 +83,7 @@ class Stage:
                                   text))
 
     def expensive_tests(self) -> list[str]:
-        """Time depends on the machine, so these tests are only named, and do not fail."""
+        """Lists the tests that exceeded `test_seconds_max`. They do not fail, as CPU time depends on the machine."""
         return [f"{float(cost.attrib['value']):.1f} s  {test.get('classname')}.{test.get('name')}"
                 for test in (self._tests() if self.counts else ())
                 for cost in test.iterfind("*/property[@name='cpu_seconds']")
@@ -106,7 +106,7 @@ class Stage:
 
 
 def run_all(stages: list[Stage], begin: float) -> None:
-    """The printed times count from `begin`."""
+    """Runs the stages, in parallel where their dependencies allow. Printed times are relative to `begin`."""
     LOGS.mkdir(parents=True, exist_ok=True)
     waiting = list(stages)
     running: list[Stage] = []
