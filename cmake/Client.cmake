@@ -7,7 +7,7 @@ include(GNUInstallDirs)
 set(client_modules base resp tls client)
 target_compile_features(holdfast_base PUBLIC cxx_std_23)
 foreach(module IN LISTS client_modules)
-  # The client may become a part of a shared library. That must not keep GCC from inlining.
+  # Build with -fPIC for use in shared libraries. -fno-semantic-interposition lets GCC still inline.
   set_target_properties(holdfast_${module} PROPERTIES
     POSITION_INDEPENDENT_CODE ON EXPORT_NAME ${module})
   target_compile_options(holdfast_${module} PRIVATE -fno-semantic-interposition)

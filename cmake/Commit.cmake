@@ -7,7 +7,7 @@ if(NOT commit MATCHES "^[0-9a-f]+$")
   set(commit unknown)
 endif()
 
-# Without the test for .git, a tree that was unpacked in another repository would get its commit.
+# Check for .git, so that a tree unpacked inside another repository does not report that repository's commit.
 find_program(git git)
 if(git AND EXISTS ${SOURCE}/.git)
   execute_process(COMMAND ${git} -C ${SOURCE} rev-parse --short HEAD

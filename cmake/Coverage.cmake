@@ -1,5 +1,5 @@
-# The preset `coverage`, in which the modules that decide about users' data count their branches for
-# scripts/coverage.
+# The preset `coverage`. It instruments the modules that are critical for users' data, so that scripts/coverage can
+# report their branch coverage.
 
 option(HOLDFAST_COVERAGE "Count the branches of raft, replica, node and the state machine; needs GCC" OFF)
 if(NOT HOLDFAST_COVERAGE)
@@ -13,12 +13,12 @@ endif()
 set(counted "/src/(raft|replica|node|kv/(machine|request|state|shards|shard_commands|compat))/")
 foreach(module raft replica node kv)
   # Without early inlining, the branches of a called function are not counted at the line of the call.
-  # Each process runs its seeds on one thread, so the counters need not be atomic.
+  # Each simulator process has one thread, so the counters need not be atomic.
   target_compile_options(holdfast_${module} PRIVATE --coverage -fno-early-inlining
     -fprofile-update=single "-fprofile-filter-files=${counted}")
   target_link_options(holdfast_${module} INTERFACE --coverage)
 endforeach()
-# The seeds spend little time in these modules, so optimizing them would cost more than it saves.
+# Simulations spend little time in these modules, so optimizing them would cost more time than it saves.
 foreach(module tls client tools explore scenarios toolsim commands)
   target_compile_options(holdfast_${module} PRIVATE -Og)
 endforeach()

@@ -1,17 +1,17 @@
-# What `cmake --install` installs besides the client, and the packages that CPack makes of it.
+# Install rules for everything but the C++ client, and the CPack settings for the packages.
 #
 # The components are `server`, `client` and `lab`. Two more, `deb` and `tarball`, have the files that
 # only these packages get.
 
-# The packages bring some shared libraries along. Unlike RUNPATH, RPATH also applies to the libraries
-# that these need.
+# The packages bundle some shared libraries. Use RPATH, because unlike RUNPATH it also applies to the dependencies of
+# those libraries.
 set(bundle_folder ${CMAKE_INSTALL_LIBDIR}/holdfast)
 file(RELATIVE_PATH to_bundle /${CMAKE_INSTALL_BINDIR} /${bundle_folder})
 set_target_properties(holdfast PROPERTIES
   INSTALL_RPATH $ORIGIN/${to_bundle} INSTALL_RPATH_USE_LINK_PATH ON BUILD_WITH_INSTALL_RPATH ON)
 target_link_options(holdfast PRIVATE LINKER:--disable-new-dtags,-z,relro,-z,now)
 
-# One file of each library that is compiled into the program. The packages get their notices.
+# One file of each library that is compiled into the program, used to find its license notice for the packages.
 set(compiled_in ${HOLDFAST_LUA_lua} ${HOLDFAST_LUA_bitop} ${HOLDFAST_LUA_cjson}
                 ${Boost_CONFIG} ${absl_CONFIG} ${CLI11_CONFIG} ${HOLDFAST_STEMMER} ${HOLDFAST_UTF8PROC})
 configure_file(cmake/InstallSteps.cmake.in InstallSteps.cmake @ONLY)
@@ -27,7 +27,7 @@ install(TARGETS holdfast-lab COMPONENT lab OPTIONAL)
 holdfast_install_step(server "install_output(manual ${CMAKE_INSTALL_MANDIR}/man1/holdfast.1)")
 holdfast_install_step(server
   "install_output(completion ${CMAKE_INSTALL_DATADIR}/bash-completion/completions/holdfast)")
-# The unit for further shards is the node's own, with another instance and its folder.
+# Derive the systemd template unit for additional shards from holdfast.service, with a directory per instance.
 file(READ packaging/holdfast.service unit)
 string(REPLACE "holdfast.toml\n" "holdfast.toml --instance %i\n" unit "${unit}")
 string(REPLACE "key/value store\n" "key/value store, shard %i\n" unit "${unit}")
@@ -42,7 +42,7 @@ install(FILES packaging/holdfast.service ${CMAKE_BINARY_DIR}/holdfast@.service
 install(FILES packaging/holdfast.toml packaging/kubernetes.yaml packaging/monitoring/alerts.yml
               packaging/monitoring/dashboard.json
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server)
-# In the source, the chart's alerts.yml is a symbolic link.
+# The chart's alerts.yml is a symbolic link in the source tree, so install the real file in its place.
 install(DIRECTORY packaging/chart DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server
         PATTERN alerts.yml EXCLUDE)
 install(FILES packaging/monitoring/alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast/chart
@@ -52,11 +52,11 @@ install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT se
         PATTERN CMakeLists.txt EXCLUDE)
 holdfast_install_step(server "mend_links()")
 
-# The .deb depends on Debian's libraries, except for those whose names change with each release of
-# Debian. So it installs on later releases, too.
+# The .deb uses Debian's libraries, but bundles those whose names change with each Debian release, so that it also
+# installs on later releases.
 holdfast_install_step(deb "bundle_libraries(ONLY \"^lib(fmt|spdlog|tomlplusplus|absl|re2)\")" EXCLUDE_FROM_ALL)
 holdfast_install_step(deb "compress_manual()" EXCLUDE_FROM_ALL)
-# The script postinst creates the configuration file there.
+# Install an empty /etc/holdfast, in which postinst creates the configuration file.
 install(DIRECTORY DESTINATION /etc/holdfast COMPONENT deb EXCLUDE_FROM_ALL)
 holdfast_install_step(tarball "bundle_libraries()" EXCLUDE_FROM_ALL)
 

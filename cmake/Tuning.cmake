@@ -1,5 +1,5 @@
-# The two stages of `scripts/build tuned`. Both must use the same folder, where the counts of a
-# source file lie beside its object file.
+# The two stages of profile-guided optimization (`scripts/build tuned`). Both must use the same build directory, because
+# each profile is stored next to its object file.
 
 set(HOLDFAST_TUNING "" CACHE STRING "count: the program counts its branches; use: optimize by these counts")
 if(NOT HOLDFAST_TUNING)
@@ -16,14 +16,15 @@ foreach(module IN LISTS tuned_modules)
     # See finish_logging_and_exit() in src/cli/server_command.cpp.
     target_link_options(holdfast_${module} INTERFACE -fprofile-generate LINKER:-u,__gcov_dump)
   else()
-    # Threads lose some counts. Code that bench/train does not run is optimized as usual, not for size.
-    # If counts don't fit a function, GCC warns and ignores them, which must not stop an installation.
+    # Threads race on the counters, so the profile needs correction. Code that bench/train does not run is optimized as
+    # usual, not for size. A profile that does not match its function only causes a warning, so that it can't stop an
+    # installation.
     target_compile_options(holdfast_${module} PRIVATE -fprofile-use -fprofile-correction
       -fprofile-partial-training -Wno-missing-profile -Wno-error=coverage-mismatch)
   endif()
-  # Both stages need -flto, because it can change the branches of a function before they are counted.
-  # The client's libraries are installed, and other compilers can't read GCC's intermediate code.
-  # The linker's --wrap, which `script` needs, does not work with that code either.
+  # Both stages need -flto, because it can change a function's branches before they are instrumented. The client's
+  # libraries get no LTO, because they are installed and other compilers can't read GCC's intermediate code. `script`
+  # gets none because the linker's --wrap does not work with LTO.
   if(NOT module IN_LIST client_modules AND NOT module STREQUAL script)
     target_compile_options(holdfast_${module} PRIVATE -flto)
     # After inlining across files, GCC 12 warns of overflows on paths that can't be taken.

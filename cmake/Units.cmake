@@ -1,22 +1,22 @@
-# Decides which files are compiled together, and lets ccache serve other clones.
+# Groups source files into unity builds, and lets clones of the repository share ccache's results.
 #
-# Most of the compiler's time goes into the same headers and templates in each unit. So large units
-# take much less processor time, but fewer cores can work at once, and a change compiles more.
+# Most compile time goes into the same headers and templates in each translation unit. So large units take much less CPU
+# time, but fewer cores can work at once, and a change recompiles more code.
 
 option(HOLDFAST_LARGE_UNITS "Compile each module and each test program as one unit, instead of each room" ON)
 set(HOLDFAST_JOINED "" CACHE STRING "Modules that share a unit, such as server+cli;replica+node")
 
 if(PROJECT_IS_TOP_LEVEL)
-  # Large pages make Clang faster.
+  # Huge pages make Clang faster.
   set(CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
   find_program(HOLDFAST_CCACHE ccache)
   if(HOLDFAST_CCACHE AND NOT HOLDFAST_COVERAGE AND NOT HOLDFAST_TUNING)
-    # No object file may depend on the path of the clone, so no definition may contain that either.
+    # For cache hits across clones, no object file or compile definition may contain the clone's path.
     list(APPEND CMAKE_CXX_COMPILER_LAUNCHER CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
          ${HOLDFAST_CCACHE})
     add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
   endif()
-  # A large unit takes up to 3 GB.
+  # Limit the number of parallel compilers by memory, because a large unit needs up to 3 GB.
   cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
   math(EXPR compilers "1 + (${memory_mib} - 1024) / 3072")
   set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${compilers})
@@ -25,8 +25,8 @@ endif()
 
 # holdfast_unit(NAME FILE…)
 #
-# Puts these files into the unit NAME of their target, or without large units into that of their
-# room. No two files of a unit may define the same private name in one namespace.
+# Puts the files into the unity group NAME or, without HOLDFAST_LARGE_UNITS, into one group per directory. No two files
+# of a group may define the same file-local name in one namespace.
 function(holdfast_unit name)
   foreach(source IN LISTS ARGN)
     if(NOT HOLDFAST_LARGE_UNITS)
@@ -38,8 +38,8 @@ function(holdfast_unit name)
   endforeach()
 endfunction()
 
-# Carries out HOLDFAST_JOINED. The last module of each group compiles the files of all, with its own
-# options, and the libraries of the others are empty.
+# Merges the modules of each group in HOLDFAST_JOINED. The group's last module compiles all of its sources, with that
+# module's options. The other modules become empty libraries.
 function(holdfast_join_modules)
   set(nothing ${PROJECT_BINARY_DIR}/nothing.cpp)
   file(CONFIGURE OUTPUT ${nothing} CONTENT "")
@@ -58,7 +58,7 @@ function(holdfast_join_modules)
     endforeach()
     target_link_libraries(${last} PRIVATE ${modules})
     set_target_properties(${last} PROPERTIES SOURCES "${joined}")
-    # A generated file, such as that with the commit, changes too often.
+    # Keep generated files, such as commit.cpp, out of the joined unit, because they change too often.
     list(FILTER joined EXCLUDE REGEX "/(commit|pages/[^/]+)\\.cpp$")
     holdfast_unit(joined ${joined})
   endforeach()

@@ -19,9 +19,9 @@ from pathlib import Path
 
 MACROS = Path(__file__).resolve().with_name("x86_floats.s")
 REPLACED = {"fadd", "fsub", "fmul", "fdiv", "fmadd", "fmsub", "frintm", "frintp", "fcvtzs", "fcvtzu"}
-# Lua calls sqrt() for negative numbers, so fsqrt never makes a NaN.
+# These instructions match x86-64. That includes fsqrt, which never makes a NaN: Lua calls sqrt() for negative numbers.
 ALIKE = {"fabs", "fccmp", "fccmpe", "fcmp", "fcmpe", "fcsel", "fmov", "fneg", "fsqrt"}
-# Scripts don't get these libraries of Lua.
+# Scripts can't use Lua's io and os libraries, so these files need no rewriting.
 UNUSED = {"liolib.o", "loslib.o"}
 INSTRUCTION = re.compile(r"^ *([0-9a-f]+):\t(f\w+)\t([^/\n]*)", re.MULTILINE)
 
@@ -86,7 +86,8 @@ def main() -> None:
         for member in members:
             if member not in UNUSED and (code := rewritten_code(member)):
                 replace_code(member, code)
-        # On x86-64, the compiler has inlined this file's only call of memcpy(), so it costs no steps.
+        # On x86-64, this file's only memcpy() is inlined, and so is not charged to a script's step budget. Call the
+        # plain memcpy() here, so that both architectures count the same steps.
         if "lua_cjson.o" in members:
             tool("objcopy", "--redefine-sym=holdfast_script_memcpy=memcpy", "lua_cjson.o")
         tool("ar", "rs", archive, *members)

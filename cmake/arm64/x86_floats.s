@@ -85,8 +85,8 @@
 .endm
 .endr
 
-// x86-64 has no such instruction. GCC converts numbers below 2^63 as signed ones. From larger ones
-// it subtracts 2^63 first, and then flips the highest bit.
+// x86-64 has no conversion to an unsigned integer. GCC converts numbers below 2^63 as signed. For larger numbers, it
+// subtracts 2^63 first, and then flips the highest bit of the result.
 .macro x86_fcvtzu64 result, number, t, u, r
   save \t, \u, \r
   truncate \result, \number, 64, d\t, \r
