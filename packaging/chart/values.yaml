@@ -1,17 +1,17 @@
 # The values of the chart; see docs/kubernetes.md.
 
-# All objects are named after the release, or else RELEASE-nameOverride, or fullnameOverride. Below, NAME stands
-# for that name. Another name is another store, so don't change it later.
+# Objects are named fullnameOverride if that is set, otherwise RELEASE-nameOverride or just RELEASE. Below, NAME stands
+# for this name. Don't change it later: a new name creates a separate store.
 nameOverride: ""
 fullnameOverride: ""
 
 # The number of nodes, from 3 to 9, or 1 for tests. A change adds or removes members. 0 stops all and keeps their data.
 replicas: 3
 
-# The number of shards, each with that many nodes; see docs/shards.md. A change moves slots.
+# The number of shards, each with `replicas` nodes; see docs/shards.md. A change moves slots.
 shards: 1
-# Makes the service lead only to shard 1. Without Helm and Argo CD, set it for the first update of a store with
-# several shards from chart 0.4.0; see docs/kubernetes.md.
+# Makes the service route only to shard 1. If you use neither Helm nor Argo CD, set this for the first update of a store
+# with several shards from chart 0.4.0; see docs/kubernetes.md.
 serviceOfFirstShard: false
 
 image:
@@ -20,14 +20,15 @@ image:
   pullPolicy: ""
   pullSecrets: []       # such as [{name: registry}]
 
-# The Secret with the keys password and cluster-secret, and other-cluster-secret while that is being
-# changed. The default is NAME.
+# The Secret with the keys password and cluster-secret, plus other-cluster-secret while the cluster secret is being
+# rotated. The default is NAME.
 secretName: ""
 
 memory:
   request: 2Gi       # what a pod requests: about 1.5 times maxmemory, and at most the limit
-  limit: 4Gi         # what it may use; the node keeps below that. docs/sizing.md tells how much the data needs
-  maxmemory: 1300mb  # "" gives the data all that the limit leaves, as does this default under a limit below 2750Mi
+  limit: 4Gi         # a pod's memory limit, which the node stays below; see docs/sizing.md
+  # The memory for data. "" means as much as `limit` allows. So does the default, if `limit` is below 2750Mi.
+  maxmemory: 1300mb
 cpu: 500m            # what a pod requests
 
 # Further settings of docs/settings.md, such as {max-clients: 20000, redis-mode: standalone}.
@@ -44,8 +45,8 @@ service:
   annotations: {}
   loadBalancerSourceRanges: []
   ipFamilyPolicy: ""
-  # true leads clients to the pods in their own zone, from Kubernetes 1.31 on. Without this value, that is
-  # done if settings.read-mode is local.
+  # preferSameZone routes clients to the pods in their own zone (Kubernetes 1.31 or later). If unset, it is on when
+  # settings.read-mode is local.
   # preferSameZone: true
 
 # The volume of each node. docs/kubernetes.md tells how to enlarge it.
@@ -64,16 +65,16 @@ tls:
   issuerRef: {}
   extraNames: []  # further DNS names for the certificate of cert-manager
 
-# false: pods prefer different zones and machines. true: a pod rather waits than break that rule.
+# false: pods prefer different zones and machines. true: a pod stays pending until it can be placed that way.
 spread:
   requireZones: false
   requireMachines: false
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-podAnnotations: {}  # of the nodes
-podLabels: {}       # of the nodes and the jobs
-commonLabels: {}    # of all objects
+podAnnotations: {}  # for the pods of the nodes
+podLabels: {}       # for the pods of the nodes and the jobs
+commonLabels: {}    # for all objects
 
 # The pods use the default account, unless this creates or names another one. They get no token for the API.
 serviceAccount:
@@ -103,7 +104,7 @@ terminationGracePeriodSeconds: 2592000
 # How long an updated pod must be ready before the next one is updated.
 minReadySeconds: 10
 
-# Only the jobs that save or restore get these variables; see docs/kubernetes-recovery.md.
+# An S3 bucket. Only the pods that back up or restore get its variables; see docs/kubernetes-recovery.md.
 bucket:
   url: ""         # s3://BUCKET/PATH, for this store alone. It gets the folders backups and archive
   secretName: ""  # a Secret with variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
@@ -124,9 +125,9 @@ backup:
   size: 20Gi
   className: ""
 
-# Each of these two files is s3://BUCKET/PATH, or a name in the backups' claim.
+# rescue.file and restore.file are each s3://BUCKET/PATH, or a file name on the backup volume.
 rescue:
-  # While this is set, a job saves the store there, also the shards that have lost their quorum.
+  # While this is set, a job backs up the store to this file, including shards that have lost their quorum.
   file: ""
 restore:
   # A backup or an archive. While it is set, the nodes are stopped, and jobs restore it.
@@ -134,8 +135,8 @@ restore:
   until: ""  # for an archive: an entry, or a time such as 2026-03-01T14:05:09Z
   shard: 0   # restores only this shard. Once `file` is empty again, a job puts the shard in the place of the lost one
 
-# Both need the Prometheus Operator.
+# serviceMonitor and rules need the Prometheus Operator.
 monitoring:
   serviceMonitor: false
   rules: false
-  labels: {}  # by which your Prometheus selects them
+  labels: {}  # the labels by which your Prometheus selects these objects

@@ -1,4 +1,4 @@
-{{/* Writes a number from a file of values without an exponent. */}}
+{{/* Formats a value as text. Helm reads numbers as floats, which would otherwise be printed with an exponent. */}}
 {{- define "holdfast.text" -}}
 {{ if kindIs "float64" . }}{{ int64 . }}{{ else }}{{ . }}{{ end }}
 {{- end }}
@@ -11,7 +11,7 @@
 {{- mulf (trimSuffix $unit $text) (get $units $unit | default 0) | int64 }}
 {{- end }}
 
-{{/* Converts a size of Holdfast, such as 1300mb, to bytes. It takes a list of the name of the value and the size. */}}
+{{/* Converts a Holdfast size, such as 1300mb, to bytes. Arguments: (list NAME_FOR_ERRORS SIZE). */}}
 {{- define "holdfast.size" -}}
 {{- $text := include "holdfast.text" (last .) | lower | nospace }}
 {{- if not (regexMatch `^(\d+(b|bytes?)?|\d*\.?\d+[kmgt]i?b?)$` $text) }}
@@ -21,7 +21,7 @@
 {{- mulf (regexFind `^[\d.]+` $text) (regexFind `\d[kmgt]` $text | trimAll "0123456789" | get $units) | int64 }}
 {{- end }}
 
-{{/* Kubernetes refuses a request above the limit. */}}
+{{/* A node's resources. The memory request is capped at the limit, because Kubernetes rejects a higher one. */}}
 {{- define "holdfast.resources" -}}
 {{- $memory := .Values.memory }}
 {{- $fits := le (include "holdfast.quantity" $memory.request | int64) (include "holdfast.quantity" $memory.limit | int64) -}}
@@ -35,7 +35,7 @@ and a test compares the results with the server's.
 */}}
 {{- define "holdfast.highestMaxmemory" -}}
 {{- $mib := 1048576 }}
-{{- /* A control group counts whole pages. */}}
+{{- /* Round down to whole pages, as a cgroup does. */}}
 {{- $limit := mul (div (include "holdfast.quantity" .Values.memory.limit) 4096) 4096 }}
 {{- if lt $limit (mul 128 $mib) }}
 {{- fail (print "memory.limit is " .Values.memory.limit ", but a node needs at least 128Mi") }}
@@ -78,7 +78,10 @@ and a test compares the results with the server's.
 {{- $highest }}
 {{- end }}
 
-{{/* The default yields to a limit that is too low for it, and the node then derives maxmemory itself. */}}
+{{/*
+The maxmemory setting. Empty if memory.limit is too low for the default of 1300mb, so that the node derives maxmemory
+itself.
+*/}}
 {{- define "holdfast.maxmemory" -}}
 {{- $highest := include "holdfast.highestMaxmemory" . | int64 }}
 {{- with .Values.memory.maxmemory }}

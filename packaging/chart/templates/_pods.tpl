@@ -1,4 +1,4 @@
-{{/* Empty if the pods use the default account of the namespace. */}}
+{{/* The name of the pods' service account. Empty if they use the default account of the namespace. */}}
 {{- define "holdfast.serviceAccount" -}}
 {{- with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "holdfast.name" $ }}{{ end }}{{ end }}
 {{- end }}

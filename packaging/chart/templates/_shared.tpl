@@ -3,7 +3,7 @@
 values that chart 0.5.0 lacks.
 */}}
 
-{{/* The name after which all objects are named. */}}
+{{/* The base name of all objects. */}}
 {{- define "holdfast.name" -}}
 {{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
 {{- else if contains (.Values.nameOverride | default "") .Release.Name }}{{ .Release.Name }}
@@ -11,7 +11,7 @@ values that chart 0.5.0 lacks.
 {{- end }}
 {{- end }}
 
-{{/* The labels of an object, from a list of the context and of maps with further labels. The later map wins. */}}
+{{/* The labels of an object. Arguments: (list CONTEXT LABEL_MAP…). Later maps override earlier ones. */}}
 {{- define "holdfast.labels" -}}
 {{- $labels := dict }}
 {{- range prepend (rest .) (first .).Values.commonLabels }}
@@ -39,17 +39,20 @@ labels:
 {{ .Values.backup.claimName | default (print (include "holdfast.name" .) "-backups") }}
 {{- end }}
 
-{{/* Gives each revision jobs of its own, because a job runs only once and its template can't change. */}}
+{{/* A job name suffix that differs per revision, because a job runs only once and its template can't change. */}}
 {{- define "holdfast.jobSuffix" -}}
 {{ list .Values .Chart.Version .Release.Revision | toJson | sha256sum | trunc 8 }}
 {{- end }}
 
-{{/* Empty if the chart is only rendered, as by `helm template`. Otherwise even a list without items has fields. */}}
+{{/*
+Not empty if Helm is connected to a cluster, where `lookup` returns a list object even if there are no jobs. Empty under
+`helm template`.
+*/}}
 {{- define "holdfast.isRelease" -}}
 {{ if lookup "batch/v1" "Job" .Release.Namespace "" }}yes{{ end }}
 {{- end }}
 
-{{/* These annotations keep an object that a later revision lacks from being deleted by Helm, Argo CD or Flux. */}}
+{{/* These annotations keep Helm, Argo CD and Flux from deleting an object when a later revision omits it. */}}
 {{- define "holdfast.keep" -}}
 helm.sh/resource-policy: keep
 argocd.argoproj.io/sync-options: Prune=false
@@ -57,11 +60,12 @@ kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end }}
 
 {{/*
-Renders an object of each shard, from a list of the root context and the name of a template. That template finds the
-shard in .name and .shard.
+Renders a template once per shard. Arguments: (list ROOT_CONTEXT TEMPLATE_NAME). The template gets the shard's name and
+number in .name and .shard.
 
-A further shard may have slots, so only shrink.yaml and `helm uninstall` delete it. Upgrades and rollbacks look for
-"keep" in the live object, but `helm uninstall` only at the top of each document. So a release has the object in a List.
+A shard after the first may own slots, so only shrink.yaml and `helm uninstall` may delete it. Under Helm, its objects
+are therefore wrapped in a List: upgrades and rollbacks see the "keep" annotation on the live object, while `helm
+uninstall` looks for it only at the top level of each document.
 */}}
 {{- define "holdfast.forEachShard" -}}
 {{- $root := first . }}
@@ -87,19 +91,20 @@ items:
 {{- end }}
 {{- end }}
 
-{{/* The host names of a stateful set's first pods, from a list of its name and of their number. */}}
+{{/* The comma-separated addresses of a stateful set's first COUNT pods. Arguments: (list NAME COUNT). */}}
 {{- define "holdfast.pods" -}}
 {{- range $at := until (int (last .)) }}{{ if $at }},{{ end }}{{ first $ }}-{{ $at }}.{{ first $ }}-nodes.$(POD_NAMESPACE).svc:6379{{ end }}
 {{- end }}
 
-{{/* The number of pods that a shard has in any case while it runs. */}}
+{{/* The minimum number of pods in a running shard. */}}
 {{- define "holdfast.fewestPods" -}}
 {{ eq (int .Values.replicas) 1 | ternary 1 3 }}
 {{- end }}
 
 {{/*
-Not empty if the clients' service selects the pods of all shards. The pods of chart 0.4.0 lack the label for that, so a
-release keeps the old selector until those of shard 1 are replaced. A rendered chart can't look, and needs a value.
+Not empty if the clients' service selects the pods of all shards. Pods of chart 0.4.0 lack the necessary label, so Helm
+keeps the old selector until shard 1's pods are replaced. `helm template` can't inspect the cluster, and relies on the
+value serviceOfFirstShard.
 */}}
 {{- define "holdfast.servesAllShards" -}}
 {{- if .Values.serviceOfFirstShard }}

@@ -75,7 +75,7 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $name }}-archive}
   template:
-    {{- /* With the pods of two shards, it can start while one is down. */}}
+    {{- /* Give the archiver the endpoints of two shards, so that it can start while one shard is down. */}}
     {{- $endpoints := list }}
     {{- range $at, $shard := splitList " " (include "holdfast.shards" .) }}
     {{- if lt $at 2 }}{{ $endpoints = append $endpoints (include "holdfast.pods" (list $shard (include "holdfast.fewestPods" $))) }}{{ end }}
@@ -116,7 +116,7 @@ find . -maxdepth 1 -name '????-??-??T??????Z.backup*' -mtime +{{ int .Values.bac
 ls -l
 {{- end }}
 
-{{/* The arguments of holdfast.tool that give it a file as $FILE. It takes a list of the context and the file's name. */}}
+{{/* The arguments for holdfast.tool that make a file available as $FILE. Takes (list CONTEXT FILE_NAME). */}}
 {{- define "holdfast.file" -}}
 {{- if hasPrefix "s3://" (last .) }}
 usesBucket: true

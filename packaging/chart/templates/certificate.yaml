@@ -12,7 +12,7 @@ spec:
   commonName: default
   dnsNames:
     - "*.{{ include "holdfast.name" . }}-nodes.{{ .Release.Namespace }}.svc"
-    {{- /* A rollback leaves later shards running, so the certificate has the names of all that can exist. */}}
+    {{- /* A rollback leaves added shards running, so the certificate names every shard that can exist. */}}
     {{- range untilStep 2 33 1 }}
     - "*.{{ include "holdfast.name" $ }}-s{{ . }}-nodes.{{ $.Release.Namespace }}.svc"
     {{- end }}

@@ -10,14 +10,17 @@ metadata:
   annotations: {argocd.argoproj.io/hook: Sync}  # otherwise Argo CD would miss the finished job
   {{- end }}
 spec:
-  {{- /* Helm's --wait needs each object to exist until all are ready. The next revision deletes the job. */}}
+  {{- /* Under Helm the job has no TTL, because --wait needs it to exist. The next revision deletes the job. */}}
   {{- if not (include "holdfast.isRelease" .) }}
-  {{- /* Argo CD 2 waits for ever for a hook that is gone at once. Unlike `helm template`, it names the kinds of the API. */}}
+  {{- /*
+  Argo CD 2 waits forever for a hook that is deleted immediately, so it gets a TTL of 600 s. Argo CD is detected by the
+  resource kinds in APIVersions, which `helm template` does not list.
+  */}}
   ttlSecondsAfterFinished: {{ .Capabilities.APIVersions.Has "batch/v1/Job" | ternary 600 0 }}  # so that the next `kubectl apply` can make it anew
   {{- end }}
   backoffLimit: 1000
   template:
-    {{- /* The number is read at each attempt, so that a late one undoes no later change. */}}
+    {{- /* Each attempt reads the replica count from the ConfigMap, so a late retry can't undo a newer change. */}}
     {{- $size := dict "configMapKeyRef" (dict "name" (print (include "holdfast.name" .) "-size") "key" "replicas") }}
     {{- include "holdfast.tool" (dict "root" . "name" "members" "script" (include "holdfast.membersScript" .)
         "restartPolicy" "OnFailure" "env" (list (dict "name" "REPLICAS" "valueFrom" $size))) | nindent 4 }}

@@ -34,7 +34,7 @@ data:
 {{ if .Values.ipv6 }}[::]{{ else }}0.0.0.0{{ end }}
 {{- end }}
 
-{{/* The address of a port for the shell, from a list of the context, the name of its setting and its number. */}}
+{{/* A listen address, for use in a shell command. Arguments: (list CONTEXT SETTING_NAME PORT). */}}
 {{- define "holdfast.address" -}}
 {{- $port := print ":" (last .) }}
 {{- $address := get (first .).Values.settings (index . 1) | default (print (include "holdfast.anyHost" (first .)) $port) | toString }}
@@ -148,7 +148,10 @@ spec:
               value: $(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:6379
             {{- end }}
             {{- $defaults := dict "log-format" "json" }}
-            {{- /* With that setting, a second shard restarts no node, so they remember requests that span slots. */}}
+            {{- /*
+            If shard-listen is set in advance, adding a second shard restarts no node, so the nodes keep their record of
+            cross-slot requests.
+            */}}
             {{- if or (gt (int .Values.shards) 1) (hasKey .Values.settings "shard-listen") }}
             - {name: HOLDFAST_SHARD, value: "{{ .shard }}"}
             {{- $_ := set $defaults "shard-listen" (print (include "holdfast.anyHost" .) ":7379") }}

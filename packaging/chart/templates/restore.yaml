@@ -53,7 +53,7 @@ spec:
 {{ if and .Values.restore.file (has (int .Values.restore.shard) (list 0 (int .shard))) }}yes{{ end }}
 {{- end }}
 
-{{/* Raising either of the two values gives the shard a folder that it has never had. */}}
+{{/* Raising storage.generation or the shard's storage.shardGenerations gives the shard a new data directory. */}}
 {{- define "holdfast.generation" -}}
 {{ add (int .Values.storage.generation) (get (.Values.storage.shardGenerations | default dict) (toString .shard) | int) }}
 {{- end }}
@@ -62,7 +62,10 @@ spec:
 /var/lib/holdfast/data{{ with include "holdfast.generation" . | int }}-{{ . }}{{ end }}
 {{- end }}
 
-{{/* Refuses an upgrade after which a shard would run on other data than the operator means. A rendered chart can't look. */}}
+{{/*
+Rejects an upgrade that would start a shard on an unintended data directory. The check needs `lookup`, so it does not
+work under `helm template`.
+*/}}
 {{- define "holdfast.checkFolder" -}}
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace .name }}
 {{- $runs := dig "spec" "replicas" 0 $nodes }}

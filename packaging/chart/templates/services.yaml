@@ -5,7 +5,7 @@ metadata:
   name: {{ include "holdfast.name" . }}
   {{- $service := .Values.service | default dict }}
   {{- include "holdfast.labels" (list .) | indent 2 | trimAll " " }}
-  {{- /* With a later wave, the pods get their labels first. */}}
+  {{- /* Argo CD updates the service in a later sync wave, so that the pods get their labels first. */}}
   {{- $wave := ternary (dict "argocd.argoproj.io/sync-wave" "1") dict (gt (int .Values.shards) 1) }}
   {{- with merge dict ($service.annotations | default dict) $wave }}
   annotations: {{ toJson . }}

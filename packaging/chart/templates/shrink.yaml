@@ -18,15 +18,15 @@ spec:
   backoffLimit: 3
   template:
     {{- $script := printf `for shard in %s; do holdfast shard remove "$shard"; done` (join " " $leaving) }}
-    {{- /* A hook runs before this upgrade creates a service account. */}}
+    {{- /* Use the default service account if ours does not exist yet: hooks run before the upgrade creates it. */}}
     {{- $root := dict "Values" (deepCopy .Values) "Release" .Release "Chart" .Chart }}
     {{- if and (.Values.serviceAccount).create (not (lookup "v1" "ServiceAccount" .Release.Namespace (include "holdfast.serviceAccount" .))) }}
     {{- $_ := unset $root.Values "serviceAccount" }}
     {{- end }}
     {{- include "holdfast.tool" (dict "root" $root "name" "shrink" "script" $script) | nindent 4 }}
 {{- /*
-An upgrade deletes no object of a further shard; see holdfast.forEachShard. But Helm deletes the object that has the name
-of a hook, and then the hook itself. These hooks have no pods.
+An upgrade does not delete the objects of a removed shard; see holdfast.forEachShard. So each object gets a hook of the
+same name, without pods. Helm deletes the existing object before it creates the hook, and then deletes the hook.
 */}}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-weight" "1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
 {{- range $leaving }}
@@ -35,7 +35,7 @@ of a hook, and then the hook itself. These hooks have no pods.
 {{- $object := include . $context | fromYaml }}
 {{- $_ := set $object.metadata "annotations" $hook }}
 {{- if eq $object.kind "StatefulSet" }}
-{{- /* A selector can't change, so `kubectl apply` would refuse to put this over the running shard. */}}
+{{- /* Use another selector. Selectors are immutable, so `kubectl apply` can't overwrite the running shard. */}}
 {{- $labels := dict "holdfast/removed" $context.name }}
 {{- $_ := set $object.spec "replicas" 0 }}
 {{- $_ := set $object.spec.selector "matchLabels" $labels }}
