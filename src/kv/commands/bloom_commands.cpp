@@ -51,8 +51,9 @@ std::uint64_t filter_work_max(const Execution& execution) {
                                      : execution.request_limits.work();
 }
 
-// A few words can ask for gigabytes, so the limits are checked before the memory is taken. A small
-// layer is judged afterwards like any other write, and caches make room only afterwards.
+// A short command can ask for gigabytes, so the limits are checked before allocating. A small layer
+// is checked afterwards, like any other write. With caches, the limit may be exceeded up to
+// MemoryGrowth::ceiling(), because eviction frees memory only after the write.
 std::optional<Reply> refuse_filter_bytes(Execution& execution, Args args, std::uint64_t bytes) {
   constexpr std::uint64_t kSmallBytes = 1 << 20;
   if (bytes > filter_work_max(execution)) return too_much_filter_work(execution, args);
@@ -184,7 +185,7 @@ class FilterInsertion {
   std::uint64_t probes_max_;
   std::uint64_t probes_ = 0;
   std::uint64_t new_bytes_ = 0;
-  std::uint64_t copied_bytes_ = 0;  // at most, if an undo shares the pages
+  std::uint64_t copied_bytes_ = 0;  // upper bound on the bytes copied if an undo shares the pages
   bool has_changed_ = false;
   Reply::Array replies_;
   std::optional<Reply> refusal_;
@@ -266,7 +267,7 @@ Reply do_bf_reserve(Execution& execution, Args args) {
   return reply.is_error() ? std::move(reply) : Reply::ok();
 }
 
-// As in Redis, a key of another type has no items.
+// As in Redis, a key of another type is treated as an empty filter.
 const Bloom* filter_or_null(const Keyspace& keyspace, std::string_view key) {
   return find_typed<Bloom>(keyspace, key).value_or(nullptr);
 }

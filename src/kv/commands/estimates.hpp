@@ -27,23 +27,23 @@ std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uin
 // WorkMeter counts more while it runs.
 struct PartWork {
   std::uint64_t fixed = 0;
-  std::uint64_t on_data = 0;  // at most; see Keyspace::note_work()
+  std::uint64_t on_data = 0;  // an upper bound; Keyspace::note_work() may lower it
 };
 PartWork work_of_part(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
                       Args words);
-// Like work_of(), but includes the work for a reply with many elements. No rule depends on this
-// estimate.
+// Like work_of(), but includes the work for a reply with many elements. This estimate never affects
+// the result of a log entry.
 std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, Args words);
 
 // The size of a collection, in which long elements count as several.
 std::uint64_t elements_at(const Keyspace& keyspace, std::string_view key);
 std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key);
-std::uint64_t work_of_values(const EstimatedCall& call);  // of all arguments, as if they were keys
+std::uint64_t work_of_values(const EstimatedCall& call);  // treats every argument as a key
 // The option COUNT of SCAN and similar commands.
 std::uint64_t scan_count(Args words);
-// The work to look at so many keys, and to compare them with a pattern among the arguments.
+// The work to visit `count` keys, and to match them against a pattern among the arguments.
 std::uint64_t work_of_keys(const EstimatedCall& call, std::uint64_t fixed, std::uint64_t count);
-// The elements that a command picks whose second argument is their number.
+// The number of elements that a command such as `SRANDMEMBER key count` picks.
 std::uint64_t count_picks(const EstimatedCall& call);
 // These are for commands that combine sets or sorted sets. `result` is the type that they store.
 std::uint64_t work_of_intersection(const EstimatedCall& call);
@@ -69,7 +69,7 @@ inline constexpr Work kOnRandomPicks{
     .replied = [](const EstimatedCall& call, std::uint64_t) { return count_picks(call); },
     .fills_memory = true};
 
-// For Work::replied: the argument `at` limits the reply, unless it is zero or negative.
+// For Work::replied. Returns `size`, capped by the number in words[at] if that is positive.
 std::uint64_t limited_by(Args words, std::size_t at, std::uint64_t size);
 
 }  // namespace holdfast::kv

@@ -49,8 +49,8 @@ std::optional<Reply> restore_value(Execution& execution, unsigned version, Args 
   return std::nullopt;
 }
 
-// IMPORT RESTORE version key unix-milliseconds value [key unix-milliseconds value …]. A value that
-// can't be loaded does not keep the others out. The reply is the first error then.
+// IMPORT RESTORE version key unix-milliseconds value [key unix-milliseconds value …]. If a value
+// can't be loaded, the others are still stored, and the reply is the first error.
 Reply do_import_restore(Execution& execution, Args args) {
   const auto version = parse_unsigned<unsigned>(args[2]);
   if (!version || args.size() % 3 != 0) return syntax_error();
@@ -68,8 +68,8 @@ Reply do_import_restore(Execution& execution, Args args) {
   return std::move(*first_error);
 }
 
-// Each of these adds a part of a value to the parts before it. It returns false, and changes
-// nothing, if the part does not fit.
+// Each overload appends `part` of a large value to `whole`. It returns false, and changes nothing,
+// if `part` is not a valid continuation.
 bool add_value_part(const collection::List& part, collection::List& whole) {
   part.visit(0, part.count(), Direction::kForward,
              [&](std::string_view element) { whole.push_back(element); });
@@ -96,7 +96,7 @@ bool add_value_part(const Hash& part, Hash& whole) {
   return true;
 }
 
-// The parts with entries come first. Those without entries have the counters and the groups.
+// A stream's entries arrive first. The later parts have no entries, but its counters and groups.
 bool add_value_part(const Stream& part, Stream& whole) {
   if (part.count() > 0) {
     if (part.at(0).id <= whole.last_id) return false;
@@ -127,7 +127,8 @@ bool add_value_part(const Stream& part, Stream& whole) {
   return true;
 }
 
-// Documents and filters have no parts that are values themselves.
+// JSON documents and Bloom filters can't be split into smaller values, so they can't be appended
+// to.
 template <class T>
 requires(is_structure(kTypeOf<T>)) bool add_value_part(const T& /*part*/, T& /*whole*/) {
   return false;
@@ -207,7 +208,7 @@ struct Nack {
   enum class Mode : std::uint8_t { kSilent, kFail, kFatal } mode = Mode::kFail;
   std::vector<StreamId> ids;
   std::optional<std::uint64_t> deliveries;
-  bool force = false;  // also takes entries that are not pending
+  bool force = false;  // FORCE: also applies to entries that are not pending
 
   std::uint64_t deliveries_after(std::uint64_t before) const {
     if (deliveries) return *deliveries;
@@ -235,9 +236,9 @@ std::expected<Nack, Reply> parse_nack(Args words) {
   return in.result(std::move(nack));
 }
 
-// IMPORT XNACK key group … does what XNACK of Redis 8.8 does. A pending entry needs a consumer
-// here, so the released entries go to the one with the empty name. Everybody can claim them at
-// once, because their time of delivery is zero.
+// IMPORT XNACK key group … does what XNACK of Redis 8.8 does. In Holdfast a pending entry needs a
+// consumer, so the released entries go to a consumer with an empty name. Any consumer can claim
+// them at once, because their delivery time is zero.
 Reply do_import_xnack(Execution& execution, Args args) {
   const auto nack = parse_nack(args.subspan(4));
   if (!nack) return nack.error();

@@ -29,8 +29,8 @@ bool has_long_element(const ScannedCollection& collection) {
   return has_long;
 }
 
-// Returns the hash position at which the next page of a few elements begins, or zero if this page
-// is the last. Such cursors stay valid when the collection grows.
+// For a collection with `has_few`, returns the hash position at which the next page begins, or zero
+// after the last page. These cursors stay valid when the collection grows.
 std::uint64_t end_among_few(const ScannedCollection& collection, std::uint64_t cursor,
                             const ScanOptions& options) {
   std::vector<std::pair<std::uint64_t, std::size_t>> rest;  // hash positions and bytes

@@ -14,7 +14,7 @@ namespace holdfast::kv {
 // A page of a scan ends when it has this many bytes, whatever COUNT says.
 inline constexpr std::size_t kScanPageBytes = 4 << 20;
 
-// The cursor of SCAN that begins with this slot, and the slot in which a cursor is; see scan.cpp.
+// Convert between a slot and a SCAN cursor. cursor_of_slot() gives the slot's start; see scan.cpp.
 std::uint64_t cursor_of_slot(std::size_t slot);
 std::uint16_t slot_of_cursor(std::uint64_t cursor);
 
@@ -24,7 +24,8 @@ struct ScannedCollection {
   using Visit =
       absl::FunctionRef<bool(std::string_view name, std::optional<std::string_view> value)>;
 
-  // The elements are not in the order of their hash positions, so `scan` visits all of them.
+  // True for the compact encoding of a small collection. Its elements are not ordered by hash
+  // position, so `scan` always visits all of them.
   bool has_few;
   // See collection::Dictionary::scan().
   absl::FunctionRef<std::uint64_t(std::uint64_t position, std::uint64_t count, Visit visit)> scan;

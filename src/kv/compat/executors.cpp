@@ -1,5 +1,5 @@
-// Before feature::kUndo, a limit ends only the rest of a request, and the work of an entry is
-// limited.
+// Before feature::kUndo, a request that reaches a limit keeps the changes that it has made, and
+// only its remaining commands fail. The total work of a log entry is limited too.
 
 #include "kv/compat/executors.hpp"
 
@@ -23,8 +23,8 @@ Reply too_much_work(const Command& command) {
 
 // A write whose reply would be too long is refused before it changes anything: a command that
 // returns a value checks `replied_bytes_max`, and no other write has a reply that is much longer
-// than its arguments. A read is refused afterwards. It may have taken long, so no further read is
-// executed.
+// than its arguments. A read with too long a reply is refused after it has run. That may have taken
+// long, so the transaction's later reads are not executed.
 Reply execute_within(const Command& command, Execution& execution, Args words) {
   const std::uint64_t work_left = kWorkMax - execution.noted_work;
   const std::uint64_t work = work_of(command, execution.keyspace(), execution.rules, words);
@@ -38,8 +38,8 @@ Reply execute_within(const Command& command, Execution& execution, Args words) {
   if (reads && reply_bytes_left == 0) return transaction_replies_too_long();
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   Reply reply = execute(command, execution, words);
-  // SETRANGE and SETBIT can make long values from short arguments. So one command may exceed the
-  // rest of the work.
+  // Charge the growth afterwards, because SETRANGE and SETBIT can make long values from short
+  // arguments. So one command may exceed the remaining work budget.
   execution.note_work(execution.databases.growth_since(weight, execution.rules));
   const std::size_t bytes = full_bytes(reply);
   const bool is_refused = reads && bytes > reply_bytes_left;
@@ -134,7 +134,7 @@ class CountedCalls final : public ScriptCalls {
 Reply run_script(const Reading& reading, Execution* execution, ScriptCalls::Rights rights,
                  RunScript run) {
   constexpr std::uint64_t kStepsMax = 50'000'000;
-  // A step counts as much work as processing this many bytes of values.
+  // One Lua step counts as much work as processing this many bytes of values.
   constexpr std::uint64_t kWorkOfStep = kWorkMax / kStepsMax;
   ScriptReply result(execution == nullptr ? kReplyBytesMax
                                           : std::min(kReplyBytesMax, execution->replied_bytes_max));

@@ -2,8 +2,8 @@
 
 #include "kv/request/executor.hpp"
 
-// This room executes requests as earlier releases did, for their logs and for clusters that still
-// have such a member. Nothing new is added here.
+// The code in kv/compat executes requests as earlier releases did, to replay their logs and for
+// clusters in which a member still runs one of them. No new features are added here.
 namespace holdfast::kv {
 
 // `is_of_first_release` describes the log entry that has the request; see first_release.hpp.

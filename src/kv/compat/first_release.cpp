@@ -31,10 +31,11 @@ bool has_refused_version(std::string_view payload) {
 std::vector<std::string_view> translated(const Command& command, Args args) {
   std::vector<std::string_view> words(args.begin(), args.end());
   if (command.name == "restore") {
-    if (has_refused_version(words[3])) words[3] = {};  // the error is the same
+    // An empty payload gives the same error as the first release gave for this DUMP version.
+    if (has_refused_version(words[3])) words[3] = {};
     return words;
   }
-  // SCAN with an empty TYPE found no keys.
+  // In the first release, SCAN with an empty TYPE found no keys.
   for (std::size_t i = 2; i + 1 < words.size(); i += 2) {
     if (same_word(words[i], "type") && words[i + 1].empty()) words[i + 1] = "none";
   }
@@ -46,7 +47,8 @@ Reply execute_command(const Command& command, Execution& execution, Args args) {
   Reply reply = is_one_of(command, {"restore", "scan"})
                     ? execute(command, execution, translated(command, args))
                     : execute(command, execution, args);
-  // Only these commands used up a random seed, which decides what a later RANDOMKEY returns.
+  // In the first release, only these commands consumed a random seed. That decides what a later
+  // RANDOMKEY returns.
   if (!is_one_of(command, {"ttl", "pttl", "randomkey"})) execution.draws = draws;
   return reply;
 }
@@ -68,13 +70,13 @@ std::uint64_t estimate(const Command& command, const Keyspace& keyspace, Args wo
   return sum;
 }
 
-// The limits of a transaction, less what its commands have used.
+// The remaining budget of a transaction.
 struct Budget {
   std::size_t reply_bytes = 64 << 20;
   std::uint64_t work = 1 << 30;
 };
 
-// A write whose reply exceeded the budget took effect nevertheless.
+// In the first release, a write took effect even if its reply exceeded the budget.
 Reply execute_within(Budget& left, const Command& command, Execution& execution, Args words) {
   const std::uint64_t work = estimate(command, execution.keyspace(), words);
   if (left.work == 0 || work > left.work) {

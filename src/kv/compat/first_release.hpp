@@ -6,18 +6,18 @@
 
 // Executes log entries that the first release, commit 4d25288, has written.
 //
-// After an upgrade, one node has such an entry in its snapshot while another one executes it again,
-// and both must get the same state, including the replies that sessions have recorded. Version 1 of
-// the rules is nearly what the first release did. But the next release has changed a few things
-// without new rules, and may have logged entries under version 1 itself. So the entries of the
-// first release are marked when their log is converted, and the differences are here.
+// After an upgrade, one node may have such an entry in its snapshot while another node replays it.
+// Both must get the same state, including the replies that sessions have recorded. Version 1 of the
+// rules is nearly what the first release did, but the next release changed a few things and may
+// still have logged entries under version 1. So entries of the first release are marked when their
+// log is converted, and this file implements the differences.
 namespace holdfast::kv {
 
 inline bool is_of_first_release(std::string_view payload) {
   return payload.starts_with(static_cast<char>(kEntryOfFirstRelease));
 }
 
-// The Executor::write for a marked entry.
+// The Executor::write for an entry for which is_of_first_release() is true.
 Reply execute_as_first_release(const Command& command, Execution& execution, Args args);
 
 }  // namespace holdfast::kv

@@ -18,7 +18,7 @@ class Activity {
     std::uint64_t request = 0;         // differs from one request to the next
     const Command* command = nullptr;  // null between two requests
     std::string script = {};           // empty unless a script is running
-    std::string user = {};             // of the script
+    std::string user = {};             // the user who runs the script
   };
 
   // A request is being executed for as long as this object lives.
@@ -46,7 +46,8 @@ class Activity {
   }
   void end_script() { is_in_script_.store(false, kRelaxed); }
 
-  // While requests follow each other quickly, the fields may be of different ones.
+  // If requests follow each other quickly, the fields of the result may describe different
+  // requests.
   Seen look() const {
     Seen seen{request_.load(kRelaxed), command_.load(kRelaxed)};
     if (!is_in_script_.load(kRelaxed)) return seen;
@@ -62,7 +63,7 @@ class Activity {
   std::atomic<std::uint64_t> request_ = 0;
   std::atomic<const Command*> command_ = nullptr;
   std::atomic<bool> is_in_script_ = false;
-  mutable std::mutex mutex_;  // for the two names
+  mutable std::mutex mutex_;  // guards script_ and user_
   std::string script_;
   std::string user_;
 };

@@ -13,12 +13,14 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::size_t kCachesMax = 256;  // each write compares its key with their prefixes
+// The number of caches is limited because each write compares its key with their prefixes.
+constexpr std::size_t kCachesMax = 256;
 constexpr std::uint64_t kCacheBudgetMin = 1 << 10;
 constexpr std::uint64_t kCacheBudgetMax = std::uint64_t{1} << 50;
 // In the order of EvictionPolicy.
 constexpr std::array<std::string_view, 4> kEvictionPolicies{"lru", "lfu", "ttl", "random"};
-// A prefix has these characters only as \xHH. The last five would suggest a pattern or quoting.
+// Characters that must be written as \xHH in a prefix. The last five would look like a glob pattern
+// or quoting.
 constexpr std::string_view kEscapedInPrefix = " ,\\*?[\"'";
 
 std::optional<EvictionPolicy> find_eviction_policy(std::string_view name) {
@@ -38,9 +40,10 @@ std::vector<std::string_view> split_at_any(std::string_view text, std::string_vi
   return parts;
 }
 
-// Users know prefixes as patterns, so a last '*' is accepted.
+// A trailing '*' is accepted, because users are used to writing prefixes as glob patterns.
 std::optional<std::string> parse_cache_prefix(std::string_view text) {
-  if (text.empty()) return std::nullopt;  // an unset variable must not declare a whole database
+  // Reject an empty prefix, so that an unset variable can't turn a whole database into a cache.
+  if (text.empty()) return std::nullopt;
   if (text.ends_with('*')) text.remove_suffix(1);
   std::string prefix;
   while (!text.empty()) {

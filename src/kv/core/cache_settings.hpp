@@ -20,7 +20,7 @@ inline constexpr std::array<std::string_view, 8> kMemoryPolicies{
 
 enum class EvictionPolicy : std::uint8_t { kLru, kLfu, kTtl, kRandom };
 
-// The keys that belong to a cache, unless a cache with a longer prefix has them.
+// Selects the keys of a cache. If several scopes match a key, the longest prefix wins.
 struct CacheScope {
   std::optional<std::uint32_t> database = 0;  // nullopt: all databases
   std::string prefix = {};
@@ -32,11 +32,12 @@ struct CacheScope {
 struct CacheRule {
   CacheScope scope = {};
   EvictionPolicy policy = EvictionPolicy::kLru;
-  std::uint64_t budget_bytes = 0;  // zero for the cache of maxmemory-policy, which has none
+  // Zero for the implicit cache that maxmemory-policy defines, which has no budget of its own.
+  std::uint64_t budget_bytes = 0;
 
   bool is_whole_store() const { return budget_bytes == 0; }
   std::uint64_t evicts_above() const { return budget_bytes - budget_bytes / 10; }
-  // As in the setting `caches`. It has only printable ASCII characters.
+  // Formats the rule in the syntax of the setting `caches`, using only printable ASCII.
   std::string text(char separator = ' ') const;
   std::string scope_text() const;
   bool operator==(const CacheRule&) const = default;
@@ -46,19 +47,19 @@ struct CacheRule {
 // of the replicated state from feature::kCaches on.
 class CacheSettings {
  public:
-  // Both return the reason why the value is refused, and then change nothing.
+  // If the value is invalid, these two setters change nothing and return the reason.
   std::expected<void, std::string> set_caches(std::string_view text);
   std::expected<void, std::string> set_policy(std::string_view name);
 
   std::string caches() const;  // in a form that set_caches() accepts
   std::string_view policy() const { return policy_; }
-  // The policy that clients of a database are told. A cache for a prefix does not count, because
-  // libraries ask whether their own keys are safe.
+  // The maxmemory-policy reported to the clients of a database. Caches with a prefix are ignored,
+  // because client libraries read the policy to learn whether their own keys can be evicted.
   std::string_view policy_of(std::uint32_t database) const;
 
   bool has_policy() const { return policy_ != kMemoryPolicies[0]; }
   bool is_default() const { return named_.empty() && !has_policy(); }
-  // All caches. That of maxmemory-policy comes last.
+  // Returns all caches. The implicit cache of maxmemory-policy, if any, comes last.
   std::vector<CacheRule> rules() const;
 
  private:

@@ -7,8 +7,9 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::uint8_t kHasImportMasters = 128;    // it is added to the phase
-constexpr std::uint8_t kHasSpanningExamples = 64;  // so is this
+// Flag bits in the byte that encodes the phase.
+constexpr std::uint8_t kHasImportMasters = 128;
+constexpr std::uint8_t kHasSpanningExamples = 64;
 
 void put_import_progress(const ImportProgress& progress, bool has_history, Writer& out) {
   out.put(progress.writes);
@@ -20,7 +21,7 @@ void put_import_progress(const ImportProgress& progress, bool has_history, Write
   const auto& [replication_id, offset, only, into] = progress.snapshot;
   out.put_bytes(replication_id);
   out.put(offset);
-  // Each half has a database plus one, or zero.
+  // The low 16 bits hold `only` + 1 and the high 16 bits `into` + 1. Zero means unset.
   out.put(std::uint32_t{(only ? *only + 1 : 0) | (into ? *into + 1 : 0) << 16});
 }
 

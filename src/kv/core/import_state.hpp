@@ -11,47 +11,48 @@
 
 namespace holdfast::kv {
 
-// How far a cluster has got with the writes of one Redis server.
+// The progress of importing the writes of one Redis server, the source.
 struct ImportProgress {
   // A snapshot of the source, and the part of it that the import takes.
   struct Copied {
-    std::string replication_id = {};  // empty if the tool has not named the snapshot
+    std::string replication_id = {};  // empty if `holdfast import` has not named the snapshot
     std::uint64_t offset = 0;
     std::optional<std::uint32_t> only_database = {};
-    // The cluster's database that gets it. It is set only with feature::kImportTarget.
+    // The destination of `only_database` in this cluster. Set only with feature::kImportTarget.
     std::optional<std::uint32_t> into_database = {};
   };
 
-  std::uint64_t writes = 0;      // of the owner that were executed
-  std::uint64_t stepped_ms = 0;  // cluster time of its last step
+  std::uint64_t writes = 0;      // writes executed for the current ImportState::owner
+  std::uint64_t stepped_ms = 0;  // cluster time of the last IMPORT STEP or IMPORT BEGIN
   // The position in the source's replication stream. The id is empty during a copy.
   std::string replication_id = {};
   std::uint64_t offset = 0;
-  std::uint32_t database = 0;  // which the stream has selected at that offset
-  // The one that is being copied, or was copied last. It is empty without feature::kImportHistory.
+  std::uint32_t database = 0;  // the database that the stream has selected at `offset`
+  // The snapshot that is being copied, or was copied last. Empty without feature::kImportHistory.
   Copied snapshot = {};
 };
 
 // Says whether the cluster follows a Redis server, and how far it has got. While an import is
-// active, only its steps may write, and nothing expires: the source sends a DEL for each key that
-// expires there. See kv/request/import_commands.cpp.
+// active, only IMPORT STEP transactions may write, and nothing expires: the source sends a DEL for
+// each key that expires there. See kv/request/import_commands.cpp.
 struct ImportState : ImportProgress {
   // Snapshots contain these numbers.
   enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched, kRestoring };
   struct Master {
-    std::string name;  // the tool lists the master's slots here
+    std::string name;  // `holdfast import` uses the master's slot ranges as its name
     ImportProgress progress = {};
   };
 
   Phase phase = Phase::kNone;
   std::string source = {};  // a URL without a password
   std::uint64_t owner = 0;  // identifies the process that has sent the last IMPORT BEGIN
-  // The latest one first. It is empty without feature::kImportHistory.
+  // The sources of earlier imports, newest first. Empty without feature::kImportHistory.
   std::vector<std::string> earlier_sources = {};
-  // Empty unless the source is a Redis Cluster with several masters. Then the inherited fields only
-  // sum them up for monitoring: `offset` is their total, and `stepped_ms` their earliest.
+  // Empty unless the source is a Redis Cluster with several masters. In that case the inherited
+  // fields are only a summary for monitoring: `offset` is the sum over all masters, and
+  // `stepped_ms` the minimum.
   std::vector<Master> masters = {};
-  // The source has executed these. They are set only with feature::kStoreScope.
+  // Examples of cross-slot requests that the source has executed. Needs feature::kStoreScope.
   SpanningExamples spanning = {};
 
   // A restore is described in kv/shard_commands/restore_commands.cpp.
@@ -71,8 +72,8 @@ void put_import_state(const ImportState& state, std::uint32_t rules, Writer& out
 // Fails `in` if the bytes are malformed.
 ImportState get_import_state(std::uint32_t rules, Reader& in);
 
-// While a file is imported, its deadlines are stored with a large number added, so that they keep
-// their order but never pass. IMPORT RELEASE subtracts the number again.
+// While a file is imported, its expiry times are stored with a large number added, so that they
+// keep their order but are never reached. IMPORT RELEASE subtracts the number again.
 struct DeadlineShift {
   std::uint64_t added_ms;  // a whole number of seconds
   std::uint64_t range_ms;  // only deadlines below this are shifted
@@ -82,7 +83,7 @@ struct DeadlineShift {
   }
 };
 inline constexpr DeadlineShift kKeyShift{4'000'000'000'000'000'000, 4'000'000'000'000'000'000};
-// The deadline of a field has only 46 bits. This range ends in the year 2286.
+// The expiry time of a hash field has only 46 bits. The shifted range ends in the year 2286.
 inline constexpr DeadlineShift kFieldShift{60'000'000'000'000, 10'000'000'000'000};
 
 }  // namespace holdfast::kv

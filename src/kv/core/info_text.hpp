@@ -18,8 +18,8 @@ class InfoText {
   // `asked` are the arguments of INFO. They must outlive this object.
   explicit InfoText(Args asked) : asked_(asked) {}
 
-  // Begins a section if the client has asked for it. The caller adds lines only in that case. A
-  // section that is not among the default ones is shown for its title, `all` and `everything`.
+  // Begins a section and returns true if the client has asked for it. The caller must not add lines
+  // otherwise. A non-default section must be requested by its title, `all` or `everything`.
   [[nodiscard]] bool begin(std::string_view title, bool is_default = true) {
     const auto names_it = [&](std::string_view name) {
       return same_word(name, lower_case(title)) || (is_default && same_word(name, "default")) ||

@@ -10,7 +10,7 @@ namespace holdfast::kv {
 // which would push a value of 1, 4 or 16 KiB into the allocator's next size, a quarter larger.
 class LongString {
  public:
-  // It has room for `capacity` bytes, or for these if they are more.
+  // Copies `bytes` into a buffer of max(capacity, bytes.size()) bytes.
   explicit LongString(std::string_view bytes, std::size_t capacity = 0);
 
   char* data() { return bytes_.get(); }

@@ -3,25 +3,25 @@
 #include <algorithm>
 #include <cstdint>
 
-// How `maxmemory` holds for log entries. The heaps of the replicas differ, so they can't decide
+// Enforces `maxmemory` for log entries. Heap usage differs between replicas, so it must not decide
 // what an entry does. Instead, the state has a footprint: an estimate of its memory that is equal
-// on all replicas. The node that got a write tells in its batch at which footprint its own memory
-// will be full. That is an absolute number, so it also covers the node's earlier writes that are
-// not applied yet.
+// on all replicas. The node that receives a write records in its batch the footprint at which its
+// own memory will be full. This limit is absolute, so it also covers the node's earlier writes that
+// are not applied yet.
 
 namespace holdfast::kv {
 
-// No node fits into less memory than this. Operators and the tests of applications set such a
-// `maxmemory` to get OOM errors on purpose. So commands are then refused by their flags, as in
-// Redis, whether or not they would make the data larger.
+// No node fits into less memory than this. A lower `maxmemory` is set only to provoke OOM errors,
+// by operators or application tests. With such a setting, commands are refused by their flags, as
+// in Redis, whether or not they would grow the data.
 inline constexpr std::uint64_t kRealMaxmemoryMin = 1 << 20;
 
 struct MemoryBudget {
-  std::uint64_t maxmemory = 0;  // the setting of the source node; zero: there is no limit
+  std::uint64_t maxmemory = 0;  // as set on the node that received the write; zero: no limit
   std::uint64_t footprint_max = 0;
-  // Follows from the source node's memory-limit, and is zero without one. It limits each of these
-  // for one request: the memory of Lua, the replies, the messages, and how far the data together
-  // with the old values for an undo may exceed footprint_max.
+  // Derived from the memory-limit of the node that received the write, and zero if it has none. It
+  // separately limits a request's Lua memory, its replies, its published messages, and the amount
+  // by which the data plus the old values kept for an undo may exceed footprint_max.
   std::uint64_t request_bytes_max = 0;
 
   // The budget of a node that uses `used_bytes` of memory while its state has this footprint.

@@ -15,7 +15,8 @@ std::uint64_t MemoryGrowth::end_of_reserves(const MemoryBudget& budget) {
   return budget.footprint_max + std::min(reserves, UINT64_MAX - budget.footprint_max);
 }
 
-// A deletion is never refused, even if its entries in feeds are larger than what it frees.
+// A deletion is never refused, even if the feed entries that it causes are larger than the data
+// that it frees.
 bool MemoryGrowth::may_add_data(const Command& spec) {
   return spec.is_write() && spec.reach == Reach::kKeys && !spec.is_internal() &&
          !spec.has(flag::kFreesSpace | flag::kAdmin);
@@ -32,7 +33,7 @@ void MemoryGrowth::note_write(const Command& spec, const Write& write) {
   }
 }
 
-// A request may copy data before it deletes the original, so it gets some room above the limit.
+// A request may copy data before it deletes the original, so it may exceed the limit temporarily.
 std::uint64_t MemoryGrowth::ceiling() const {
   constexpr std::uint64_t kRoomBytes = 16 << 20;
   const std::uint64_t limit = std::max(first_, budget_.footprint_max);
@@ -45,10 +46,10 @@ bool MemoryGrowth::has_grown_beyond_limit() const {
   return has_growing_command_ && !may_exceed_ && now_ > std::max(first_, budget_.footprint_max);
 }
 
-// A worker must write a lock or an event for each job, or a full queue never becomes empty. So
-// there are two reserves above the limit. The smaller one is for steps that only do such
-// bookkeeping. The larger one is for steps that begin by taking something out, so producers can't
-// use it up.
+// A queue worker must be able to write a lock or an event for each job, or a full queue would never
+// drain. So there are two reserves above the limit. The smaller reserve is for requests that only
+// do such bookkeeping. The larger one is for requests that begin by removing an element, so
+// producers can't use it up.
 bool MemoryGrowth::is_too_much() const {
   constexpr std::uint64_t kBookkeepingBytes = 1024;
   constexpr std::uint64_t kBookkeepingDivisor = 32;

@@ -9,9 +9,9 @@ namespace holdfast::kv {
 
 // Decides whether one request has made the data larger than its MemoryBudget allows.
 //
-// A request that leaves the footprint as it was, or smaller, is always allowed. So is one that
-// consists of commands without flag::kDenyOom, as in Redis. But some of these can add data without
-// end, as XREADGROUP does. So under a memory-limit, they too have a reserve that can be exhausted.
+// A request that does not increase the footprint is always allowed. As in Redis, so is a request
+// whose commands all lack flag::kDenyOom. But some of those commands, such as XREADGROUP, can add
+// data without bound. So if memory-limit is set, they are refused at end_of_reserves().
 class MemoryGrowth {
  public:
   MemoryGrowth(const MemoryBudget& budget, std::uint64_t footprint,
@@ -21,7 +21,7 @@ class MemoryGrowth {
         now_(footprint),
         exhausted_at_(has_last_reserve(budget, rules) ? end_of_reserves(budget) : UINT64_MAX) {}
 
-  // Whether the command can be refused for its growth.
+  // Whether the command can be refused for growing the data.
   static bool concerns(const Command& spec, const MemoryBudget& budget, std::uint32_t rules) {
     return budget.is_set() &&
            (spec.has(flag::kDenyOom) || (has_last_reserve(budget, rules) && may_add_data(spec)));
@@ -30,7 +30,8 @@ class MemoryGrowth {
   const MemoryBudget& budget() const { return budget_; }
   bool is_limited() const { return budget_.is_set(); }
   bool was_full() const { return is_limited() && first_ >= budget_.footprint_max; }
-  // Whether a single command may have to be undone. Some can copy a key of any size.
+  // Whether a single command may exceed the budget and have to be undone. Some commands can copy a
+  // key of any size.
   bool may_refuse(const Command& spec) const {
     if (!spec.has(flag::kDenyOom)) return first_ >= exhausted_at_;
     return was_full() || (exhausted_at_ != UINT64_MAX &&
@@ -38,28 +39,29 @@ class MemoryGrowth {
   }
 
   struct Write {
-    std::uint64_t footprint = 0;   // after it
-    std::uint64_t held_bytes = 0;  // of old values, for an undo
+    std::uint64_t footprint = 0;   // after the write
+    std::uint64_t held_bytes = 0;  // size of the old values kept for an undo
     bool has_changed_keys = false;
-    bool has_added_lasting_key = false;  // one without an expiry
+    bool has_added_lasting_key = false;  // a lasting key has no expiry
   };
-  // A write of the request was executed.
+  // Must be called after each write command of the request.
   void note_write(const Command& spec, const Write& write);
-  // The request has a script with the flag allow-oom.
+  // Lets the request exceed the limit. Called for a script with the flag allow-oom.
   void allow_excess() { may_exceed_ = true; }
 
-  // Whether the request must be stopped before its end, although it may still delete something.
+  // Whether the request has grown so much that it must be stopped now, even though its later
+  // commands might free memory.
   bool is_running_away() const {
     return has_growing_command_ ? now_ + held_ > ceiling()
                                 : has_grown_beyond_reserves() && now_ > ceiling();
   }
-  std::uint64_t ceiling() const;  // the footprint above which it is
+  std::uint64_t ceiling() const;  // the footprint above which is_running_away() is true
   std::uint64_t room() const { return ceiling() - first_; }
   bool has_grown_beyond_limit() const;
   bool has_grown_beyond_reserves() const {
     return may_have_added_ && now_ > std::max(first_, exhausted_at_);
   }
-  // Whether its first change has removed something from a key, such as a job from a queue.
+  // Whether the request's first change removed something from a key, such as a job from a queue.
   bool has_taken_first() const { return has_taken_first_; }
   // Whether a transaction or script must be undone at its end.
   bool is_too_much() const;
@@ -76,7 +78,7 @@ class MemoryGrowth {
   std::uint64_t first_;
   std::uint64_t now_;
   std::uint64_t exhausted_at_;
-  std::uint64_t held_ = 0;  // counts only with MemoryBudget::request_bytes_max
+  std::uint64_t held_ = 0;  // Write::held_bytes; zero without MemoryBudget::request_bytes_max
   bool has_growing_command_ = false;
   bool may_have_added_ = false;
   bool has_changed_keys_ = false;

@@ -29,13 +29,13 @@ class OptionReader {
   bool has_more() const { return !error && !rest_.empty(); }
   Args rest() const { return rest_; }
 
-  // Takes the next word if it is `name`, in any case, and at least `values` words follow it.
+  // Consumes the next word if it is `name`, ignoring case, and at least `values` words follow it.
   bool take(std::string_view name, std::size_t values = 0) {
     if (rest_.size() <= values || !same_word(rest_[0], name)) return false;
     rest_ = rest_.subspan(1);
     return true;
   }
-  // Like take(), and then gives `target` this value.
+  // Like take(), but also assigns `value` to `target` on a match.
   template <class Target, class Value = bool>
   bool set(std::string_view name, Target& target, Value value = true) {
     if (!take(name)) return false;
@@ -43,24 +43,24 @@ class OptionReader {
     return true;
   }
 
-  // These take the values of an option. REQUIRES: they are there.
+  // The following functions consume an option's values. REQUIRES: enough words remain.
   Args words(std::size_t count) { return std::exchange(rest_, rest_.subspan(count)).first(count); }
   std::string_view word() { return words(1)[0]; }
   std::int64_t integer() { return checked(parse_integer(word()), not_an_integer); }
-  // An integer from `min` to `max`. Any other number is the error `outside`.
+  // Reads an integer, and fails with the message `outside` if it is not in [min, max].
   std::int64_t integer(const char* outside, std::int64_t min, std::int64_t max = INT64_MAX) {
     const std::int64_t number = integer();
     if (number < min || number > max) fail(outside);
     return number;
   }
-  // The same, but `wrong` is also the error for a word that is not a number.
+  // Reads an integer in [min, max]. Any other word, numeric or not, fails with the message `wrong`.
   std::uint64_t count(const char* wrong, std::int64_t min = 0, std::int64_t max = INT64_MAX) {
     const std::int64_t number = parse_integer(word()).value_or(-1);
     if (number >= min && number <= max) return static_cast<std::uint64_t>(number);
     fail(wrong);
     return 0;
   }
-  // Returns what a parser has found. If that is nothing, fails and returns a default value.
+  // Unwraps a parser's result. If parsing failed, records the error and returns T().
   template <class T, class MakeError>
   T checked(std::optional<T> parsed, const MakeError& make_error) {
     if (!parsed) fail(make_error());
@@ -72,12 +72,12 @@ class OptionReader {
     return parsed ? std::move(*parsed) : T();
   }
 
-  // Each has no effect after an earlier error. The default is a syntax error.
+  // Records an error, unless an earlier one is recorded already.
   void fail(std::optional<Reply> reply = syntax_error()) {
     if (!error) error = std::move(reply);
   }
   void fail(const char* text) { fail(Reply::error(text)); }
-  // Returns the first error; a word that is left is a syntax error.
+  // Returns the first error. An unread word counts as a syntax error.
   std::optional<Reply> finish() {
     if (has_more()) fail();
     return std::move(error);

@@ -13,8 +13,8 @@ std::size_t PatternIndex::hash_of_beginning(std::string_view text) {
   return hash % std::tuple_size_v<decltype(beginnings_)>;
 }
 
-// The anchor is the literal part that the fewest other patterns have chosen. Among equals, that at
-// the start is fastest to look for, and a longer one occurs in fewer texts.
+// Chooses as anchor the literal part that the fewest other patterns use. Ties go to the pattern's
+// prefix, which is fastest to look up, and then to the longer part, which occurs in fewer texts.
 void PatternIndex::add(std::string_view pattern) {
   const auto cost = [&](std::string_view anchor, bool is_at_start) {
     const Anchors& anchors = is_at_start ? at_start_ : anywhere_;

@@ -13,14 +13,14 @@
 
 namespace holdfast::kv {
 
-// A set of patterns that finds those which match a text, without trying all. Each pattern is filed
-// under an anchor: a literal part that every matching text must contain.
+// A set of glob patterns that finds the patterns matching a text without trying each one. Each
+// pattern is indexed by an anchor: a literal part that every matching text must contain.
 class PatternIndex {
  public:
-  // REQUIRES: the pattern is not there, and has at most Glob::kBytesMax bytes.
+  // REQUIRES: the pattern is not in the index, and has at most Glob::kBytesMax bytes.
   void add(std::string_view pattern);
-  void remove(std::string_view pattern);  // REQUIRES: it is there
-  // Returns the matching patterns, sorted. The views are valid until these are removed.
+  void remove(std::string_view pattern);  // REQUIRES: the pattern is in the index
+  // Returns the matching patterns, sorted. Each view is valid until its pattern is removed.
   std::vector<std::string_view> matching(std::string_view text) const;
 
  private:
@@ -36,8 +36,8 @@ class PatternIndex {
   std::map<std::string, Filed, std::less<>> patterns_;
   Anchors at_start_;
   Anchors anywhere_;
-  // Counts the patterns in anywhere_ by a hash of the first two bytes of their anchors. So most
-  // places in a text need no search.
+  // Counts the patterns in anywhere_ by a hash of the first two bytes of their anchors. This filter
+  // lets matching() skip most offsets of a text without a lookup.
   std::array<std::uint32_t, 1024> beginnings_{};
 };
 

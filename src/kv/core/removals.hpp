@@ -7,7 +7,7 @@ namespace holdfast::kv {
 // Counts what has expired or has been evicted.
 struct Removals {
   std::uint64_t keys_expired = 0;
-  std::uint64_t fields_expired = 0;  // of hashes
+  std::uint64_t fields_expired = 0;  // hash fields
   std::uint64_t keys_evicted = 0;
   std::uint64_t scripts_evicted = 0;  // from the cache of EVAL
 

@@ -11,11 +11,11 @@ namespace holdfast::kv {
 // one large key a million times must not exhaust it.
 inline constexpr std::size_t kReplyBytesMax = 512 << 20;
 
-// While an object of this class exists, the limit is lower for the commands that its thread
-// executes. Most reads get nothing but a keyspace, so they can't get the limit as an argument.
+// Lowers the maximum reply size on the current thread for the lifetime of this object. The limit is
+// thread-local because most read handlers receive only a keyspace.
 class ReplyLimit {
  public:
-  // A reply is in memory twice, as items and encoded.
+  // The limit is half the budget, because a reply is in memory twice: as items and encoded.
   explicit ReplyLimit(const MemoryBudget& budget)
       : outer_(std::exchange(current_, budget.limited(2 * kReplyBytesMax) / 2)) {}
   ~ReplyLimit() { current_ = outer_; }

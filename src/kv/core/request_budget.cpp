@@ -9,7 +9,7 @@
 namespace holdfast::kv {
 namespace {
 
-// `maxmemory` tells how small the machine is, so it also bounds the memory of a script.
+// `maxmemory` indicates the size of the machine, so it also bounds the memory of a script.
 std::uint64_t memory_for_scripts(const RequestLimits& limits, const MemoryBudget& budget) {
   constexpr std::uint64_t kLeastBytes = 256 << 20;
   if (!budget.is_set()) return limits.script_memory_bytes;

@@ -12,11 +12,11 @@
 
 namespace holdfast::kv {
 
-// The limits of Holdfast's own that can end a transaction or a script.
+// The Holdfast-specific limits that can abort a transaction or a script.
 enum class Limit : std::uint8_t {
   kWork,
   kThrottle,  // see begin_throttle()
-  kReplies,   // of all commands of a transaction together
+  kReplies,   // the total size of a transaction's replies
   kOneReply,  // see ReplyLimit
   kMessages,
   kScriptMemory,
@@ -38,10 +38,10 @@ class RequestBudget {
     work_left_ -= std::min(work, work_left_);
     return !reached_;
   }
-  void give_back(std::uint64_t work) { work_left_ += work; }  // of what spend() has taken
+  void give_back(std::uint64_t work) { work_left_ += work; }  // refunds work after spend()
   std::uint64_t work_left() const { return work_left_; }
   std::uint64_t work_done() const { return limits_.work() - work_left_; }
-  // Between these two calls, at most `work` may be spent.
+  // Allows at most `work` to be spent until end_throttle().
   void begin_throttle(std::uint64_t work) {
     withheld_ = work_left_ - std::min(work, work_left_);
     work_left_ -= withheld_;
@@ -55,18 +55,18 @@ class RequestBudget {
     reply_bytes_ += bytes;
     if (reply_bytes_ > reply_bytes_max_) stop(Limit::kReplies);
   }
-  // `bytes` is the size of all messages so far.
+  // `bytes` is the total size of the messages that the request has published so far.
   void note_messages(std::size_t bytes) {
     if (bytes > reply_bytes_max_) stop(Limit::kMessages);
   }
   std::uint64_t script_memory_bytes() const { return script_memory_bytes_; }
   MemoryGrowth& growth() { return growth_; }
 
-  // The first limit that was reached counts.
+  // Stops the request. Only the first limit reached is recorded.
   void stop(Limit limit) {
     if (!reached_) reached_ = limit;
   }
-  // A command has replied with this error because of a limit that Redis does not have.
+  // Stops the request because a command failed with `error` at a limit that Redis does not have.
   void stop_for(const std::string& error) {
     if (!reached_) error_ = error;
     stop(Limit::kOfCommand);

@@ -10,7 +10,7 @@ namespace holdfast::kv {
 namespace {
 
 constexpr std::uint64_t kHourMs = 3'600'000;
-// A session records a reply, and a snapshot stores it, with a length of 32 bits.
+// Sessions and snapshots store a reply with a 32-bit length, which bounds max-reply-bytes.
 constexpr std::uint64_t kRecordedBytesMax = 4'000'000'000;
 
 constexpr std::array<LimitSetting, 3> kLimitSettings{{

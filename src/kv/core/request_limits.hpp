@@ -7,13 +7,14 @@
 namespace holdfast::kv {
 
 // The limits for one command, transaction or script. They decide what a log entry does, so they are
-// part of the replicated state. CONFIG SET changes them through the log. They hold from
-// feature::kLimitSettings on, and new defaults would need new rules.
+// part of the replicated state, and CONFIG SET changes them through the log. They apply from
+// feature::kLimitSettings on. Changing a default needs a new feature in rules.hpp.
 struct RequestLimits {
-  // The work, in milliseconds of an ordinary processor. It is counted and not measured.
+  // Maximum work, in milliseconds of an ordinary processor. Work is counted, not timed.
   std::uint64_t work_ms = 5000;
-  // The replies of a transaction together; also the messages of a transaction or script. The
-  // default leaves some room below that of --maxmemory-clients, which would close the connection.
+  // Maximum total size of a transaction's replies, and of the messages that a transaction or script
+  // publishes. The default is a little below the default of --maxmemory-clients, at which the
+  // connection would be closed.
   std::uint64_t reply_bytes = 1'000'000'000;
   std::uint64_t script_memory_bytes = 1 << 30;
   bool guards_scripts = true;    // see ScriptGuard; from feature::kRunawayScripts on
@@ -21,7 +22,7 @@ struct RequestLimits {
   bool reads_locally = false;    // see replica::LocalReads; from feature::kLocalReads on
 
   std::uint64_t work() const { return work_ms * 1'000'000; }  // in the unit of kv/core/work.hpp
-  // The switches as snapshots and digests have them.
+  // Packs the boolean settings into one byte, for snapshots and digests.
   std::uint8_t switches() const {
     return static_cast<std::uint8_t>((guards_scripts ? 1 : 0) | (splits_commands ? 2 : 0) |
                                      (reads_locally ? 4 : 0));
@@ -29,7 +30,7 @@ struct RequestLimits {
   bool operator==(const RequestLimits&) const = default;
 };
 
-// A field of RequestLimits as a setting.
+// Describes the CONFIG setting for one numeric field of RequestLimits.
 struct LimitSetting {
   std::string_view name;
   std::uint64_t RequestLimits::*field;
@@ -47,7 +48,7 @@ inline constexpr std::string_view kCrossSlotSetting = "cross-slot-commands";
 inline constexpr std::string_view kReadModeSetting = "read-mode";
 inline constexpr std::string_view kKeyEventsSetting = "notify-keyspace-events";
 
-// In the order in which snapshots have them.
+// Returns the settings in the order in which snapshots store them.
 std::span<const LimitSetting> limit_settings();
 // Ignores case. Returns null if there is no such setting.
 const LimitSetting* find_limit_setting(std::string_view name);

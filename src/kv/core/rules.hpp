@@ -6,7 +6,7 @@
 // they run. The rules in force are part of the state. The leader raises them by a log entry
 // (RaiseRules) when all members know newer ones. Until then, this version must do exactly what the
 // version before it does:
-//  - A new command names its feature in its row.
+//  - A new command names its feature in its row of the command table.
 //  - A change in what a command does depends on has(Execution::rules, feature).
 //  - New kinds of batches, peer messages and log records, and new fields of snapshots, are written
 //    only when their feature is in force. So every node that reads them knows them.
@@ -18,27 +18,27 @@
 namespace holdfast::kv {
 
 struct Feature {
-  std::uint32_t since = 0;  // the version of the rules that brought it
+  std::uint32_t since = 0;  // the version of the rules that introduced the feature
 };
 
-inline constexpr std::uint32_t kFirstRules = 1;  // every cluster is born under these
-inline constexpr std::uint32_t kRules = 9;       // the newest that this version knows
+inline constexpr std::uint32_t kFirstRules = 1;  // every new cluster starts with this version
+inline constexpr std::uint32_t kRules = 9;       // the newest version that this binary knows
 
 // clang-format off
 namespace feature {
 
-inline constexpr Feature kStrings{1};             // in one database; expiries, sessions, transactions
+inline constexpr Feature kStrings{1};             // one database of strings; expiries, sessions, transactions
 
-// No release has had the versions 2 and 3, and they are refused.
+// Versions 2 and 3 were never released, and are refused.
 inline constexpr Feature kCollections{4};         // lists, hashes, sets, sorted sets, streams
 inline constexpr Feature kDatabases{4};
 inline constexpr Feature kMessages{4};            // PUBLISH and keyspace events
-inline constexpr Feature kScripts{4};             // and functions
+inline constexpr Feature kScripts{4};             // scripts and functions
 inline constexpr Feature kUsers{4};
 inline constexpr Feature kConditionalWrites{4};   // DELEX, DIGEST, MSETEX, SET IFNE and IFDEQ
 inline constexpr Feature kUnchangedBits{4};       // SETBIT and BITFIELD write only if a bit changes
 inline constexpr Feature kHistory{4};             // replicas compare their states; see State::history
-inline constexpr Feature kWorkLimits{4};          // for each request, and not only for transactions
+inline constexpr Feature kWorkLimits{4};          // work is limited for every request, not only transactions
 inline constexpr Feature kClockMessages{4};       // wire::WallClock and wire::Alive
 
 inline constexpr Feature kUndo{5};                // a limit undoes the whole request; see Journal
@@ -47,37 +47,37 @@ inline constexpr Feature kMemoryBudget{5};        // the replicas decide about m
 inline constexpr Feature kRightsAtExecution{5};   // a request names its sender
 inline constexpr Feature kCategoriesInAcl{5};     // replicas accept all of Redis's ACL categories
 inline constexpr Feature kRealScriptCost{5};      // see script::Rules
-inline constexpr Feature kRedis8Replies{5};       // where Redis 8 and Valkey 9 agree against Redis 7.0
+inline constexpr Feature kRedis8Replies{5};       // replies follow Redis 8 and Valkey 9 where both differ from 7.0
 inline constexpr Feature kRedis8Options{5};       // BITOP DIFF, AGGREGATE COUNT, XTRIM ACKED and others
-inline constexpr Feature kCoarseCursors{5};       // a page of SCAN ends at one of fewer places
-inline constexpr Feature kAllEncodings{5};        // RESTORE reads those up to Redis 8.8 and Valkey 9.1
+inline constexpr Feature kCoarseCursors{5};       // SCAN cursors are rounded; see kCursorGrain
+inline constexpr Feature kAllEncodings{5};        // RESTORE reads encodings up to Redis 8.8 and Valkey 9.1
 inline constexpr Feature kSubscriberCounts{5};    // for PUBLISH and PUBSUB in scripts; see Subscribers
 inline constexpr Feature kImport{5};              // see ImportState
 inline constexpr Feature kFeeds{5};
 inline constexpr Feature kCaches{5};              // see CacheSettings; the batch Evict
-inline constexpr Feature kPeerReports{5};         // nodes tell each other their health and their waiters
+inline constexpr Feature kPeerReports{5};         // nodes tell each other their health and blocked clients
 
 inline constexpr Feature kRenumbering{6};         // the batch Renumber, after a restore
 inline constexpr Feature kImportHistory{6};       // the cluster remembers the sources of its imports
 inline constexpr Feature kRepeatableOom{6};       // a session never records that a script got OOM
 inline constexpr Feature kEntryTimes{6};          // RAFT ENTRIES answers with the cluster time
-inline constexpr Feature kTaggedReport{6};        // a node sends all its facts in one message
+inline constexpr Feature kTaggedReport{6};        // a node sends its whole status report in one message
 inline constexpr Feature kDeclaredSettings{6};    // the state records which node declared a setting
 inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO and LASTSAVE
 inline constexpr Feature kCommonReplies{6};       // further replies on which Redis 8 and Valkey 9 agree
 inline constexpr Feature kTruthfulObject{6};      // OBJECT IDLETIME refuses instead of answering 0
 inline constexpr Feature kBoundedScanPages{6};    // a page of a scan has a limit in bytes
-inline constexpr Feature kWatchOfMissingKeys{6};  // a change of another key does not fail it
+inline constexpr Feature kWatchOfMissingKeys{6};  // WATCH of a missing key ignores changes of other keys
 inline constexpr Feature kFeedRights{6};          // FEED CREATE needs the right to read the values
-inline constexpr Feature kLongListpackEntries{6}; // DUMP writes their back pointers as Redis reads them
+inline constexpr Feature kLongListpackEntries{6}; // DUMP encodes back pointers of long entries as Redis does
 inline constexpr Feature kRequestMemory{6};       // a batch can have MemoryBudget::request_bytes_max
-inline constexpr Feature kFeedMemory{6};          // entries of feeds count for maxmemory at once; MAXBYTES
-inline constexpr Feature kPacedExpiry{6};         // writes remove expired keys; reads wait for due ones
+inline constexpr Feature kFeedMemory{6};          // feed entries count toward maxmemory at once; MAXBYTES
+inline constexpr Feature kPacedExpiry{6};         // writes remove expired keys; reads wait for due expiries
 inline constexpr Feature kShards{6};              // see ShardState
 
 inline constexpr Feature kVisitedWork{7};         // commands and Lua are charged for all that they visit
 inline constexpr Feature kRunawayScripts{7};      // a script that keeps reaching its limit gets a lower one
-inline constexpr Feature kStateMemory{7};         // the state beside the keys counts for the limits of memory
+inline constexpr Feature kStateMemory{7};         // users, scripts and other non-key state count as used memory
 inline constexpr Feature kImportTarget{7};        // an import can follow into one database
 inline constexpr Feature kShortNumbers{7};        // numbers stay below 10^14 after an ordinary restore
 inline constexpr Feature kSnapshotTerms{7};       // see raft::SnapshotMeta::terms
@@ -85,32 +85,32 @@ inline constexpr Feature kDeclaredVictims{7};     // see Victim::is_of_declared_
 
 inline constexpr Feature kForwarding{7};          // see Routing; shards talk through node::Channels
 inline constexpr Feature kStoreScope{7};          // a script either covers the store or keeps to its shard
-inline constexpr Feature kMovedChanges{7};        // a busy key moves by its changes
-inline constexpr Feature kMoveRoom{7};            // the target of a move decides whether it has room
-inline constexpr Feature kShardRecovery{7};       // any shard can be replaced, and a wrong one stops serving
+inline constexpr Feature kMovedChanges{7};        // a slot move resends only the changed parts of a large key
+inline constexpr Feature kMoveRoom{7};            // the target of a slot move checks its own capacity
+inline constexpr Feature kShardRecovery{7};       // any shard can be replaced, and a stale one stops serving
 inline constexpr Feature kLiveRestore{7};         // a backup can be restored into a running store
 
 inline constexpr Feature kDocuments{7};           // JSON documents and Bloom filters
 inline constexpr Feature kIndexes{7};             // the definitions and aliases of search indexes
 
-inline constexpr Feature kSearchSteps{8};         // cursors, late pages, and writers that wait for an index
+inline constexpr Feature kSearchSteps{8};         // search cursors, deep paging, and writers that wait for an index
 inline constexpr Feature kIndexTuning{8};         // see search::Syntax
 inline constexpr Feature kMeasuredThrottle{8};    // the leader measures stopped scripts; see Throttle
 inline constexpr Feature kLastShard{8};           // a stopped shard 1 can go on without the other shards
 inline constexpr Feature kLastAdministrator{8};   // a change of the users must leave an administrator
-inline constexpr Feature kRescueUser{8};          // a node's settings can make an administrator
+inline constexpr Feature kRescueUser{8};          // the setting rescue-password creates an administrator
 inline constexpr Feature kLoginsOfBoth{8};        // a restore keeps the logins of the running store
 inline constexpr Feature kAdminWrites{8};         // +@write allows no command of @admin
-inline constexpr Feature kScriptsOfStore{8};      // a script that the whole store lacks gets NOSCRIPT in its place
+inline constexpr Feature kScriptsOfStore{8};      // a script that no shard has fails only its own EVALSHA
 inline constexpr Feature kBitwiseUndo{8};         // the undo of a Bloom filter counts bits, and not pages
 inline constexpr Feature kNameFilters{8};         // see json::Rules
 inline constexpr Feature kJsonCauses{8};          // errors about JSON and its limits name their causes
-inline constexpr Feature kManyMatches{8};         // only matches that are in a reply count for its size
-inline constexpr Feature kPathPatterns{8};        // =~ in paths
+inline constexpr Feature kManyMatches{8};         // only returned JSONPath matches count toward the reply size
+inline constexpr Feature kPathPatterns{8};        // the operator =~ in JSONPath
 inline constexpr Feature kDangerousDrop{8};       // -@dangerous forbids FT.DROPINDEX with DD
 inline constexpr Feature kReadTransactions{8};    // all shards can execute a transaction as a read
 inline constexpr Feature kLocalReads{8};          // the setting read-mode, and leases of followers
-inline constexpr Feature kBitOffsetLimit{8};      // an offset beyond max-value-bytes is called too large
+inline constexpr Feature kBitOffsetLimit{8};      // a bit offset beyond max-value-bytes is reported as too large
 
 inline constexpr Feature kEvenDraws{9};           // random choices in the log are uniform and independent
 }  // namespace feature

@@ -4,11 +4,11 @@
 
 namespace holdfast::kv {
 
-// Examples of an application's requests that a store with several shards refuses by default. Each
-// text is a list with commas, or empty.
+// Examples of an application's cross-slot requests, which a store with several shards refuses by
+// default. Each field is a comma-separated list, or empty.
 struct SpanningExamples {
-  std::string splittable = {};  // `cross-slot-commands split` serves these
-  std::string atomic = {};      // these need a hash tag or a whole database
+  std::string splittable = {};  // requests that work with `cross-slot-commands split`
+  std::string atomic = {};      // requests that need a hash tag or a whole database
 
   bool empty() const { return splittable.empty() && atomic.empty(); }
 };

@@ -14,7 +14,8 @@ namespace holdfast::kv {
 // reply, it becomes a Reply::Encoded, which needs no object for each item.
 class StringItems {
  public:
-  // Sets Call::reply_protocol for the command that this thread executes meanwhile; see ReplyLimit.
+  // Makes Call::reply_protocol known to every StringItems on this thread for the lifetime of this
+  // object. It is thread-local for the same reason as ReplyLimit.
   class Encoding {
    public:
     explicit Encoding(std::optional<resp::Protocol> protocol)
@@ -55,7 +56,7 @@ class StringItems {
   static inline thread_local constinit std::optional<resp::Protocol> protocol_;
   ReplyItems items_;
   std::string encoded_;
-  std::size_t count_ = 0;  // of the encoded items
+  std::size_t count_ = 0;  // number of items in encoded_
 };
 
 }  // namespace holdfast::kv

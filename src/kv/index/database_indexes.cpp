@@ -66,7 +66,7 @@ void DatabaseIndexes::define(const std::vector<IndexDefinitions::Defined>& wante
   dirty.follow(std::move(prefixes));
 }
 
-// If the scan is inside a slot, the index needs that slot a second time.
+// If the scan is in the middle of a slot, it must visit that slot again at the end for this index.
 void DatabaseIndexes::begin(DerivedIndex& index) {
   index.queued.emplace(*index.defined.definition);
   slots_left_ = index.slots_left = kSlotCount + (position_ == 0 ? 0U : 1U);
@@ -108,8 +108,9 @@ void DatabaseIndexes::maybe_retry(const Keyspace& keyspace, std::uint64_t room_b
   }
 }
 
-// Expired and hidden keys are indexed too, because they may become visible without a change.
-// The scan also counts the size of its documents, because writers may have to wait for them.
+// Expired keys and keys of hidden slots are indexed too, because they may become visible without
+// being changed. For scanned keys, the document's size counts as work, because writers may have to
+// wait until it is indexed.
 std::uint64_t DatabaseIndexes::pass_key(const Keyspace& keyspace, std::string_view key,
                                         std::uint64_t scan_turn) {
   constexpr std::uint64_t kKeyWork = 500;
@@ -143,7 +144,8 @@ std::uint64_t DatabaseIndexes::pass_dirty_keys(const Keyspace& keyspace, std::ui
   return work;
 }
 
-// The scan goes on only when its last keys are in a batch, so few of them wait at any time.
+// The scan pauses until the indexes have begun to process its last keys, to keep their queues
+// short.
 std::uint64_t DatabaseIndexes::scan(const Keyspace& keyspace, std::uint64_t turn,
                                     std::uint64_t work_max) {
   const auto is_ahead = [](const DerivedIndex& index) {

@@ -39,7 +39,7 @@ bool may_define(const Execution& execution, Args args, const search::Definition&
                                           {.reads = true, .writes = false});
 }
 
-// Changes a copy, so that a limit strikes before anything has changed.
+// Applies `change` to a copy, so that nothing has changed if the result exceeds a limit.
 Reply change_definitions(Execution& execution, absl::FunctionRef<void(IndexDefinitions&)> change) {
   constexpr std::uint64_t kWorkPerName = 200;
   IndexDefinitions changed = execution.databases.indexes();
@@ -101,8 +101,8 @@ constexpr Command kDeleteDocumentsRight = [] {
   return right;
 }();
 
-// The client's node deletes the documents for DD, and then sends the command without that word.
-// Some libraries send an empty word to keep them.
+// For DD, the client's node first deletes the documents, and then sends the command without DD.
+// Some client libraries send an empty argument in place of DD to keep the documents.
 template <Repetition kRepetition>
 Reply do_ft_dropindex(Execution& execution, Args args) {
   if (deletes_documents(args)) {
@@ -151,7 +151,8 @@ Reply do_ft_aliasdel(Execution& execution, Args args) {
   return drop_index_name(execution, args[1]);
 }
 
-// Frozen keys must not change. After the refusal, the client's node sends the batch again.
+// Keys that are frozen for a slot move must not change, so the reply is a refusal if there are any.
+// The client's node then sends the batch again.
 Reply do_delete_indexed(Execution& execution, Args args) {
   const search::Definition* definition = find_definition(execution, args[1]);
   if (definition == nullptr) return unknown_index();

@@ -17,12 +17,12 @@ inline constexpr std::string_view kIndexedKeys = "|ft-keys";
 inline constexpr std::string_view kDeleteIndexed = "|ft-delete";
 
 inline constexpr std::size_t kBatchKeysMax = 500;
-// Further documents may follow a full batch.
+// If a reply to kIndexedKeys is a full batch, the index may have more documents.
 constexpr bool is_full_batch(std::size_t keys, std::size_t key_bytes) {
   return keys >= kBatchKeysMax || key_bytes >= (64U << 10);
 }
 
-// The internal commands need the right to run this one.
+// For ACLs, the internal commands above are checked as FT.DROPINDEX.
 inline constexpr Command kDropIndexRight{
     .name = "ft.dropindex", .flags = flag::kWrite, .group = &group::kSearch};
 

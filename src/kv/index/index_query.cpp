@@ -54,7 +54,7 @@ Reply final_reply(const IndexQuery& query, SearchResult result) {
                  result ? std::move(*result) : Reply::error(std::move(result.error().text)));
 }
 
-// A query with copies of all that it points to.
+// An IndexQuery that owns copies of its inputs, so that it can run later on another thread.
 struct KeptQuery {
   KeptQuery(const IndexQuery& original, std::variant<search::Index, SearchParts> own_input)
       : query(original),
@@ -63,7 +63,7 @@ struct KeptQuery {
         hidden(original.scope.hidden == nullptr ? SlotSet() : *original.scope.hidden),
         input(std::move(own_input)) {}
 
-  // Returns null if the query needs more than `work_max`, and may have more.
+  // Returns a null reply if the query exceeds `work_max` and should be retried with a higher limit.
   Reply execute(std::uint64_t work_max) const {
     const std::vector<std::string_view> views = views_of_strings(words);
     IndexQuery own = query;

@@ -10,25 +10,27 @@
 
 namespace holdfast::kv {
 
-// A shard's part begins with the digest of its definition, which is zero if it has none.
+// If form.is_part, wraps one shard's partial result as [digest, reply]. `digest` identifies the
+// shard's definition of the index, and is zero if the shard lacks the index.
 Reply in_form(SearchForm form, std::uint64_t digest, Reply reply);
 
-// Runs a search, or the merge of its parts, on the thread that suits its work.
+// Runs a search, or merges the shards' partial results, on a thread chosen by its cost.
 //
-// That work is not known in advance. So the search begins on the node's thread, and begins again as
-// a long read, and then as a very long one, when it turns out to need more. Slow searches then
-// don't delay quick ones.
+// The cost is not known in advance. So the search starts on the node's thread. If it exceeds the
+// work limit there, it restarts as a long read, and then as a very long read (see
+// kv/core/work.hpp). That way slow searches don't delay quick ones.
 //
-// The reply is a bulk string if search::Unfinished has bytes, and else Reply::Encoded or an error.
+// The reply is Reply::Encoded or an error. If the search returns search::Unfinished bytes, the
+// reply is a bulk string with those bytes.
 struct IndexQuery {
   search::Verb verb;
-  Args words;  // after the command's name
+  Args words;  // the arguments after the command's name
   SearchForm form;
   std::uint64_t digest;
-  search::Scope scope;       // with the limit for the node's thread
-  std::uint64_t work_limit;  // on any thread
+  search::Scope scope;       // scope.work_max is the limit on the node's thread
+  std::uint64_t work_limit;  // the overall limit, also for background threads
 
-  // If the reply is null, the work is left in `detached`.
+  // A null reply means that the caller must run `detached` on another thread to get the result.
   Reply search(const search::Index& postings, DetachedRead& detached) const;
   Reply merge(std::vector<std::string> parts, DetachedRead& detached) const;
 };

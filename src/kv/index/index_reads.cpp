@@ -131,7 +131,8 @@ std::uint64_t search_work_limit(std::uint64_t request_work) {
   return std::max(request_work, kLongReadWorkMax);
 }
 
-// StateMachine::read() gives these commands to read_indexes(), so only the log can get here.
+// StateMachine::read() passes these commands to read_indexes(), so this handler runs only if one of
+// them is in a log entry.
 Reply refuse_logged_search(const Keyspace& /*keyspace*/, Args /*args*/) {
   return Reply::error("ERR an index can't be read in a transaction, in a script or in ONCE");
 }

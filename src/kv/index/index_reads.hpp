@@ -16,24 +16,24 @@ namespace holdfast::kv {
 class IndexDefinitions;
 class Indexer;
 
-// A writer's node sends `|ft-has-read key` to the shard of the key. The reply comes when the
-// indexes that cover the key have read all earlier writes there; see frontend::IndexedWrites.
+// The node of a writing client sends `|ft-has-read key` to the key's shard. The reply comes when
+// the indexes that cover the key have processed all earlier writes; see frontend::IndexedWrites.
 inline constexpr std::string_view kIndexHasRead = "|ft-has-read";
 
 std::optional<search::Verb> verb_of(const Command& row);
-// Whether the read needs further steps of the indexer.
+// Whether the read must wait for more calls of Indexer::step().
 bool awaits_index(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call);
 
-// Whether the command needs only the definitions, which the home shard alone can tell.
+// Whether the command needs only the index definitions, so that asking the home shard is enough.
 bool reads_only_definitions(const Command& row);
 
 // See StateMachine::read(). The reply is LOADING if the index is behind the keys.
 Reply read_indexes(const Indexer& indexer, const Call& call, const Reading& reading,
                    std::uint64_t work_max, DetachedRead& detached);
 
-// Makes one reply of those that all shards have given with SearchForm::is_part. It has a Refusal
-// if their definitions differ, because some shard has not copied the catalog yet. A long merge
-// is left in `detached` instead. `request_work` is the cluster's limit for one request.
+// Merges the partial results that the shards returned for SearchForm::is_part. The reply is a
+// Refusal if their index definitions differ, because some shard has not copied the catalog yet. A
+// long merge is left in `detached` instead. `request_work` is the work limit for one request.
 Reply merge_index_parts(const Call& call, std::span<Reply> parts, std::uint64_t request_work,
                         DetachedRead& detached);
 

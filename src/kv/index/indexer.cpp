@@ -45,9 +45,10 @@ void Indexer::step(std::uint64_t work_max) {
   recount();
 }
 
-// Builds have a share of their own, so that a steady flow of writes can't stall them, and it is
-// small, so that they hardly delay clients. The share of garbage grows with that of the changes,
-// which make it. Each step begins with another index, so a slow one can't hold up the others.
+// Index builds have their own work budget, so that steady writes can't stall them. It is small, so
+// that builds hardly delay clients. The budget for garbage collection grows with the work spent on
+// changes, which create the garbage. Each call starts with a different index, so a slow index can't
+// starve the others.
 void Indexer::let_indexes_read(std::uint64_t work_max) {
   struct Reader {
     std::uint32_t database;
@@ -83,7 +84,7 @@ void Indexer::let_indexes_read(std::uint64_t work_max) {
   }
 }
 
-// A step that ends a batch begins no other one, because searches run between the batches.
+// Processes at most one batch per call, because searches can run only between batches.
 std::uint64_t Indexer::read_changes(std::uint32_t database, QueuedIndex& index,
                                     std::uint64_t work_max) {
   if (!index.is_in_batch() && keyspace(database).dirty_keys().size() == 0)
@@ -139,7 +140,7 @@ void Indexer::recount() {
   }
 }
 
-// The memory of retired indexes will soon be free, so nothing is decided before that.
+// Does nothing while retired indexes remain, because their memory will soon be free.
 std::string Indexer::limit_memory(const Memory& memory) {
   if (!retired_.empty()) return {};
   const std::uint64_t used_bytes = std::max(memory.data_bytes, memory.heap_bytes);
@@ -150,7 +151,8 @@ std::string Indexer::limit_memory(const Memory& memory) {
   return {};
 }
 
-// An index that already serves searches goes last, and never because of passing buffers.
+// Indexes that are still being built are dropped first. A complete index is dropped only if the
+// data itself exceeds the limit, never because of temporary buffers on the heap.
 std::string Indexer::give_up_largest(const Memory& memory) {
   std::vector<IndexStatus> held = status();
   std::erase_if(held, [&](const IndexStatus& index) {
@@ -198,7 +200,8 @@ bool Indexer::has_read(std::uint32_t database, const QueuedIndex& index, std::ui
   return is_current(database, index) || index.read_turn() >= turn;
 }
 
-// A search finds its index by the present definitions and aliases, so it must not see older keys.
+// A search finds its index by the current definitions and aliases, so the index must not show keys
+// from before definitions_turn_.
 std::optional<IndexedMoment> Indexer::moment_of(std::uint32_t database, const QueuedIndex& index,
                                                 std::uint64_t turn) const {
   if (is_current(database, index)) return present(database);

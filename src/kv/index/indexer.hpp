@@ -32,31 +32,33 @@ class Indexer {
   Indexer(const Indexer&) = delete;
   Indexer& operator=(const Indexer&) = delete;
 
-  // Does at most about three times `work_max`. REQUIRES: no request is being executed.
+  // Continues indexing, for at most about 3 * `work_max` work. REQUIRES: no request is being
+  // executed.
   void step(std::uint64_t work_max);
   bool has_work() const;
-  std::uint64_t turn() const { return turn_; }  // counts the steps
+  std::uint64_t turn() const { return turn_; }  // a logical clock that each step() advances
 
   // Whether an index that was defined before note_caught_up() can't be searched yet.
   bool is_rebuilding() const;
-  // The state has all entries that were committed before the node's start or its snapshot.
+  // Called once the node has applied all entries that were committed before it started or loaded
+  // its snapshot.
   void note_caught_up();
-  // Gives up an index if the node is above its limit, and returns a line for the log. Otherwise it
-  // may begin such an index again, and returns an empty string.
+  // The input of limit_memory(). Above the limit, that function drops an index and returns a log
+  // message. Otherwise it may start to rebuild a dropped index, and returns an empty string.
   struct Memory {
     std::uint64_t limit_bytes = 0;
-    std::uint64_t data_bytes = 0;  // with the indexes
+    std::uint64_t data_bytes = 0;  // including the indexes
     std::uint64_t heap_bytes = 0;  // is needed only if is_any_incomplete()
   };
   std::string limit_memory(const Memory& memory);
   bool is_any_incomplete() const { return incomplete_ > 0; }
 
-  // Returns null until a step has begun the index for this definition and the present keys.
+  // Returns null until step() has started to build this definition for the current keyspace.
   const DerivedIndex* find(std::uint32_t database, const IndexDefinitions::Defined& defined) const;
-  // Whether the index has read all changes up to this turn.
+  // Whether the index has processed all changes up to `turn`, a value of turn().
   bool has_read(std::uint32_t database, const QueuedIndex& index, std::uint64_t turn) const;
-  // Returns the moment whose keys the index has exactly, unless that is before this turn or there
-  // is none. REQUIRES: the index is built.
+  // Returns the moment at which the keyspace had exactly the index's contents. Returns nullopt if
+  // that moment is before `turn`, or the index is inside a batch. REQUIRES: the index is built.
   std::optional<IndexedMoment> moment_of(std::uint32_t database, const QueuedIndex& index,
                                          std::uint64_t turn) const;
 
@@ -80,12 +82,12 @@ class Indexer {
   std::map<std::uint32_t, DatabaseIndexes> by_database_;
   std::uint64_t definitions_digest_ = 0;
   std::uint64_t turn_ = 0;
-  std::uint64_t definitions_turn_ = 0;  // in which they have last changed
-  std::size_t next_index_ = 0;          // has the first share of the next step
+  std::uint64_t definitions_turn_ = 0;  // turn() at which the definitions last changed
+  std::size_t next_index_ = 0;          // rotates the index that step() serves first
   bool has_caught_up_ = false;
-  bool has_own_work_ = false;  // the last step has left some
+  bool has_own_work_ = false;  // the last step() left changes or garbage in an index
   std::uint64_t bytes_ = 0;
-  std::size_t incomplete_ = 0;  // indexes that are being built, or were given up
+  std::size_t incomplete_ = 0;  // indexes being built, or dropped for lack of memory
 };
 
 }  // namespace holdfast::kv

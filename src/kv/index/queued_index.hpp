@@ -12,7 +12,7 @@
 
 namespace holdfast::kv {
 
-// The state of a keyspace between two requests, as far as a search needs it beside the documents.
+// A point between two requests, with the state that tells a search which keys were visible then.
 struct IndexedMoment {
   std::uint64_t turn = 0;  // see Indexer::turn()
   std::uint64_t expired_until_ms = 0;
@@ -21,11 +21,11 @@ struct IndexedMoment {
 
 // A key's value at some time. It shares its memory with the keyspace.
 struct KeyVersion {
-  search::Source source;  // empty if the key is no hash and no JSON document
+  search::Source source;  // empty unless the key is a hash or a JSON document
   std::uint64_t expires_ms = 0;
 };
 
-// An index, and the versions of keys that it has still to read.
+// A search index, and a queue of the key versions that it has yet to read.
 //
 // The index reads them in batches. A batch has all keys that had changed at one moment, with their
 // values of that moment, while later changes gather for the next batch. So between two batches, the
@@ -34,18 +34,18 @@ class QueuedIndex {
  public:
   explicit QueuedIndex(const search::Definition& definition) : postings_(definition) {}
 
-  // Replaces an earlier version that is in no batch yet.
+  // Queues a key's version for the next batch, replacing any version queued for that batch before.
   void add(std::string_view key, KeyVersion version);
   bool has_changes() const { return is_in_batch() || !gathered_.empty(); }
   bool is_in_batch() const { return !batch_.empty() || postings_.is_busy(); }
-  // REQUIRES: !is_in_batch(), and add() has got all changes up to this moment.
+  // REQUIRES: !is_in_batch(), and all changes up to `moment` were passed to add().
   void begin_batch(const IndexedMoment& moment);
-  // These two do about `work_max`, and return the work done.
+  // These two functions stop after about `work_max`, and return the work done.
   std::uint64_t read_batch(std::uint64_t work_max);
   std::uint64_t clean_up(std::uint64_t work_max) { return postings_.clean_up(work_max); }
 
-  const IndexedMoment& moment() const { return moment_; }  // of the last batch that has begun
-  // The turn of the last batch that is complete.
+  const IndexedMoment& moment() const { return moment_; }  // as passed to the last begin_batch()
+  // The Indexer::turn() at which the last completed batch began.
   std::uint64_t read_turn() const { return is_in_batch() ? earlier_turn_ : moment_.turn; }
   const search::Index& postings() const { return postings_; }
   std::uint64_t bytes() const;

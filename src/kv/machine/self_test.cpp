@@ -26,7 +26,8 @@ constexpr std::string_view kLuaNumbersProbe = R"(
   end
   return {table.concat(seen, ' '), struct.pack('dd', 1.1 ^ 0.3, math.atan2(1, 3))})";
 
-// Scripts can see addresses, the order of keys, the work of the collector, and their own steps.
+// Scripts can observe object addresses, table iteration order, garbage collection, and their own
+// step count. All of these must be the same in every build.
 constexpr std::string_view kLuaInternalsProbe = R"(
   local objects, weak, order, left = {}, setmetatable({}, {__mode = 'k'}), {}, 0
   for i = 1, 100 do
@@ -45,7 +46,7 @@ constexpr std::string_view kLuaInternalsProbe = R"(
 
 struct SelfTestPart {
   std::string_view name;
-  std::uint64_t checksum;  // of all replies; it changes only with new rules for log entries
+  std::uint64_t checksum;  // covers all replies; may change only with a new feature in rules.hpp
   std::vector<std::vector<std::string_view>> commands;
 };
 
@@ -124,8 +125,8 @@ class SelfTestMachine : ApplyEvents {
 }  // namespace
 
 std::optional<std::string> self_test() {
-  // The older rules run other code of Lua, and are in force during an upgrade. Rules after the
-  // second ones run the same code as these.
+  // The Lua interpreter has two code paths, before and from feature::kRealScriptCost. Both are
+  // tested, because the older one is used during an upgrade.
   SelfTestMachine older(feature::kScripts.since);
   SelfTestMachine newer(feature::kRealScriptCost.since);
   for (const SelfTestPart& part : self_test_parts()) {

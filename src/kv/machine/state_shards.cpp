@@ -10,7 +10,8 @@
 
 namespace holdfast::kv {
 
-// The request may have waited while its slot was given away. A session never records that refusal.
+// Checks slot ownership again, because the slot may have moved since the request arrived. A session
+// never records the resulting refusal.
 Reply State::execute_in_slot(const Call& call, Execution& execution) {
   if (call.once || !call.has(flag::kAlone)) ++client_requests;
   const NodeId source = notifier.origin.source;
@@ -32,7 +33,7 @@ Reply State::execute_in_slot(const Call& call, Execution& execution) {
     execution.slots = nullptr;
     notifier.published_count = nullptr;
   }
-  // A flush changes the catalog, too.
+  // A flush can drop search indexes, which changes the catalog too.
   if (databases.indexes().digest() != indexes_before && !execution.copies_catalog &&
       !guard.changes_catalog())
     ++shards.catalog_version;

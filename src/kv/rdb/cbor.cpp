@@ -98,7 +98,7 @@ class CborReader {
   };
   struct Head {
     Major major;
-    unsigned bytes;  // of the argument; zero if the first byte has it
+    unsigned bytes;  // size of the argument; zero if it is embedded in the first byte
     std::uint64_t argument;
   };
 
@@ -107,7 +107,7 @@ class CborReader {
     return in_.ok();
   }
 
-  // RedisJSON writes no indefinite lengths.
+  // Indefinite lengths are rejected, because RedisJSON never writes them.
   Head read_head() {
     constexpr unsigned kOneByte = 24, kEightBytes = 27;
     count_work(Effort::kParsing);

@@ -10,8 +10,8 @@
 
 namespace holdfast::kv {
 
-// The digits for the floats of 2 or 4 bytes in typed arrays: those of the equal double, or the
-// fewest that identify the float, as JSON.GET of Redis shows them.
+// How to print the 2- and 4-byte floats of typed arrays. kExact prints the equal double. kAsShown
+// prints the fewest digits that identify the float, as JSON.GET of Redis does.
 enum class ShortFloats : std::uint8_t { kExact, kAsShown };
 
 // Translates CBOR (RFC 8949), as RedisJSON writes it, into JSON of at most `bytes_max`. Arrays of

@@ -25,7 +25,8 @@ constexpr std::uint64_t kJsonAsText = module_id_of(Type::kJson, 3);
 constexpr std::uint64_t kJsonAsCbor = module_id_of(Type::kJson, 4);
 constexpr std::uint64_t kFilterModuleId = module_id_of(Type::kBloom, 4);
 
-// Old filters have other options, or sizes that are an exponent of two. They hash differently.
+// The only supported values of RedisBloom's `options` field. Old filters with other options, or
+// with a size given as a power of two, hash differently and are rejected.
 constexpr std::uint32_t kScalingOptions = 5;
 constexpr std::uint32_t kFixedOptions = 13;
 
@@ -96,7 +97,8 @@ Bloom read_module_filter(RdbReader& in) {
   return filter;
 }
 
-// Judges a field of a filter by its position, as read_module_filter() has them.
+// Whether a field of a Bloom filter has a supported value. `position` counts the fields in the
+// order in which read_module_filter() reads them.
 bool is_readable_filter_field(std::uint64_t position, std::uint64_t value) {
   constexpr std::uint64_t kOptions = 2, kHeadFields = 4, kLayerFields = 8, kBits = 4, kExponent = 5;
   if (position < kHeadFields) return position != kOptions || are_filter_options(value);

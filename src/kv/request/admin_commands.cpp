@@ -1,5 +1,5 @@
-// The internal commands that a node makes of its settings, CONFIG SET, ACL and subscriptions; see
-// transaction.hpp.
+// The internal commands with which a node replicates its settings, CONFIG SET, ACL changes and
+// subscriptions; see transaction.hpp.
 
 #include <array>
 #include <ranges>
@@ -17,7 +17,8 @@
 namespace holdfast::kv {
 namespace {
 
-// The node that got CONFIG SET has checked the letters. A node with a newer version may know more.
+// The node that received CONFIG SET has validated the event letters. Parsing can still fail here if
+// that node runs a newer version.
 Reply do_set_key_events(Execution& execution, Args args) {
   const auto setting = EventSetting::parse(args[1]);
   if (!setting) return Reply::error("ERR unknown class of keyspace events");
@@ -67,8 +68,8 @@ bool is_valid_line(std::string_view name, std::string_view value) {
   return value == kNoPassword || (value.starts_with('#') && !User().apply(value));
 }
 
-// Lets `change` apply the members' declarations to the settings and users. A shard with a copy of
-// the catalog only records the declarations, because those of the home shard count.
+// Lets `change` apply the members' Declarations to the settings and users. Shards other than the
+// home shard only record their declarations, because they copy settings and users from it.
 template <class Change>
 Reply follow_declarations(Execution& execution, const Change& change) {
   ClusterSettings settings = settings_in(execution);
@@ -120,7 +121,8 @@ Logins take_logins(Args& args) {
   return Logins::kAlsoCertificates;
 }
 
-// A store that has no administrator anyway may change, because that is the way to get one.
+// Whether `names` include all remaining administrators. Returns false if the store has none at all,
+// because it must be possible to change the users in order to create one.
 bool are_last_administrators(const Execution& execution, Args names, Logins logins) {
   return has(execution.rules, feature::kLastAdministrator) &&
          !execution.users.has_administrator(logins, names) &&
@@ -163,9 +165,9 @@ Reply do_delete_users(Execution& execution, Args args) {
   return Reply::integer(count);
 }
 
-// |rescue NAME PASSWORD. No client can send this, so it needs no rights, and no limit of memory
-// holds. A shard with a copy of the catalog changes only that copy, which helps while shard 1 is
-// lost.
+// |rescue NAME PASSWORD makes an administrator. No client can send it, so ACLs and memory limits
+// don't apply. A shard other than shard 1 changes only its own copy of the users, which helps while
+// shard 1 is lost.
 Reply do_rescue(Execution& execution, Args args) {
   if (!args[2].starts_with('#')) return syntax_error();
   const std::array<std::string_view, 6> rules{"reset", "on", args[2], "~*", "&*", "+@all"};

@@ -9,14 +9,16 @@ namespace holdfast::kv {
 // The rows of all commands on data that clients can send, sorted by name.
 std::span<const Command> all_commands();
 
-// Makes a call of a client's words. Names are found in any case; the second word may name a
-// subcommand. REQUIRES: there is a word.
+// Parses a client's request. Command names are case-insensitive, and the second word may name a
+// subcommand. REQUIRES: `words` is not empty.
 Call parse_call(Args words);
-// The same for words that a node has made: it reads markers, and finds internal commands, too.
+// Like parse_call(), for a request built by a node. Also accepts internal commands, and the markers
+// that precede a command (see LoggedWords).
 Call parse_logged_call(Args words);
 
-// Whether `rules` have the request's markers, and its outer command with this number of arguments.
-// Versions of Holdfast agree on this, also if some of them don't know the command.
+// Whether this version of the rules supports the request's markers (see LoggedWords), and its outer
+// command with this number of arguments. All releases agree on the result, even those that don't
+// know the command.
 inline bool is_in_force(const Call& call, std::uint32_t rules) {
   const Command* row = call.outer();
   return row != nullptr && has(rules, row->feature) && row->accepts(call.words.size()) &&

@@ -20,7 +20,7 @@ struct Executor {
                       RunScript run);
 };
 
-// A request that reaches a limit is refused, and has changed nothing.
+// The current executor. A request that reaches a limit is undone and refused.
 extern const Executor kExecutorWithUndo;
 
 }  // namespace holdfast::kv

@@ -99,7 +99,8 @@ bool may_see(const User* user, const Feed& feed) {
   return user == nullptr || !user->check(kListOne, words);
 }
 
-// It goes through the log, because only there a command knows its user.
+// FEED LIST goes through the log although it only reads, because only logged commands know their
+// user.
 Reply do_feed_list(Execution& execution, Args /*args*/) {
   Reply::Array feeds;
   for (const Feed& feed : execution.feeds) {

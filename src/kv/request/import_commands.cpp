@@ -8,8 +8,9 @@
 //
 // From feature::kImportHistory on, the cluster remembers its imports, so that the tool can tell a
 // repeated command from a new one: IMPORT END keeps the source and the position, and IMPORT BEGIN
-// keeps the earlier sources. The steps of a copy name their snapshot. Its position has fields of
-// its own, because a tool resumes the stream wherever `replication-id` is set.
+// keeps the earlier sources. Steps that copy a snapshot of the source name that snapshot. Its
+// position is stored in separate fields, because the tool resumes the stream whenever
+// `replication-id` is set.
 //
 // From feature::kShards on, the source may be a Redis Cluster. Each of its masters has its own
 // numbers and its own position. In a store with several shards, each shard has its own state, and
@@ -72,7 +73,7 @@ Reply describe_import(const ImportState& state, std::uint32_t rules) {
   return Reply::map(std::move(fields));
 }
 
-// The progress of each master. A single server counts as the only one.
+// Returns the progress of each master of the source. A standalone server counts as one master.
 std::vector<ImportProgress*> progress_in(ImportState& state) {
   if (state.masters.empty()) return {&state};
   std::vector<ImportProgress*> all;
@@ -95,7 +96,7 @@ void sum_up_import(ImportState& state) {
   state.stepped_ms = stepped_ms;
 }
 
-// Returns the sources that the cluster remembers besides this one.
+// Returns the sources of earlier imports, newest first and without `url`.
 std::vector<std::string> sources_before(std::string_view url, const ImportState& state) {
   constexpr std::size_t kSourcesMax = 100;
   std::vector<std::string> sources = state.earlier_sources;
@@ -105,7 +106,7 @@ std::vector<std::string> sources_before(std::string_view url, const ImportState&
   return sources;
 }
 
-// The text appears in errors and in INFO, whose fields are lines.
+// The URL must be short and printable, because it appears in errors and in the lines of INFO.
 bool is_plain_url(std::string_view text) {
   constexpr std::size_t kBytesMax = 512;
   return text.size() <= kBytesMax && text.contains("://") &&
@@ -118,10 +119,10 @@ std::optional<std::uint32_t> read_import_target(OptionReader& in, std::uint32_t 
   return static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
 }
 
-// IMPORT BEGIN url [REPLACE] [IF phase owner] [INTO database] [SLOTS ranges] [MASTERS name …]. If
-// an import is active, the sender takes it over, except that other masters, or masters with
-// REPLACE, begin anew. With IF, the state must still be the one that IMPORT STATUS has shown to the
-// sender. With INTO, only that database must be empty.
+// IMPORT BEGIN url [REPLACE] [IF phase owner] [INTO database] [SLOTS ranges] [MASTERS name …]
+// If an import is active, the sender takes it over. The import starts over instead if the masters
+// differ, or if both MASTERS and REPLACE are given. With IF, the phase and owner must still be
+// those that the sender saw in IMPORT STATUS. With INTO, only that database must be empty.
 Reply do_import_begin(Execution& execution, Args args) {
   OptionReader in(args.subspan(3));
   const bool replaces = in.take("replace");
@@ -152,7 +153,8 @@ Reply do_import_begin(Execution& execution, Args args) {
       return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
     state = {};
     for (const std::string_view name : names) state.masters.push_back({std::string(name)});
-    // A tool that resumes before the first step must not delete the other databases.
+    // Record INTO now, so that a tool that resumes before the first IMPORT STEP does not delete the
+    // other databases.
     for (ImportProgress* progress : progress_in(state)) progress->snapshot.into_database = into;
     execution.databases.hold_expiry(true);
   }
@@ -180,8 +182,8 @@ ImportState::Copied read_copied_snapshot(OptionReader& in, std::uint32_t rules) 
 }
 
 // IMPORT STEP owner first last replication-id offset database [LENIENT] [MASTER index]
-// [SNAPSHOT …]. An error of any command takes the whole transaction back, except with LENIENT. A
-// step of a copy has an empty replication-id, and no other step may have SNAPSHOT.
+// [SNAPSHOT …]. Without LENIENT, an error of any command rolls back the whole transaction. Steps
+// that copy the source's snapshot have an empty replication-id, and only they may have SNAPSHOT.
 Reply do_import_step(Execution& execution, Args args) {
   if (execution.budget == nullptr) return Reply::error("ERR IMPORT STEP without MULTI");
   execution.aborts_at_error = true;
@@ -223,7 +225,7 @@ Reply do_import_step(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// IMPORT FLUSH slot [ALL]. It is FLUSHDB or FLUSHALL for a master that has only some slots.
+// IMPORT FLUSH slot [ALL] replays, for one slot, the FLUSHDB or FLUSHALL of a Redis Cluster master.
 Reply do_import_flush(Execution& execution, Args args) {
   if (!execution.import_after) return Reply::error("ERR IMPORT FLUSH without IMPORT STEP");
   OptionReader in(args.subspan(2));
@@ -242,8 +244,8 @@ Reply do_import_flush(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// IMPORT END [replication-id offset …]. With a position for each master, it ends only an import
-// that has got so far.
+// IMPORT END [replication-id offset …]. If a position is given for each master, the import ends
+// only if it has reached all of them.
 Reply do_import_end(Execution& execution, Args args) {
   ImportState& state = execution.import;
   if (args.size() == 2) {
@@ -269,7 +271,8 @@ Reply do_import_end(Execution& execution, Args args) {
   return Reply::integer(1);
 }
 
-// IMPORT NOTE splittable atomic. The switch-over, which may be another process, shows these texts.
+// IMPORT NOTE splittable atomic. Stores the SpanningExamples, so that `holdfast import
+// --switch-over` can show them even if it runs as another process.
 Reply do_import_note(Execution& execution, Args args) {
   constexpr std::size_t kBytesMax = 1024;
   if (!execution.import.is_active())
@@ -280,7 +283,7 @@ Reply do_import_note(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// It has its effect in SlotGuard.
+// IMPORT SPAN does nothing here. SlotGuard sees it, and lets the transaction use several slots.
 Reply do_import_span(Execution& /*execution*/, Args /*args*/) {
   return Reply::ok();
 }
@@ -291,8 +294,8 @@ Reply do_import_status(const Reading& reading, Execution* /*execution*/, Args /*
 
 }  // namespace
 
-// A shard that missed a write because its slot was elsewhere would still store the later position.
-// So the tool must know the slots exactly, and they must stay.
+// An import requires that no slots move, and that the tool knows the shard's slots exactly.
+// Otherwise a shard could miss a write whose slot was elsewhere, and still store a later position.
 std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected) {
   if (!shards.is_sharded()) return std::nullopt;
   if (expected.empty() && shards.has_several())

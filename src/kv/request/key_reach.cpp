@@ -8,7 +8,7 @@
 namespace holdfast::kv {
 namespace {
 
-// Returns false if the command names no keys, or may find further ones.
+// Returns false if the command names no keys, or may access keys that it does not name.
 bool visit_named_keys(const Call& call, const KeyVisitor& visit) {
   bool has_keys = false;
   for_each_key(call.row->keys, call.args, [&](std::size_t at) {

@@ -8,8 +8,8 @@
 
 #include "kv/core/call.hpp"
 
-// Finds the keys that a request concerns, without executing it. The keys of all databases are
-// treated alike. A command that this code does not know to be harmless concerns everything.
+// Finds the keys that a request touches, without executing it and ignoring database numbers. A
+// command whose effects are not known here is assumed to touch every key.
 namespace holdfast::kv {
 
 using KeyVisitor = std::function<void(std::string_view)>;
@@ -17,9 +17,9 @@ using KeyVisitor = std::function<void(std::string_view)>;
 // Returns false if the reply to the read may depend on more than the visited keys and the time.
 bool for_each_read_key(const Call& read, const KeyVisitor& visit);
 
-// Returns the cluster time of a log entry, which is zero if it is empty. Returns nullopt if the
-// entry may change more than the visited keys, the streams of feeds, and the keys that are due by
-// that time. `words` is only a buffer.
+// Visits the keys that a log entry may write, and returns its cluster time (zero for an empty
+// entry). Returns nullopt if the entry may change more than the visited keys, the streams of feeds,
+// and the keys that expire by that time. `words` is a scratch buffer.
 std::optional<std::uint64_t> for_each_written_key(std::string_view entry,
                                                   std::vector<std::string_view>& words,
                                                   const KeyVisitor& visit);

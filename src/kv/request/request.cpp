@@ -22,7 +22,8 @@ bool is_script(const Command& command) {
   return command.has(flag::kRunsScript);
 }
 
-// Which commands use up a seed is part of the rules, because it decides what a later SPOP takes.
+// The set of commands that consume a random seed must not change without a new feature in
+// rules.hpp, because it decides what a later SPOP returns.
 ReadContext next_context(const Command& command, Execution& execution) {
   return {.now_ms = execution.keyspace().now_ms(),
           .seed = command.has(flag::kOfThisNode) ? 0 : execution.next_seed(),
@@ -43,7 +44,7 @@ MemoryGrowth growth_from_now(const Execution& execution) {
   return {memory, memory.is_set() ? footprint_of(execution) : 0, execution.rules};
 }
 
-// Returns the writer of feeds if their entries count for the memory of a request, and else null.
+// Returns the FeedWriter if pending feed entries count toward a request's memory, or else null.
 FeedWriter* counted_feeds(const Execution& execution) {
   return has(execution.rules, feature::kFeedMemory) ? execution.notifier.feed_writer : nullptr;
 }
@@ -68,9 +69,9 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
   return reply;
 }
 
-// As in Redis, one command may take the memory from below the limit to above it. So it needs the
-// journal only if the memory is full already, if it may spoil the stream of a feed, or if feeds may
-// multiply it beyond all bounds. Under a memory-limit, see also MemoryGrowth::may_refuse().
+// As in Redis, a single command may take the memory from below the limit to above it. So it is
+// journaled for an undo only if the memory is full already, if it names a feed's stream, or if its
+// feed entries may far exceed the limit. MemoryGrowth::may_refuse() adds cases for memory-limit.
 Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
   MemoryGrowth growth = growth_from_now(execution);
   const bool is_growing = command.has(flag::kDenyOom);
@@ -84,7 +85,8 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
     execution.journal.undo();
     return Reply::error(std::move(*misuse));
   }
-  // Such a command, LMOVE for example, adds no more than a key for what it moves.
+  // A command that first removes an element, such as LMOVE, is allowed in a full store, because it
+  // adds at most a key for the moved element.
   const bool adds_to_full =
       growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first();
   if (adds_to_full || growth.has_grown_beyond_reserves() ||
@@ -97,7 +99,8 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
   return reply;
 }
 
-// The work of a single command is known in advance, so it is refused before it changes anything.
+// The work of a single command is estimated in advance, so a command that is too expensive is
+// refused before it changes anything.
 Reply execute_single(const Command& command, Execution& execution, Args args) {
   const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
   if (estimate > execution.request_limits.work()) return too_much_work(command);
@@ -113,8 +116,8 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
   return reply;
 }
 
-// A node whose memory is full may mark a script itself. The commands of that script then reply with
-// OOM, and no limit is reached.
+// Whether a script failed because the node that received it had marked it with memory_is_full. In
+// that case its commands reply with OOM, but the RequestBudget reaches no limit.
 bool is_refused_by_full_node(const Reply& reply, const Execution& execution) {
   const auto* error = std::get_if<Reply::Error>(&reply.value);
   return error != nullptr && execution.limits.memory_is_full &&
@@ -146,8 +149,8 @@ Reply execute_with_budget(const Command& command, Execution& execution, Args arg
   return reply;
 }
 
-// Counts the work of a command in a transaction or script, which `run` executes. It pays its
-// estimate, or what it has visited if that is more.
+// Executes a command of a transaction or script by calling `run`. Charges `budget` with the
+// estimated work, or with the work that the WorkMeter counted if that is more.
 template <class Run>
 Reply count_part(const Command& command, const Keyspace& keyspace, std::uint32_t rules, Args args,
                  RequestBudget& budget, const Run& run) {
@@ -156,10 +159,10 @@ Reply count_part(const Command& command, const Keyspace& keyspace, std::uint32_t
   const std::uint64_t left_before = budget.work_left();
   const PartWork work = work_of_part(command, keyspace, rules, args);
   if (!budget.spend(work.fixed + work.on_data)) return Reply::null();
-  static_cast<void>(keyspace.take_noted_work());  // of an earlier read
+  static_cast<void>(keyspace.take_noted_work());  // discard the value left by an earlier read
   Reply reply = run();
   if (is_script(command)) {
-    budget.spend(visited());  // without its commands, which have come here one by one
+    budget.spend(visited());  // excludes the script's commands, which were charged one by one
     return reply;
   }
   const auto noted = keyspace.take_noted_work();
@@ -173,7 +176,7 @@ Reply count_part(const Command& command, const Keyspace& keyspace, std::uint32_t
 }
 
 Reply execute_write_part(const Command& command, Execution& execution, Args args) {
-  constexpr std::uint64_t kNewKeyWork = 1000;  // includes its undo
+  constexpr std::uint64_t kNewKeyWork = 1000;  // includes the cost of undoing the insertion
   RequestBudget& budget = *execution.budget;
   execution.noted_work = 0;
   const std::uint64_t weight = execution.databases.weight(execution.rules);
@@ -199,7 +202,7 @@ Reply write_with_undo(const Command& command, Execution& execution, Args args) {
                    : execute_single(command, execution, args);
 }
 
-// With only one return statement, the reply is not moved.
+// A separate function with a single return statement, so that the move of the reply is elided.
 Reply read_and_count(const Command& command, const Reading& reading, Args args,
                      std::uint64_t estimate) {
   Reply reply = execute(command, reading, args);
@@ -236,7 +239,7 @@ Limit limit_of(script::LimitReached reached) {
   return Limit::kOneReply;
 }
 
-// The steps of the interpreter are units of work.
+// One step of the Lua interpreter counts as one unit of work.
 Reply run_script_in_budget(const Reading& reading, Execution* execution, ScriptCalls::Rights rights,
                            RunScript run) {
   RequestBudget& budget = *reading.budget;

@@ -6,8 +6,8 @@
 
 namespace holdfast::kv {
 
-// The commands that a script calls are checked one by one. So running it is neither a read nor a
-// write for the rights of a user, and neither is SCRIPT.
+// The ACL categories of SCRIPT and of the commands that run scripts. They are neither @read nor
+// @write, because each command that a script calls is checked separately.
 inline constexpr Categories kOnlyScripting = categories({"scripting"});
 
 inline constexpr std::string_view kWorkRemedy =
@@ -27,7 +27,7 @@ std::uint64_t footprint_of(const Parts& state) {
 Reply execute(const Command& command, Execution& execution, Args args);
 // Executes a command as a read. REQUIRES: it has no WriteHandler.
 Reply execute(const Command& command, const Reading& reading, Args args);
-// The same for a command that needs only keys. REQUIRES: it has no ScriptHandler either.
+// Executes a read that needs only the keyspace. REQUIRES: it has no WriteHandler or ScriptHandler.
 Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
               const ReadContext& context, Args args);
 // Like execute(), for a client's whole request, within the limits of the executor.
@@ -35,13 +35,14 @@ Reply execute_request(const Command& command, Execution& execution, Args args);
 // Like execute(), for a command in a transaction or script. If the budget has reached a limit
 // afterwards, the reply means nothing. REQUIRES: `budget` is set.
 Reply execute_part(const Command& command, Execution& execution, Args args);
-// This one also replaces the random seed in `reading`, so that each command has its own.
+// The overload for reads also replaces the random seed in `reading`, so each command has its own.
 Reply execute_part(const Command& command, Reading& reading, Args args);
-// Whether only the steps of an active import may execute this command, and the error for others.
+// Whether an active import forbids this command outside an IMPORT STEP transaction. If so,
+// import_refusal() makes the error.
 bool is_refused_by_import(const Command& command, Args args);
 Reply import_refusal(const ImportState& state);
-// Returns an error if slots are moving, or if `expected` has a text of other slots than the
-// shard's.
+// Returns an error if slots are moving, or if the slot ranges in `expected` differ from those that
+// this shard owns.
 std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected);
 // See StateMachine::is_read() and StateMachine::has_no_writes_flag().
 bool is_reading_script(const Call& call, const Scripts& scripts);

@@ -12,11 +12,11 @@ namespace holdfast::kv {
 
 // The error for a client whose user may not execute a command.
 Reply no_permission(const Denial& denial, std::string_view user);
-// The same error without its code.
+// The text of no_permission() without the error code.
 std::string refusal_text(const Denial& denial, std::string_view user);
 
-// Checks a request by the rights that its user has at the request's place in the log. The node that
-// got the request has checked it, too, but that node may have been behind.
+// Checks a request against its user's ACL as of the request's position in the log. The node that
+// received the request has checked it too, but may have had a stale ACL.
 //
 // Returns the user whose rights limit the scripts of the request, or null if the user has all
 // rights. The error is the reply to the request.

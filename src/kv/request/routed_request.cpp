@@ -33,7 +33,7 @@ void keep_brought_scripts(const Routing& routing, Execution& execution) {
 
 bool names_script_by_hash(const Call& call) {
   if (!call.has(flag::kRunsScript) || !call.row->name.starts_with("evalsha")) return false;
-  // A wrong number of keys is reported before the script is looked up.
+  // With an invalid numkeys, EVALSHA fails before it looks up the script, so it needs no script.
   const std::int64_t keys = parse_integer(call.args[2]).value_or(-1);
   return keys >= 0 && keys <= std::ssize(call.args) - 3;
 }
@@ -77,13 +77,14 @@ std::optional<Reply> check_routing(const Routing& routing, const Call& call, Exe
   return Reply::refused({Refusal::Kind::kScriptMissing});
 }
 
-// A blocking command that has found nothing may be sent again.
+// A blocking command that found nothing is not recorded as executed, so it may be sent again.
 void note_outcome(const Routing& routing, const Call& call, const Reply& reply,
                   Execution& execution) {
   if (!has(execution.rules, feature::kForwarding)) return;
   Forwarders& forwarders = execution.shards.forwarders;
   if (const Refusal refusal = reply.refusal()) {
-    // The later requests of that client have a `refusals_max` that is too low already.
+    // kOutOfOrder need not be counted: the client's later requests already fail their
+    // `refusals_max`.
     if (refusal.kind != Refusal::Kind::kOutOfOrder) forwarders.note_refusal();
   } else if (routing.source && !(call.has(flag::kBlocking) && reply.is_null())) {
     forwarders.note_executed(*routing.source);

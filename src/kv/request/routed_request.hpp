@@ -10,7 +10,7 @@
 
 namespace holdfast::kv {
 
-// The read `|find-scripts hash …` replies with the sources of those scripts that the shard keeps.
+// The read `|find-scripts hash …` replies with the source of each named script that the shard has.
 inline constexpr std::string_view kFindScripts = "|find-scripts";
 
 bool names_script_by_hash(const Call& call);
@@ -20,7 +20,7 @@ std::optional<std::string_view> script_source_in(const Call& call);  // as in EV
 // transaction.
 std::vector<std::string_view> needed_scripts(const Call& call);
 
-// Keeps the scripts that the request brings. Returns the reply if one of its conditions fails.
+// Caches the scripts in `routing`. Returns a refusal if one of the conditions in `routing` fails.
 std::optional<Reply> check_routing(const Routing& routing, const Call& call, Execution& execution);
 
 // Must be called with the reply to each request in the log of a shard.

@@ -59,7 +59,8 @@ bool SlotGuard::refuse(Reply reply) {
   return false;
 }
 
-// A request for two slots gets CROSSSLOT at every shard, so that refusal replaces MOVED.
+// Checking continues after a MOVED, so that CROSSSLOT replaces it if the request has two slots.
+// Every shard would refuse such a request.
 bool SlotGuard::admits(const Call& request) {
   if (!request.is_valid()) return true;
   if (!request.row->has(flag::kTransaction))
@@ -138,15 +139,17 @@ bool SlotGuard::admits_slot(std::uint16_t slot) {
   if (refusal_ || !admits_moving(slot)) return false;
   const ShardId owner = slot == kHomeSlot ? kHomeShard : shards_.slots.range_of(slot).owner;
   if (owner == shards_.own) return admits_in_session(slot);
-  // A client notes the new address for the slot in MOVED, so that must be one of the home shard's.
+  // Clients cache the address for the slot named in MOVED. So for the pseudo-slot kHomeSlot, name a
+  // real slot that the home shard owns.
   const auto ranges = shards_.slots.ranges();
   const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);
   const std::uint16_t named = this->slot().value_or(home == ranges.end() ? 0 : home->first);
   return refuse(moved_to({named, owner}));
 }
 
-// Such a script can't follow one slot to another shard, so it never gets MOVED. It is not held
-// either, because later requests for its other slots would overtake it.
+// A script that uses several slots can't follow one of them to another shard, so it never gets
+// MOVED. During a move it gets TRYAGAIN instead of waiting, because later requests for its other
+// slots would overtake it.
 bool SlotGuard::admits_further_slot(std::uint16_t slot) {
   is_bound_to_shard_ = true;
   if (refusal_) return false;

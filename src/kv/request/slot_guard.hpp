@@ -8,22 +8,23 @@
 
 namespace holdfast::kv {
 
-// Keeps one request of a sharded store within one slot, which this shard must own. A node asks it
-// when a request arrives. But that node may be behind, so the state machine asks again when it
-// executes the request, and for each command that a script calls.
+// Checks that a request in a sharded store uses only one slot, and that this shard owns the slot. A
+// node checks when the request arrives. Its state may be stale, so the state machine checks again
+// when it executes the request, and for each command that a script calls.
 //
 // Only database 0 is sharded. The other databases and the catalog count as one more slot, which the
 // home shard owns.
 //
-// A script that a client has sent to one shard may use its other slots too. Any other script stands
-// for the whole store, so it must not call a command that would see only this shard's keys.
+// A script that a client has sent to one specific shard may use several slots of that shard. Any
+// other script addresses the whole store, so it must not call a command, such as DBSIZE, that would
+// see only this shard's keys.
 class SlotGuard {
  public:
-  // `source` is the node that has put the request into the log; zero if it is not there.
+  // `source` is the node that put the request into the log, or zero if the request is not logged.
   explicit SlotGuard(const ShardState& shards, NodeId source = {})
       : shards_(shards), source_(source), may_span_(!shards.has_several()) {}
 
-  // This one refuses only what every shard would refuse.
+  // Returns a guard that ignores slot ownership, and so refuses only what every shard would refuse.
   static SlotGuard without_owners(const ShardState& shards) {
     SlotGuard guard(shards);
     guard.checks_owner_ = false;
@@ -36,20 +37,21 @@ class SlotGuard {
       scope_ = request.limits.is_for_shard ? Scope::kShard : Scope::kStore;
   }
 
-  // After one of these has returned false, refusal() is the reply to the whole request.
+  // Once any admits function has returned false, refusal() is the reply to the whole request.
   bool admits(const Call& request);
   bool admits(const Command& command, Args args, std::uint32_t database);
-  // `may_cross_slots` says whether the script's flags allow that.
+  // `may_cross_slots` says whether the script's flags allow it to use several slots.
   bool admits_in_script(const Command& command, Args args, std::uint32_t database,
                         bool may_cross_slots);
-  // The request is a write in this session, which must be valid for its slot, also for one that a
-  // script names later.
+  // For a write in a session: checks that the session is valid for the request's slot. Slots that a
+  // script uses later are then checked against the session too.
   bool admits_in(const Session& session);
-  // MOVED has no address, because only the client's node knows the leaders; see moved_slot().
+  // A MOVED reply has no address yet, because only the client's node knows the shards' leaders; see
+  // moved_slot().
   const std::optional<Reply>& refusal() const { return refusal_; }
   // The slot of the request's keys, if it has any in database 0.
   std::optional<std::uint16_t> slot() const;
-  std::optional<std::uint16_t> any_slot() const { return slot_; }  // also kHomeSlot
+  std::optional<std::uint16_t> any_slot() const { return slot_; }  // like slot(), or kHomeSlot
   std::optional<std::uint16_t> slot_of_reply() const;              // see RecordedReply::slot
   bool changes_catalog() const { return changes_catalog_; }
   bool is_sharded(std::uint32_t database) const { return database == 0 && shards_.has_several(); }
@@ -68,15 +70,15 @@ class SlotGuard {
 
   const ShardState& shards_;
   NodeId source_;
-  SlotSet excluded_;  // by the session
+  SlotSet excluded_;  // slots for which the request's session is not valid
   std::optional<std::uint16_t> slot_;
   std::optional<Reply> refusal_;
   Scope scope_ = Scope::kUnknown;
   bool script_may_cross_ = false;
-  bool is_bound_to_shard_ = false;  // its script has used several slots, or all keys
+  bool is_bound_to_shard_ = false;  // the request's script has used several slots, or all keys
   bool changes_catalog_ = false;
   bool checks_owner_ = true;
-  bool may_span_;  // see Reach::kOwnSlots
+  bool may_span_;  // the request may use several slots; see Reach::kOwnSlots
 };
 
 // Whether the command, in this database, concerns keys of all shards.
@@ -84,16 +86,16 @@ inline bool covers_all_shards(const Command& command, std::uint32_t database) {
   return command.reach == Reach::kAllKeys && (database == 0 || command.has(flag::kAllDatabases));
 }
 
-// Returns the MOVED of SlotGuard if another shard serves the slot.
+// Returns a MOVED reply, as SlotGuard would, if another shard serves the slot.
 std::optional<Reply> redirection(const ShardState& shards, std::uint16_t slot);
-// The slot and the shard in a MOVED of SlotGuard. Returns nullopt for any other reply.
+// The contents of a MOVED reply from SlotGuard. moved_slot() returns nullopt for any other reply.
 struct MovedSlot {
   std::uint16_t slot = 0;
   ShardId owner;
 };
 std::optional<MovedSlot> moved_slot(const Reply& reply);
 Reply moved_to(MovedSlot moved);
-// The slot for which SlotGuard has refused a request only until a move has ended or is aborted.
+// If `reply` is SlotGuard's temporary refusal for a slot that is being moved, returns that slot.
 std::optional<std::uint16_t> moving_slot(const Reply& reply);
 
 }  // namespace holdfast::kv

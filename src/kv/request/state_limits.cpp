@@ -22,8 +22,9 @@ std::uint64_t free_footprint(const Execution& execution, std::uint64_t reserve) 
 
 }  // namespace
 
-// An application that starts at a full store needs its scripts to delete anything, so some always
-// fit. A snapshot or an undo copies all definitions at once, so a memory-limit allows only a share.
+// kAlwaysBytes fit even into a full store, because a starting application may need its scripts to
+// delete anything. With memory-limit, definitions get only a share of the memory, because a
+// snapshot or an undo copies them all at once.
 std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t bytes) {
   constexpr std::uint64_t kAlwaysBytes = 2 << 20;
   if (!limits_state(execution)) return UINT64_MAX;
@@ -53,8 +54,9 @@ std::size_t evaluated_bytes_max(const Execution& execution) {
   return Scripts::evaluated_bytes_max(limits_state(execution) ? execution.memory.maxmemory : 0);
 }
 
-// The heap of one node must not end the sessions of others, so footprint_max does not count here.
-// The replies get half of what the data leaves free, if that takes twice its footprint.
+// Recorded replies get half of the memory that the data leaves free, assuming that the data takes
+// twice its footprint. footprint_max is ignored, because one node's heap usage must not end the
+// sessions of other nodes' clients.
 std::size_t recorded_bytes_max(const Execution& execution) {
   constexpr std::uint64_t kAlwaysBytes = 8 << 20;
   if (!limits_state(execution)) return SIZE_MAX;

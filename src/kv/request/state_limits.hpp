@@ -6,21 +6,22 @@
 
 #include "kv/commands/execution.hpp"
 
-// The limits of memory for the state beside the keys; see docs/memory.md. They follow from the
-// MemoryBudget in the request's batch, so all replicas have the same. They refuse nothing before
-// feature::kStateMemory, and never concern what a snapshot has.
+// Memory limits for the state other than keys; see docs/memory.md. They are derived from the
+// MemoryBudget in the request's batch, so they are equal on all replicas. They don't apply before
+// feature::kStateMemory, or to data loaded from a snapshot.
 
 namespace holdfast::kv {
 
-// The definitions are of three kinds: loaded scripts, libraries and users. Returns the memory up to
-// which this request may let a kind grow that takes `bytes` now.
+// There are three kinds of definitions: loaded scripts, function libraries and users. Given that
+// one kind takes `bytes` now, returns the size to which this request may grow it.
 std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t bytes);
-// Ends a request that would exceed this, and returns its reply. `remedy` is a command.
+// Stops a request that would exceed definition_bytes_max(), and returns its OOM error. `remedy`
+// names the command that frees this kind of memory.
 Reply refuse_definition(Execution& execution, std::string_view kind, std::string_view remedy);
 
 // The limit for the memory of Lua while it compiles a script or loads a library.
 std::size_t compiler_bytes_max(const Execution* execution);  // null: the request is a read
-// The limit for the sources of the scripts that EVAL keeps.
+// The limit for the total source size of the scripts that EVAL caches.
 std::size_t evaluated_bytes_max(const Execution& execution);
 // The limit for the replies that all sessions have recorded; see Sessions::displace().
 std::size_t recorded_bytes_max(const Execution& execution);

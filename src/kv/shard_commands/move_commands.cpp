@@ -19,11 +19,12 @@ namespace {
 
 using MovePhase = Outgoing::Phase;
 
-// A target that is ahead by more would shorten the locks that it gets.
+// The maximum clock skew for a move. If the target's clock is ahead, moved locks expire early.
 constexpr std::uint64_t kMoveClocksApartMaxMs = 1000;
-// From this difference of the clocks on, the doctor's check shard_clock fails.
+// The longest wait in learn_slots() for a shard that gains no slots. At this clock skew, the check
+// shard_clock of `holdfast doctor` fails.
 constexpr std::uint64_t kHintWaitMaxMs = 5000;
-// After this time without a chunk, a step that is not sealed yields to that of another source.
+// After this long without a chunk, another source may replace an incoming step that is not sealed.
 constexpr std::uint64_t kMoveSilenceMaxMs = 10'000;
 // A client that flushes each master is expected to reach all of them within this time.
 constexpr std::uint64_t kFlushOfAllMastersMs = 1000;
@@ -71,7 +72,8 @@ Reply apply_move(Execution& execution, const FreezeMove& freeze) {
   return Reply::ok();
 }
 
-// FLUSHALL and the end of a feed do not wait for frozen slots. They change the mark.
+// FLUSHALL and the removal of a feed can delete keys even in frozen slots. The release detects that
+// with mark_of_slots(), and fails.
 Reply apply_move(Execution& execution, const ReleaseMove& release) {
   ShardState& shards = execution.shards;
   const Keyspace& keyspace = execution.databases[0];
@@ -180,7 +182,7 @@ bool stage_record(Execution& execution, SlotSpan span, const MoveRecord& record)
   return true;
 }
 
-// Calls take(step) if the chunk is the next one. Its result is an error, or empty.
+// Calls take(step) if the chunk is the next in sequence. `take` returns an error text, or "".
 template <class Take>
 Reply take_chunk(Execution& execution, ChunkId id, MovedRevisions revisions, const Take& take) {
   Incoming* step = find_incoming(execution, id.from, id.step);
@@ -286,8 +288,8 @@ constexpr Command kAcceptLossRight{
     .name = "shard|accept", .flags = flag::kAdmin, .group = &group::kCluster};
 constexpr Flags kEndsMove = flag::kAlone | kFrees;
 
-// A shard whose restore has kept its numbers short keeps them so, unless the handover had long
-// ones.
+// Returns the revision floor for slots that arrive without their keys. A shard with a short floor
+// (see number_floor.hpp) keeps a short one, unless the former owner's revisions were too high.
 std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover handover) {
   const std::uint64_t own = execution.databases.revision_floor();
   const std::uint64_t now_ms = execution.databases[0].now_ms();
@@ -300,12 +302,12 @@ std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover
 
 }  // namespace
 
-// This entry must not have an earlier time than the one that has given the slots. Otherwise expired
-// keys could return. And in a store restored to a moment in between, the slots would have two
-// owners, or a third shard would name an owner that lacks their keys. Only such a third shard
-// does not wait if its clock is far behind.
+// Makes the caller wait until this shard's cluster time has reached the time of the handover.
+// Otherwise expired keys could reappear. Also, in a store restored to a moment between the two
+// times, the slots would have two owners, or a third shard would name an owner that lacks their
+// keys. A shard that gains no slots skips the wait if its clock is far behind.
 //
-// Only a restored shard gets slots for which it has no sealed step.
+// Slots gained without a sealed incoming step are lost. That happens only to a restored shard.
 Reply learn_slots(Execution& execution, const SlotMap& other) {
   ShardState& shards = execution.shards;
   Moves& moves = shards.moves;
@@ -345,18 +347,19 @@ void hide_moving_slots(const ShardState& shards, Keyspace& keyspace) {
   keyspace.set_moving(std::move(moving));
 }
 
-// The source gets its part of a flush at another moment, and may have given the keys away by then:
+// Source and target are flushed at different times, so the source may give keys away before its own
+// flush. The target's flush must keep those keys from surviving:
 //
-//   the step at this flush   what keeps its keys from surviving
-//   sealed                   they are flushed here, and the slots arrive empty
-//   not sealed yet           it fails
-//   not begun yet            it can't begin for a while
+//   incoming step            effect of the flush
+//   sealed                   the staged keys are deleted, and the slots arrive empty
+//   not sealed yet           the step fails
+//   not begun yet            BeginMove is refused for kFlushOfAllMastersMs
 void note_flush_for_moves(Execution& execution, bool is_routed) {
   if (!has(execution.rules, feature::kMovedChanges)) return;
   Moves& moves = execution.shards.moves;
   const Keyspace& keyspace = execution.databases[0];
   if (!is_routed) moves.flushing_until_ms = keyspace.now_ms() + kFlushOfAllMastersMs;
-  // The keys are back if the request was undone.
+  // Check that the staged keys are really gone, because the flush may have been undone.
   if (moves.incoming && size_of_slots(keyspace, SlotSet(moves.incoming->span)) == 0)
     moves.incoming->is_flushed = true;
 }

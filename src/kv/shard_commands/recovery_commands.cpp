@@ -42,8 +42,9 @@ Reply do_check_shard(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Clients may have revisions, sessions and positions in feeds that the lost entries gave out. A
-// cluster that was never a shard can't tell whether these were short.
+// Skips past the revisions, session ids and feed positions that clients may have got from lost log
+// entries. A cluster that was never a shard doesn't know how high they were, so it uses the long
+// floor; see number_floor.hpp.
 void skip_lost_numbers(Execution& execution, bool knows_old_numbers) {
   KnownNumber known{execution.databases.revision_floor(), execution.databases[0].now_ms()};
   for (const Keyspace& keyspace : execution.databases)
@@ -81,7 +82,8 @@ std::optional<std::string> objection_to_adoption(const Execution& execution,
   return std::nullopt;
 }
 
-// The new version is above all that the old home shard, or an earlier replacement, can have made.
+// The catalog version jumps above any version that the old home shard, or an earlier replacement of
+// it, can have reached.
 Reply do_adopt_store(Execution& execution, Args args) {
   constexpr std::uint64_t kVersionsSkipped = 1 << 24;
   auto catalog = Catalog::decode(args[1], execution.rules, execution.request_limits);
@@ -153,8 +155,9 @@ constexpr Flags kOfRecovery = flag::kAlone | kFrees;
 
 }  // namespace
 
-// In a sound log, a command lies behind all entries that were committed when it was submitted. And
-// only the home shard makes versions of the catalog.
+// Two things prove that the shard was rolled back (kPutBack). This `entry` is not after
+// `committed`, although it was submitted later. Or another shard has a newer catalog than the home
+// shard, which alone creates catalog versions.
 bool Suspicion::holds(const ShardState& shards, Index entry) const {
   if (shards.has_left_old_store()) return false;
   const bool has_older_catalog = shards.catalog_version < catalog_version;

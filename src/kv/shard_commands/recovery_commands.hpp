@@ -9,7 +9,7 @@
 namespace holdfast::kv {
 
 // The internal commands that stop a shard, and that replace the home shard; see
-// docs/internals/recovery.md. Each may be repeated.
+// docs/internals/recovery.md. Each is safe to retry.
 //
 //   |shard-note mark             Keeps the CommitMark of another shard.
 //   |shard-check suspicion       Stops this shard if the Suspicion holds at this entry.
@@ -19,20 +19,21 @@ namespace holdfast::kv {
 //   |shard-resume                Lets a stopped shard serve again. A home shard that is not listed
 //                                no longer stops for the shards of an earlier store.
 //
-// Like kLearnSlots, those with a catalog may reply with the milliseconds to wait.
+// Like kLearnSlots, the commands that take a catalog may reply with the milliseconds to wait.
 inline constexpr std::string_view kNoteMark = "|shard-note";
 inline constexpr std::string_view kCheckShard = "|shard-check";
 inline constexpr std::string_view kAdoptStore = "|shard-adopt";
 inline constexpr std::string_view kFollowHome = "|shard-follow";
 inline constexpr std::string_view kResumeShard = "|shard-resume";
 
-// Another shard's word against this one. The node that has heard it may be behind, so the state
-// decides. REQUIRES: the command is submitted after the node has heard these numbers.
+// Evidence from another shard that this shard must stop serving. The node that received it may have
+// a stale state, so the state machine decides.
+// REQUIRES: command() is submitted after the node has received these numbers.
 struct Suspicion {
   StopReason reason = StopReason::kNone;
-  std::uint64_t catalog_version = 0;  // of the other shard
+  std::uint64_t catalog_version = 0;  // the other shard's version
   std::uint64_t generation = 0;
-  Index committed = {};  // by this shard, in that generation
+  Index committed = {};  // an index that this shard is said to have committed in `generation`
 
   bool holds(const ShardState& shards, Index entry) const;
   std::vector<std::string> command() const;

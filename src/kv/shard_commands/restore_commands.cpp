@@ -4,7 +4,7 @@
 //   source   identifies the backup
 //   owner    numbers the attempt. It is also the version of the catalog that ends the restore
 //   writes   counts the records so far. It is zero after an abort
-//   offset   has the tool's checksum of these records, and after the end Databases::revision()
+//   offset   is the tool's checksum of these records. After the restore it is Databases::revision()
 
 #include "kv/shard_commands/restore_commands.hpp"
 
@@ -29,7 +29,8 @@
 namespace holdfast::kv {
 namespace {
 
-// Other changes of the catalog during a restore must not reach the version that ends it.
+// A restore ends at a catalog version this far ahead, which ordinary catalog changes during the
+// restore will not reach.
 constexpr std::uint64_t kVersionsPerRestore = 1'000'000;
 constexpr std::uint64_t kRestoredNumberMax = Entry::kRevisionMax / 4;
 
@@ -45,7 +46,7 @@ Reply restore_is_over() {
                       {"another process has continued, ended or aborted this restore"});
 }
 
-// A backup brings users, so the right to import must not be enough to restore one.
+// A restore also needs the right to run ACL SETUSER, because a backup contains users.
 std::optional<Reply> refuse_restorer(const Execution& execution) {
   static constexpr Command kRight{
       .name = "acl|setuser", .flags = flag::kAdmin, .group = &group::kServer};
@@ -84,7 +85,8 @@ Reply do_import_check(Execution& execution, Args) {
                      yes_if(state.offset != execution.databases.revision())});
 }
 
-// IMPORT PREPARE attempt backup slots. A higher attempt drops what an unfinished one has loaded.
+// IMPORT PREPARE attempt backup slots. A higher attempt number drops the data that an unfinished
+// attempt has loaded.
 Reply do_import_prepare(Execution& execution, Args args) {
   OptionReader in(args.subspan(2, 2));
   const std::uint64_t attempt = in.count(kSyntaxError, 1, INT64_MAX / 2);
@@ -153,7 +155,7 @@ bool load_restored_session(Execution& execution, Reader& in) {
   return true;
 }
 
-// The feeds follow all pairs, so their streams can be checked here.
+// The record with the feeds comes after all keys, so the feeds' streams can be checked here.
 bool load_restored_feeds(Execution& execution, Reader& in) {
   const std::string_view encoded = in.bytes();
   const auto fits_stream = [&](const Feed& feed) {
@@ -187,7 +189,8 @@ bool load_restored_numbers(Execution& execution, Reader& in) {
                                         floor_after({old.revision, old.cluster_ms}, now_ms)});
   execution.databases.set_revision_floor(floor);
   execution.feeds.skip_to(floor);
-  // An earlier restore of this backup may have gone into shards, whose ids of sessions are long.
+  // Session ids always skip to floor_at(), because this backup may have been restored before into a
+  // sharded store, whose session ids start that high.
   execution.sessions.restore_last_id(
       std::max({execution.sessions.last_id(), old.session_id, floor_at(now_ms)}));
   return true;
@@ -238,7 +241,8 @@ Reply do_import_load(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Feeds get `reset`, clients' caches are emptied, and waiting clients look again.
+// Reports that all keys have changed: feeds get a `reset` entry, client-side caches are
+// invalidated, and blocked clients check their keys again.
 void end_restore(Execution& execution) {
   execution.import.phase = ImportState::Phase::kNone;
   execution.databases.hold_expiry(false);
@@ -251,7 +255,7 @@ void end_restore(Execution& execution) {
   execution.import.offset = execution.databases.revision();
 }
 
-// As in a restored folder, the settings of the new nodes take precedence.
+// The new nodes' own settings override the backup's, as in a restore into a data directory.
 void take_restored_settings(const ClusterSettings& saved, Execution& execution) {
   ClusterSettings settings{execution.request_limits, execution.notifier.setting,
                            execution.databases.cache_settings()};
@@ -339,7 +343,8 @@ RestoredNumbers RestoredNumbers::decode(Reader& in) {
   return {in.u64(), in.u64(), in.u64(), in.u8() != 0};
 }
 
-// The bytes begin with kSetUser, by which a starting node sees that its log changes users.
+// The bytes begin with kSetUser, because a starting node searches its log for that name to see
+// whether the log changes users.
 std::string RestoredCatalog::encoded() const {
   std::string bytes(kSetUser);
   Writer out(bytes);
@@ -347,7 +352,8 @@ std::string RestoredCatalog::encoded() const {
   out.put_bytes(indexes.encoded());
   out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size() - 1));
   for (const std::string_view name : ClusterSettings::kNames) {
-    if (name == kReadModeSetting) continue;  // it depends on the clocks of the machines
+    // read-mode is not restored, because it depends on the clocks of the machines.
+    if (name == kReadModeSetting) continue;
     out.put_bytes(name);
     out.put_bytes(settings.get(name));
   }
@@ -382,7 +388,8 @@ Reply restore_refusal() {
                        "ended, repeat it, or run `holdfast restore --abort`"});
 }
 
-// A cluster that replaces the home shard begins with a far higher version, and commits nothing.
+// The version has an upper bound because replacing the home shard also raises it, by much more,
+// without committing the restore.
 void maybe_end_restore(Execution& execution) {
   const ImportState& state = execution.import;
   const std::uint64_t version = execution.shards.catalog_version;

@@ -13,17 +13,18 @@
 // The commands with which `holdfast restore` fills a running store; see docs/internals/restore.md.
 namespace holdfast::kv {
 
-// IMPORT LOAD takes records. Each begins with one of these bytes, and goes on as in a snapshot.
+// The first byte of each record of IMPORT LOAD. The rest of a record is encoded as in a snapshot.
 enum class RestoreRecord : std::uint8_t {
   kPair,     // u32 database, u8 type, the pair
-  kScript,   // not a library
-  kSession,  // its idle time begins anew
-  kFeeds,    // bytes
+  kScript,   // a script; function libraries are in RestoredCatalog
+  kSession,  // a session, whose idle timeout restarts
+  kFeeds,    // length-prefixed Feeds::encoded()
   kSwap,     // u32 database, u64 Revisions::all_changed
   kNumbers,  // RestoredNumbers; it is the last record
 };
 
-// A restored shard goes on above these numbers of the backup; see kv/core/number_floor.hpp.
+// The backup's highest numbers. A restored shard continues above them; see
+// kv/core/number_floor.hpp.
 struct RestoredNumbers {
   std::uint64_t revision = 0;
   std::uint64_t session_id = 0;
@@ -38,14 +39,14 @@ struct RestoredNumbers {
 struct RestoredCatalog {
   Users users = {};
   ClusterSettings settings = {};
-  std::vector<std::string_view> libraries = {};  // their sources
+  std::vector<std::string_view> libraries = {};  // source code of the function libraries
   IndexDefinitions indexes = {};
 
   std::string encoded() const;
-  static std::optional<RestoredCatalog> decode(std::string_view bytes);  // has views of the bytes
+  static std::optional<RestoredCatalog> decode(std::string_view bytes);  // points into `bytes`
 };
 
-// Whether a shard refuses this request while it is being restored, and the error for it.
+// Whether a shard that is being restored refuses this request. restore_refusal() makes the error.
 bool is_refused_by_restore(const Call& call);
 Reply restore_refusal();
 // Opens the shard to clients if its catalog shows that the home shard has committed the restore.

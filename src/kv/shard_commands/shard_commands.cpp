@@ -30,8 +30,8 @@ Reply follows_import(ShardId shard) {
   return shard_error(shard, "follows an import; end that first");
 }
 
-// A group that joins loses its users and functions to the catalog, so it must not be anybody's
-// store.
+// A cluster that joins a store must be empty, because the store's catalog replaces its users and
+// functions.
 std::optional<Reply> refuse_first_meeting(const Execution& execution, ShardId own) {
   if (execution.import.is_active()) return follows_import(own);
   const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty() &&
@@ -62,7 +62,8 @@ Reply do_meet_shard(Execution& execution, Args args) {
   if (const ShardGroup* left = shards.find_group(*other);
       left != nullptr && shards.removed.contains(*other) && left->origin == met.at(*other).origin)
     return shard_error(*other, "was removed. Start it with empty folders to add it again");
-  // The operator may restore a whole store at its old addresses while old shards still run.
+  // A restored shard 1 may add shards even if it has stopped, because the operator may restore a
+  // whole store at its old addresses while old shards still run.
   const bool begins_anew = shards.is_sharded() && !shards.is_listed();
   if (own == kHomeShard && shards.recovery.stop != StopReason::kNone && !begins_anew)
     return shard_error(*own, "has stopped serving; see `holdfast doctor`");
@@ -94,7 +95,7 @@ Reply do_meet_shard(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Returns the shard that a command for the home shard names, or the reply.
+// Parses a shard number. Returns an error reply if the store has no such shard.
 std::expected<ShardId, Reply> listed_shard(const ShardState& shards, std::string_view word) {
   const auto shard = parse_shard(word);
   if (shard && shards.groups.contains(*shard)) return *shard;
@@ -150,7 +151,8 @@ Reply do_remove_shard(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// This is no part of kMeetShard, because a keeper's meeting may reach the log after the removal.
+// kMeetShard must not readmit a shard, because nodes also send it automatically, and such a command
+// may reach the log after the shard's removal.
 Reply do_readmit_shard(Execution& execution, Args args) {
   ShardState& shards = execution.shards;
   const auto left = shards.removed.find(parse_shard(args[1]).value_or(ShardId()));
@@ -185,7 +187,8 @@ Reply do_copy_catalog(Execution& execution, Args args) {
   if (!catalog || !shards.has_copy_of_catalog() ||
       !(catalog->groups.contains(shards.own) || catalog->removed.contains(shards.own)))
     return syntax_error();
-  // The first copy of this version may have lacked the settings of newer rules.
+  // Take the limits and indexes even from a version that this shard already has. During an upgrade,
+  // the first copy may have lacked the newer settings.
   if (catalog->version == shards.catalog_version && has(execution.rules, feature::kStoreScope)) {
     execution.guard.limits_change(execution.request_limits, catalog->settings.limits);
     execution.request_limits = catalog->settings.limits;
@@ -205,8 +208,9 @@ Reply do_load_scripts(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// If this shard has got slots of which the opener did not know, the client may have used the
-// session for them at their former owner already. Frozen slots may leave without the session.
+// The session is refused if this shard has slots that the opening shard did not know about, because
+// the client may already have used the session at their former owner. The reply is also 0 while
+// slots are frozen, because they may move away without the session.
 Reply do_share_session(Execution& execution, Args args) {
   const auto id = parse_unsigned<std::uint64_t>(args[1]);
   const ShardState& shards = execution.shards;
@@ -260,8 +264,9 @@ constexpr Flags kOfNodes = flag::kAlone | kFrees;
 
 }  // namespace
 
-// The owners of slots come with the catalog, so a restored shard never serves one that it has given
-// away since its backup. A new shard may have the number of a removed one, whose sessions live on.
+// The catalog includes the owners of slots, so a restored shard never serves a slot that it gave
+// away after its backup. The first catalog also raises the session ids, because a new shard may
+// reuse the number of a removed shard whose sessions still exist.
 Reply take_catalog(Execution& execution, Catalog catalog) {
   ShardState& shards = execution.shards;
   if (Reply wait = learn_slots(execution, catalog.slots); wait != Reply::ok()) return wait;

@@ -9,7 +9,7 @@ namespace holdfast::kv {
 struct Catalog;
 struct Execution;
 
-// The internal commands of a sharded store; see docs/internals/shards.md. Each may be repeated,
+// The internal commands of a sharded store; see docs/internals/shards.md. Each is safe to retry,
 // except for kShareSession and kReplaceSession.
 //
 //   |shard-meet own own-group other other-group
@@ -21,19 +21,19 @@ struct Execution;
 //   |shard-remove shard
 //       Takes a shard without slots out of the store.
 //   |shard-readmit shard cluster
-//       Takes a removed shard back. Replies with 0 if that cluster is no removed shard.
+//       Takes a removed shard back. Replies with 0 if that cluster is not a removed shard.
 //   |shard-detach shard origin
 //       Forgets the cluster of a lost shard, so that one with this origin can take its place.
 //   |shard-slots map
-//       Takes in the SlotMap of another shard, and with it the slots that were given to this one.
+//       Merges the SlotMap of another shard, and takes over the slots given to this shard.
 //       If this shard's clock is behind the giver's, it replies with the milliseconds to wait.
 //   |shard-copy catalog
-//       Replaces this shard's copy of the Catalog, if this one is newer.
+//       Replaces this shard's copy of the Catalog, if `catalog` is newer.
 //   |shard-load flushes source …
 //       Loads scripts, unless `flushes` is not ShardState::script_flushes any more.
 //   |session-share id slots
 //       Opens a session that another shard has opened. `slots` is SlotMap::digest_of() this shard,
-//       as that one knew it. With feature::kMovedChanges, it replies with 0 if a move keeps the
+//       as known to the opener. With feature::kMovedChanges, it replies with 0 if a move keeps the
 //       session from being valid for all these slots.
 //   |session-replace id
 //       Closes a session that no client knows yet, and replies with the id of a new one.

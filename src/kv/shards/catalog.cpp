@@ -3,7 +3,8 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::string_view kIndexesInCatalog = "|indexes";  // they are encoded like a setting
+// The index definitions are encoded as a pseudo-setting with this name.
+constexpr std::string_view kIndexesInCatalog = "|indexes";
 
 }  // namespace
 

@@ -11,7 +11,7 @@
 
 namespace holdfast::kv {
 
-// One version of all that the shards of a store share, on its way from one shard to another.
+// One version of the metadata that all shards of a store share, as sent from one shard to another.
 struct Catalog {
   std::uint64_t version = 0;
   std::uint64_t script_flushes = 0;
@@ -19,14 +19,15 @@ struct Catalog {
   std::uint64_t last_session_id = 0;
   ShardGroups groups = {};
   ShardGroups removed = {};
-  SlotMap slots = {};  // as the sender knows them
+  SlotMap slots = {};  // the owners of slots, as known to the sender
   MovePlan plan = {};
   Users users = {};
   ClusterSettings settings = {};
-  std::vector<std::string_view> libraries = {};  // their sources
+  std::vector<std::string_view> libraries = {};  // source code of the function libraries
   std::optional<IndexDefinitions> indexes = {};  // nullopt: the sender has left them out
 
-  // Leaves out the settings that these rules lack, because a shard with them would refuse it.
+  // Omits the settings that are newer than `rules`, because an older shard would refuse the
+  // catalog.
   std::string encoded(std::uint32_t rules = kRules) const;
   // The result has views into `bytes`. Returns nullopt if they are malformed.
   // Limits that the sender has left out keep their `present` values.

@@ -9,10 +9,10 @@
 
 namespace holdfast::kv {
 
-// A change has u8 kind, u8 kind of the section, bytes group, u64 number, and then the remainder.
+// Encoded as: u8 kind, u8 section.kind, bytes section.group, u64 number, and then the remainder.
 struct CollectionChange {
   enum class Kind : std::uint8_t {
-    kErase,   // the number is the first index, and the remainder the u64 end
+    kErase,   // `number` is the first index, and `remainder` the end index as a u64
     kHead,    // the remainder is VersionPair::head
     kInsert,  // the number is the index, and the remainder has the elements
     kCheck,   // the number is the digest of the collection
@@ -48,11 +48,12 @@ namespace {
 using collection::CellRange;
 using collection::TreeDifference;
 
-constexpr std::uint64_t kCollectionChangeBytes = 48;  // without the key and the elements
+constexpr std::uint64_t kCollectionChangeBytes = 48;  // record overhead, excluding key and elements
 constexpr std::uint64_t kErasedElementBytes = 32;     // see ChunkWriter::charge()
-constexpr std::uint64_t kPatchBytes = 256;            // likewise
+constexpr std::uint64_t kPatchBytes = 256;            // see ChunkWriter::charge()
 
-// These two send as much of the range as fits, and take that out of it.
+// put_erasure() and put_insertion() send as much of `range` as fits into the chunk, and shrink
+// `range` accordingly.
 void put_erasure(const Entry& entry, ValueSection section, CellRange& range, ChunkWriter& chunk) {
   std::uint64_t count = range.size();
   if (!erases_in_bulk(entry.type(), section)) {
@@ -95,7 +96,8 @@ std::uint64_t backlog_of_patches(StructurePatches patches, const Entry& entry,
 
 }  // namespace
 
-// The way of the target from one version to the next. It is first searched, and then sent.
+// The edits that take the target from one version to the next. search() computes them
+// incrementally, and then put_next() sends them.
 class CollectionSender::Update {
  public:
   // The target has `held` elements of `before`. `after` must outlive this object.
@@ -110,9 +112,10 @@ class CollectionSender::Update {
   }
 
   bool is_found() const { return searched_ == pair_.sections.size(); }
-  std::uint64_t search();  // returns its effort
+  std::uint64_t search();  // continues the comparison, and returns the effort spent
 
-  // The others require is_found(). This one returns the new value of CollectionSender::held_.
+  // Returns the new value of CollectionSender::held_. This and the next functions require
+  // is_found().
   std::optional<std::uint64_t> held() const {
     if (patches_) return patches_->held();
     return must_restart_ ? std::nullopt : std::optional(held_);
@@ -137,11 +140,11 @@ class CollectionSender::Update {
   VersionPair pair_;
   std::uint64_t held_;
   bool must_restart_;
-  std::size_t searched_ = 0;  // sections
+  std::size_t searched_ = 0;  // number of sections compared so far
   std::optional<TreeDifference> difference_;
   // Erasures go backward and insertions forward, so the indexes of both versions stay valid.
   std::deque<Edit> edits_;
-  std::optional<StructurePatches> patches_;  // they take the place of the edits
+  std::optional<StructurePatches> patches_;  // replaces edits_ for JSON and Bloom filters
 };
 
 std::uint64_t CollectionSender::Update::search() {
@@ -154,7 +157,7 @@ std::uint64_t CollectionSender::Update::search() {
   return std::exchange(pair_.effort, 0);
 }
 
-// New elements behind the last one that the target keeps become a part of the rest.
+// New elements after the last element that the target keeps need no edit: put_rest() sends them.
 void CollectionSender::Update::add_edits(const std::vector<TreeDifference::Splice>& splices) {
   const bool is_main = searched_ == 0;
   const std::uint64_t end = is_main ? held_ : UINT64_MAX;
@@ -212,8 +215,8 @@ void CollectionSender::update(const Entry& entry) {
   update_ = std::make_unique<Update>(std::move(before), *held_, *version_);
 }
 
-// The shortest first piece has the head of a type that may be empty, or else one element. That of a
-// large document or filter has a few bytes.
+// Creates the key at the target with the smallest possible value: only the header if the type may
+// be empty, a few bytes for a large JSON document or Bloom filter, and otherwise one element.
 void CollectionSender::put_start(ChunkWriter& chunk) {
   std::string piece;
   const std::uint64_t next = put_piece(version_->content(), 0, 0, piece);

@@ -12,9 +12,9 @@ namespace holdfast::kv {
 // Sends a large collection to the target of a move, and then its changes.
 //
 // The sender keeps a version of the collection, which shares its unchanged memory with the key. The
-// target has that version, except for some elements at its end: the rest. To go on to a newer
-// version, the target erases elements, takes the new head, and inserts elements. So it always has
-// a part of one version, which is a valid collection for its snapshots.
+// target has a prefix of that version, and the unsent tail is called the rest. To advance to a
+// newer version, the target erases elements, takes the new VersionPair::head, and inserts elements.
+// So it always holds part of one version, which is a valid collection for its snapshots.
 class CollectionSender {
  public:
   explicit CollectionSender(const Entry& entry);
@@ -24,19 +24,20 @@ class CollectionSender {
   CollectionSender& operator=(CollectionSender&&) = delete;
   ~CollectionSender();
 
-  // Goes on to this version, unless the changes for an earlier one are still being sent.
+  // Advances to the version in `entry`, unless the changes of an earlier update are still being
+  // sent.
   // REQUIRES: the entry is a collection.
   void update(const Entry& entry);
-  // These two return false if the chunk is full before they are done.
+  // put_changes() and put_rest() return false if the chunk fills up before they are done.
   bool put_changes(ChunkWriter& chunk, collection::Garbage& garbage);
-  // Ends with a digest, which the target checks. If update() has made the rest longer since the
-  // first call, it ends earlier and without one. REQUIRES: put_changes() is done.
+  // Sends the unsent tail, and then a digest that the target checks. If update() has extended the
+  // tail since the first call, stops early without a digest. REQUIRES: put_changes() is done.
   bool put_rest(ChunkWriter& chunk);
 
-  // Estimates the bytes that bring the target to this version. If `effort_left` does not suffice
-  // to find out, the whole key counts.
+  // Estimates the bytes needed to bring the target up to date with `entry`. If the comparison
+  // exhausts `effort_left`, returns the size of the whole key.
   std::uint64_t backlog(const Entry& entry, std::uint64_t& effort_left) const;
-  // The sender may only be destroyed after this.
+  // Hands the kept versions to `garbage`. Afterwards, the only valid operation is destruction.
   void discard(collection::Garbage& garbage);
 
  private:
@@ -45,13 +46,14 @@ class CollectionSender {
   void put_start(ChunkWriter& chunk);
 
   EntryHandle version_;
-  // The elements of the main section that the target has; nullopt if it must start anew.
+  // How many elements the target has (see moved_count()); nullopt if sending must start over.
   std::optional<std::uint64_t> held_;
   std::optional<std::uint64_t> rest_left_;  // the elements that put_rest() may still send
   std::unique_ptr<Update> update_;          // null if there are no changes to be sent
 };
 
-// Applies a change at the target. Returns false if it does not fit, or if a digest differs.
+// Applies a change at the target. Returns false if it is invalid for the entry, or a digest
+// differs.
 bool change_collection(const EntryHandle& entry, std::string_view change,
                        collection::Garbage& garbage);
 

@@ -33,7 +33,7 @@ void LargeKeys::send(const Keyspace& keyspace, const Entry& entry) {
   }
 }
 
-// The sender of a string has gone when that was replaced.
+// Strings need no handling here: note_change() drops a string's sender when the key is replaced.
 void LargeKeys::forget(const Keyspace& keyspace, const std::string& key) {
   const auto found = collections_.find(key);
   if (found == collections_.end()) return;
@@ -43,7 +43,8 @@ void LargeKeys::forget(const Keyspace& keyspace, const std::string& key) {
 }
 
 void LargeKeys::maybe_refresh(std::size_t chunk_bytes) {
-  constexpr std::size_t kRefreshesPerChunkMax = 8;  // so that the round ends under any load
+  // Limit the refresh chunks per normal chunk, so that the round ends under any write load.
+  constexpr std::size_t kRefreshesPerChunkMax = 8;
   if (is_refreshing()) {
     owed_bytes_ += chunk_bytes / kRefreshesPerChunkMax;
   } else if (owed_bytes_ > 0) {

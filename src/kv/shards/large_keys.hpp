@@ -10,24 +10,26 @@
 
 namespace holdfast::kv {
 
-// The senders for the keys of one step that are large enough to move by their changes.
+// Holds the senders for the large keys of a slot move. A large key is sent once, and after that
+// only its changes are sent.
 //
-// Each write to a collection copies a leaf that the kept version has, too. In a long round, that
-// would double its memory. So the versions are refreshed between the chunks of a round.
-// A refresh does not finish a key: the next round must still send it.
+// Each write to a collection copies a leaf that it shares with the sender's kept version. During a
+// long round of SlotCopier, this could double the collection's memory. So the kept versions are
+// refreshed between chunks, by sending their changes early. The next round must still send a
+// refreshed key.
 class LargeKeys {
  public:
-  static bool is_large(const Entry* entry);  // null is a missing key
+  static bool is_large(const Entry* entry);  // `entry` is null for a missing key
 
   void note_change(std::string_view key, ChangedBytes bytes);
 
   // Begins to send the present state of a key. REQUIRES: is_large(), and !is_sending().
   void send(const Keyspace& keyspace, const Entry& entry);
-  // Must be called if a key is sent in another way.
+  // Drops the key's CollectionSender. Must be called if the key is sent without it.
   void forget(const Keyspace& keyspace, const std::string& key);
   bool is_refreshing() const { return refreshed_ || !refreshing_.empty(); }
   bool is_sending() const { return current_ || is_refreshing(); }
-  // Adds some records, or at least makes progress. REQUIRES: is_sending().
+  // Continues sending. A call may only compare versions and add no record. REQUIRES: is_sending().
   void put_next(const Keyspace& keyspace, ChunkWriter& chunk);
   // Must be called before each chunk of a round that has more keys to send.
   void maybe_refresh(std::size_t chunk_bytes);
@@ -45,10 +47,10 @@ class LargeKeys {
   std::map<std::string, CollectionSender, std::less<>> collections_;
   std::map<std::string, StringSender, std::less<>> strings_;
   std::optional<std::string> current_;    // the key of the last send(), until it is done
-  KeyNames stale_;                        // collections that have changed since their versions
-  KeyNames refreshing_;                   // those that wait in the present refresh
-  std::optional<std::string> refreshed_;  // the one whose changes are being sent
-  std::size_t owed_bytes_ = 0;            // the round gets so many before the next refresh
+  KeyNames stale_;                        // collections that differ from their senders' versions
+  KeyNames refreshing_;                   // collections queued for the current refresh
+  std::optional<std::string> refreshed_;  // the collection being refreshed now
+  std::size_t owed_bytes_ = 0;            // bytes of normal chunks due before the next refresh
 };
 
 }  // namespace holdfast::kv

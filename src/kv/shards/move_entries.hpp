@@ -17,7 +17,7 @@ namespace holdfast::kv {
 
 // The next six commands are for the source.
 
-// The reply is the number of the new step, as a string.
+// Starts a step, the move of one range of slots. The reply is the step's number, as a string.
 struct StartMove {
   static constexpr std::string_view kName = "|move-start";
   SlotSpan span;
@@ -35,7 +35,7 @@ struct FreezeMove {
 struct ReleaseMove {
   static constexpr std::string_view kName = "|move-release";
   Index step;
-  std::uint64_t sealed_ms = 0;  // the target's cluster time at the seal
+  std::uint64_t sealed_ms = 0;  // the target's cluster time when it applied SealMove
   SlotSpan span;
   ShardId to;
   auto fields() { return std::tie(step, sealed_ms, span, to); }
@@ -44,7 +44,8 @@ struct ReleaseMove {
 struct AbortMove {
   static constexpr std::string_view kName = "|move-abort";
   Index step;
-  std::optional<std::string_view> busy_key = {};  // its slot stays under the present plan
+  // A key that changes too fast to be moved. Its slot stays at the source for the current MovePlan.
+  std::optional<std::string_view> busy_key = {};
   auto fields() { return std::tie(step, busy_key); }
 };
 
@@ -54,7 +55,7 @@ struct EndMove {
   auto fields() { return std::tie(step); }
 };
 
-// No slot is frozen for this time.
+// Prevents moves from freezing any slot for `duration_ms`.
 struct HoldMoves {
   static constexpr std::string_view kName = "|move-hold";
   std::uint64_t duration_ms = 0;
@@ -80,7 +81,7 @@ struct MovedRevisions {
 struct BeginMove {
   static constexpr std::string_view kName = "|move-begin";
   ChunkId id = {};
-  std::uint64_t cluster = 0;  // the source's, as are the rules and the time
+  std::uint64_t cluster = 0;  // `cluster`, `rules` and `time_ms` describe the source
   SlotSpan span;
   std::uint64_t rules = 0;
   std::uint64_t time_ms = 0;
@@ -104,7 +105,7 @@ struct SealMove {
   auto fields() { return std::tie(id, revisions, keys, metadata); }
 };
 
-// The source has aborted the step.
+// Tells the target to drop a step that the source has aborted.
 struct DropMove {
   static constexpr std::string_view kName = "|move-drop";
   ShardId from;
@@ -112,7 +113,7 @@ struct DropMove {
   auto fields() { return std::tie(from, step); }
 };
 
-// The lost slots are served again, without keys.
+// Makes the shard serve the slots in Moves::lost again, without their keys.
 struct AcceptLoss {
   static constexpr std::string_view kName = "|move-accept";
   static auto fields() { return std::tie(); }
@@ -126,7 +127,7 @@ struct SweepKeys {
   static auto fields() { return std::tie(); }
 };
 
-// Takes slots out of the sender's fence; see Moves::fences.
+// Lets the sending node's requests use these slots again; see Moves::fences.
 struct ResumeSlots {
   static constexpr std::string_view kName = "|move-resume";
   SlotSet slots;
@@ -176,7 +177,7 @@ std::vector<std::string> move_words(Move command) {
   return std::move(out.words);
 }
 
-// Returns nullopt if the words are malformed, or are another command. The result has views of them.
+// Returns nullopt if `words` are malformed or another command. The result has views into `words`.
 template <class Move>
 std::optional<Move> decode_move(std::span<const std::string_view> words) {
   if (words.empty() || words.front() != Move::kName) return std::nullopt;

@@ -11,17 +11,17 @@
 
 namespace holdfast::kv {
 
-// A chunk of a move consists of records. Each begins with a u8, which is a kv::Type before a Pair
-// as in a snapshot, or one of the other kinds.
+// A chunk of a slot move consists of records. The first byte of a record is either a kv::Type,
+// followed by a Pair as in a snapshot, or one of the Kind values from kPadding on.
 struct MoveRecord {
   enum class Kind : std::uint8_t {
     kPair,
-    // A change is the value of a Pair.
+    // kStringChange and kCollectionChange carry the encoded change in pair.value.
     kPadding = 0xfb,           // has no further bytes, and no effect
     kStringChange = 0xfc,      // see StringSender
     kCollectionChange = 0xfd,  // see CollectionSender
-    kRemoval = 0xfe,           // bytes key
-    kScript = 0xff,            // bytes value: the source of a script that EVAL has kept
+    kRemoval = 0xfe,           // followed by the key
+    kScript = 0xff,            // followed by the source of a script that EVAL has cached
   };
 
   Kind kind = Kind::kPair;
@@ -38,8 +38,8 @@ struct MoveRecord {
   static MoveRecord decode(Reader& in);  // fails `in` if the bytes are malformed
 };
 
-// Visits the records that add or change a key, and stops at malformed bytes. The bytes of a record
-// include the memory that it reserves.
+// Visits the records that add or change a key, and stops at malformed bytes. `record_bytes`
+// includes any memory that the record makes the target reserve.
 void for_each_moved_key(
     std::string_view records,
     absl::FunctionRef<void(std::string_view key, std::size_t record_bytes)> visit);
@@ -55,14 +55,14 @@ class ChunkWriter {
   bool is_full() const { return room() == 0 || effort_ >= kEffortMax; }
 
   void put(const MoveRecord& record);
-  // Adds a string, or the piece of a collection with this number.
+  // Adds a whole string, or part number `piece` of a collection.
   void put_value(const Entry& entry, std::string_view value, std::uint32_t piece = 0);
   void put_change(const Entry& entry, std::string_view change);
-  // The target has as much work as with so many further bytes.
+  // Counts `bytes` against the size limit without adding data, for records that are slow to apply.
   void charge(std::size_t bytes) { charged_bytes_ += bytes; }
   void add_effort(std::uint64_t effort) { effort_ += effort; }  // see TreeDifference::step()
 
-  // A full chunk is never empty.
+  // Returns the records. If is_full(), the result is never empty, even if no record was added.
   std::string finish();
 
  private:

@@ -19,7 +19,7 @@ using collection::SortedSet;
 using collection::Stream;
 using collection::StreamId;
 
-// The elements of a range on their way into a chunk.
+// The state of a take() call, which encodes the elements of `range` for a chunk.
 struct Taking {
   CellRange& range;
   ChunkWriter& chunk;
@@ -147,8 +147,8 @@ void erase(SortedSet& set, CellRange range, Garbage& garbage) {
   set.erase(range.begin, range.end, garbage);
 }
 
-// Streams. The head has the stream's own, and then the name of each group that has changed, a u8
-// that says whether the group still exists, and if so the group's head.
+// Streams. VersionPair::head holds the output of Stream::put_head(). Then, for each changed group,
+// it holds the name, a u8 that says whether the group still exists, and if so the group's head.
 
 std::optional<VersionPair> pair_of(const Stream& before, const Stream& after) {
   constexpr std::uint64_t kGroupEffort = 32;
@@ -205,7 +205,8 @@ void erase(Stream& stream, CellRange range, Garbage& garbage) {
   stream.trim(range.begin, range.size(), garbage);
 }
 
-// Documents and filters. Only their rest is sent this way, as the pieces of a snapshot.
+// JSON documents and Bloom filters. These functions send only the tail that the target lacks, in
+// the snapshot format. StructurePatches sends the changes.
 
 template <class T>
 concept Structure = std::same_as<T, json::Document> || std::same_as<T, collection::Bloom>;
@@ -263,7 +264,8 @@ bool erase_pending(ConsumerGroup& group, CellRange range) {
   return true;
 }
 
-// A consumer that still has pending entries has only got other times, which an insertion will set.
+// A consumer that still has pending entries is kept: only its timestamps have changed, and a later
+// insertion updates them.
 bool erase_consumers(ConsumerGroup& group, CellRange range, Garbage& garbage) {
   if (range.end > group.consumers()) return false;
   std::vector<std::string> names;

@@ -5,8 +5,8 @@
 namespace holdfast::kv {
 namespace {
 
-// This bit of Moves::held_until_ms says that the two fields for flushes follow. Both are zero
-// before feature::kMovedChanges.
+// This bit is set in the encoded Moves::held_until_ms if flushing_until_ms and is_flushed follow.
+// Both are zero before feature::kMovedChanges.
 constexpr std::uint64_t kHasFlushFields = std::uint64_t{1} << 63;
 
 template <class Id>
@@ -63,7 +63,8 @@ SlotSet MovePlan::leaving(ShardId shard, SlotSet owned) const {
   return owned;
 }
 
-// Release 0.4.0 has 64 bits for the pause, of which the upper half is always zero.
+// Release 0.4.0 encodes pause_ms in 64 bits. The upper half was always zero, and now holds
+// may_evict.
 void MovePlan::encode(Writer& out) const {
   out.put(id);
   out.put(static_cast<std::uint32_t>(pause_ms));
@@ -149,7 +150,7 @@ std::string Room::limit_text() const {
     case Limit::kDisk:
       return "the disk" + of_node;
   }
-  return "a limit" + of_node;  // that a later version knows
+  return "a limit" + of_node;  // a Limit value from a newer release
 }
 
 void Room::encode(Writer& out) const {

@@ -12,10 +12,10 @@
 // `in` if the bytes are malformed.
 namespace holdfast::kv {
 
-// The shards that slots are to have. It is a part of the catalog, and each shard gives away what
-// the plan does not leave to it. So a plan that is carried out needs no end.
+// The desired owners of slots. The plan is part of the catalog, and each shard gives away the slots
+// that the plan assigns to other shards. So a completed plan need not be removed.
 struct MovePlan {
-  std::uint64_t id = 0;  // the version of the catalog that brought it
+  std::uint64_t id = 0;  // the catalog version that introduced this plan
   std::uint64_t pause_ms = 0;
   std::uint64_t bytes_per_second = 0;
   std::map<ShardId, SlotSet> slots = {};
@@ -31,48 +31,50 @@ struct MovePlan {
   static MovePlan decode(Reader& in);
 };
 
-// One step of a move, at the shard that gives the slots.
+// One step of a move (the transfer of one range of slots), as the source shard sees it.
 struct Outgoing {
   enum class Phase : std::uint8_t { kCopying, kFrozen, kReleased };
 
-  Index step;  // the log entry that has started it
+  Index step;  // log index of the StartMove
   SlotSpan span;
   ShardId to;
   Phase phase = Phase::kCopying;
   std::uint64_t mark = 0;  // mark_of_slots() when the slots were frozen
 };
 
-// The same at the shard that gets them.
+// One step of a move, as the target shard sees it.
 struct Incoming {
   Index step;
   SlotSpan span;
   ShardId from;
-  std::uint64_t cluster = 0;   // of that shard; a restored one has another
-  std::uint64_t chunks = 0;    // the number of the last one
-  std::uint64_t heard_ms = 0;  // its cluster time
+  std::uint64_t cluster = 0;   // the source's cluster id, which a restore changes
+  std::uint64_t chunks = 0;    // the number of the last chunk received
+  std::uint64_t heard_ms = 0;  // cluster time of the last chunk
   bool is_sealed = false;
-  std::string metadata = {};  // the feeds and the sessions, which come with the seal
+  std::string metadata = {};  // the feeds and sessions from SealMove
   bool is_flushed = false;    // a flush of this shard has removed the staged keys
 };
 
-// The slots that can't be moved within the pause, each with its largest key that keeps changing.
+// The slots that can't be moved within MovePlan::pause_ms, each with its largest key that keeps
+// changing.
 using PinnedSlots = std::map<std::uint16_t, std::string>;
 
 struct Moves {
   MovePlan plan = {};
   std::optional<Outgoing> outgoing = {};
   std::optional<Incoming> incoming = {};
-  PinnedSlots pinned = {};  // under the present plan
+  PinnedSlots pinned = {};  // valid only for the current plan
   // For each node, the slots for which a request of its clients was refused because of a move.
-  // Later ones must not overtake it, so they are refused until that node has sent ResumeSlots.
+  // Later requests must not overtake it, so they are refused until that node sends ResumeSlots.
   std::map<NodeId, SlotSet> fences = {};
-  SlotSet lost = {};  // came to this shard after the backup from which it was restored
+  // Slots whose keys are lost: this shard got them after the backup from which it was restored.
+  SlotSet lost = {};
   std::uint64_t held_until_ms = 0;      // no slot is frozen before this cluster time
-  std::uint64_t flushing_until_ms = 0;  // no incoming step begins before this one
+  std::uint64_t flushing_until_ms = 0;  // no incoming step begins before this cluster time
 
   bool is_frozen() const { return outgoing && outgoing->phase == Outgoing::Phase::kFrozen; }
-  // Whether requests must wait. Reads of a frozen slot go on, unless they follow a write in the
-  // log.
+  // Whether requests for the slot must wait because it is changing owner. A frozen slot still
+  // serves reads, unless they go through the log (`in_log`) behind a write.
   bool is_unsettled(std::uint16_t slot, bool in_log) const;
   bool is_fenced(NodeId node, std::uint16_t slot) const {
     const auto fence = fences.find(node);
@@ -82,12 +84,12 @@ struct Moves {
   static Moves decode(Reader& in);
 };
 
-// The memory of the further keys that a shard can take, and the limit that decides about it.
+// A shard's free capacity for more keys, in bytes of memory, and the limit that determines it.
 struct Room {
   enum class Limit : std::uint8_t { kMaxmemory, kMemoryLimit, kDisk };
 
   std::uint64_t bytes = UINT64_MAX;
-  NodeId node = {};  // that has the limit; zero if it is not known
+  NodeId node = {};  // the node with the tightest limit; zero if unknown
   Limit limit = Limit::kMaxmemory;
 
   bool is_limited() const { return bytes != UINT64_MAX; }
@@ -99,15 +101,15 @@ struct Room {
   static Room decode(Reader& in);
 };
 
-// How far a shard's leader is with giving slots away.
+// The progress of a shard's leader in sending slots to other shards.
 struct Sending {
   std::uint64_t sent_bytes = 0;  // since the node's start
-  std::string trouble = {};      // why the next step does not succeed
-  std::uint64_t trouble_ms = 0;  // for how long
+  std::string trouble = {};      // why the move is not making progress
+  std::uint64_t trouble_ms = 0;  // how long `trouble` has lasted
   std::uint64_t plan = 0;
-  bool is_stopped = false;       // the trouble does not pass by itself
+  bool is_stopped = false;       // `trouble` will not resolve by itself
   std::uint64_t left_bytes = 0;  // the memory of the keys that are still to be sent
-  std::uint64_t left_ms = 0;     // an estimate; zero if there is none
+  std::uint64_t left_ms = 0;     // estimated time remaining; zero if unknown
 
   bool has_stopped(const MovePlan& present) const { return is_stopped && plan == present.id; }
   void encode(Writer& out) const;
@@ -116,22 +118,23 @@ struct Sending {
 
 // What a node tells other shards and the operator about the moves of its shard.
 struct MoveStatus {
-  Index outgoing_step;  // zero: there is none
+  Index outgoing_step;  // zero if the shard is not sending slots
   bool is_receiving = false;
   std::uint64_t lost_slots = 0;
   PinnedSlots pinned = {};
-  // The rest is not replicated.
+  // The fields below are not replicated.
   std::uint64_t data_bytes = 0;  // the memory of the keys in database 0
   Room room = {.bytes = 0};
   Sending sending = {};
   Room room_by_eviction = room;
-  bool is_sweeping = false;   // it removes keys of slots that it does not serve
+  bool is_sweeping = false;   // the shard is deleting keys of slots that it does not serve
   bool decides_room = false;  // feature::kMoveRoom is in force
 
   const Room& room_for(const MovePlan& plan) const {
     return plan.may_evict ? room_by_eviction : room;
   }
-  // The first part is what release 0.4.0 knows. The details follow later in a report.
+  // encode() writes the fields that release 0.4.0 knows. encode_details() writes the newer fields,
+  // which come later in a node's report.
   void encode(Writer& out) const;
   static MoveStatus decode(Reader& in);
   void encode_details(Writer& out) const;

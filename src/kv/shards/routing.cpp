@@ -61,7 +61,7 @@ std::uint64_t Forwarders::epoch_of(NodeId node) const {
   return epoch == epochs_.end() ? 0 : epoch->second.number;
 }
 
-// No node has opened the new numbers, so no write can have them.
+// The incremented epoch numbers were never returned by open(), so no write can match them.
 void Forwarders::close_all() {
   for (Epoch& epoch : epochs_ | std::views::values) ++epoch.number;
 }

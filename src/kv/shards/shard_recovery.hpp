@@ -7,16 +7,16 @@
 #include "base/codec.hpp"
 #include "base/ids.hpp"
 
-// The replicated state by which shards notice that one of them has lost its data or its place; see
+// The replicated state with which shards detect that one of them has lost data or was replaced; see
 // docs/internals/recovery.md. Each decode function fails `in` if the bytes are malformed.
 namespace holdfast::kv {
 
 // The reason why a cluster has stopped serving.
 enum class StopReason : std::uint8_t {
   kNone,
-  kReplaced,  // the store has given its number to another cluster
-  kUnlisted,  // it is a new shard 1, and the other shards expect the old one
-  kPutBack,   // it lacks entries that it had committed
+  kReplaced,  // the store has given this shard's number to another cluster
+  kUnlisted,  // this cluster is a new shard 1, and the other shards expect the old one
+  kPutBack,   // this cluster was rolled back, and lacks entries that it had committed
 };
 std::string_view name_of(StopReason reason);  // is empty for kNone
 StopReason decode_stop_reason(Reader& in);
@@ -27,9 +27,10 @@ struct CommitMark {
   std::uint64_t generation = 0;  // see ShardRecovery
   Term term = {};
   Index index = {};
-  std::uint64_t process = 0;  // of that leader
+  std::uint64_t process = 0;  // identifies the leader's process
 
-  // Returns false if the marks contradict each other, so that the evidence in `older` is kept.
+  // Whether this mark should replace `older`. Returns false if they contradict each other, so that
+  // `older` is kept as evidence of lost entries.
   bool supersedes(const CommitMark& older) const;
   void encode(Writer& out) const;
   static CommitMark decode(Reader& in);
@@ -38,10 +39,10 @@ struct CommitMark {
 
 struct ShardRecovery {
   StopReason stop = StopReason::kNone;
-  // This rises to the cluster time when an operator accepts a loss. Marks of earlier generations
-  // prove nothing.
+  // Raised to the cluster time when an operator accepts a data loss. CommitMarks of earlier
+  // generations are then ignored.
   std::uint64_t generation = 0;
-  std::map<ShardId, CommitMark> marks = {};  // of the other shards
+  std::map<ShardId, CommitMark> marks = {};  // the last recorded commit of each other shard
 
   bool empty() const { return stop == StopReason::kNone && generation == 0 && marks.empty(); }
   CommitMark mark_of(ShardId shard) const;

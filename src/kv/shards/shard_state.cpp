@@ -47,7 +47,8 @@ ShardGroups get_groups(Reader& in) {
   return groups;
 }
 
-// The home shard may have been saved before or after this one, so its catalog is copied anew.
+// The home shard's backup may be older or newer than this shard's, so catalog_version is reset to
+// fetch the catalog again.
 void ShardState::forget_nodes() {
   for (auto& [shard, group] : groups) group = {.origin = group.origin};
   for (auto& [shard, group] : removed) group = {.origin = group.origin};

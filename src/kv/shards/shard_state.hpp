@@ -18,16 +18,17 @@ struct ShardNode {
   NodeId id;
   std::string peer_address;
   std::string client_address;
-  std::string shard_address;  // of its --shard-listen
+  std::string shard_address;  // the node's --shard-listen address
 
   bool operator==(const ShardNode&) const = default;
 };
 
 // The Raft group that is a shard.
 struct ShardGroup {
-  // After a restore, the cluster is zero and there are no nodes until the shard is added again.
+  // The cluster id. After a restore, it is zero and `nodes` is empty until the shard is added
+  // again.
   std::uint64_t cluster = 0;
-  std::uint64_t origin = 0;  // the cluster that has first been this shard
+  std::uint64_t origin = 0;  // id of the first cluster that served as this shard
   std::vector<ShardNode> nodes = {};
 
   std::string encoded() const;
@@ -40,16 +41,17 @@ ShardGroups get_groups(Reader& in);
 
 // A shard's replicated knowledge of its store; see docs/internals/shards.md.
 //
-// The catalog is all that the shards share: the list of groups, the users, the functions and the
-// replicated settings. Only the home shard changes it, and the others copy its versions.
+// The catalog is the metadata that all shards share: the list of groups, the users, the functions
+// and the replicated settings. Only the home shard (shard 1) changes it, and the others copy it.
 struct ShardState {
-  ShardId own;  // zero: the store has no shards, and only `recovery` may differ from its default
+  // This shard's id. It is zero in an unsharded store, where only `recovery` may be set.
+  ShardId own;
   ShardGroups groups = {};
   SlotMap slots = {};
   std::uint64_t catalog_version = 0;  // zero: this shard has no copy yet
-  std::uint64_t script_flushes = 0;   // the number of SCRIPT FLUSH; a part of the catalog
-  std::uint64_t published = 0;        // the number of this shard's messages for all shards
-  // Shards that have left the store. Until they are stopped, they follow it, to redirect clients.
+  std::uint64_t script_flushes = 0;   // counts SCRIPT FLUSH commands; part of the catalog
+  std::uint64_t published = 0;        // counts the messages published here for all shards
+  // Shards that have left the store. They track its changes until shut down, to redirect clients.
   ShardGroups removed = {};
   Moves moves = {};
   Forwarders forwarders = {};   // is empty before feature::kForwarding
@@ -57,19 +59,20 @@ struct ShardState {
 
   bool is_sharded() const { return static_cast<bool>(own); }
   bool has_copy_of_catalog() const { return own > kHomeShard; }
-  // False for a restored shard until it has met another one.
+  // Whether the catalog has this shard's cluster id. False after a restore, until the shard has
+  // been in contact with another shard.
   bool is_listed() const { return is_sharded() && find_group(own)->cluster != 0; }
   // The operator has said that the other shards of an earlier store are gone; see kResumeShard.
   bool has_left_old_store() const {
     return !is_listed() && recovery.stop == StopReason::kNone && recovery.generation != 0;
   }
-  // False again when the home shard is the only one that is left.
+  // Whether the store has several shards. Becomes false again if only the home shard remains.
   bool has_several() const { return groups.size() > 1 || has_copy_of_catalog(); }
   // Also finds a removed shard. Returns null if there is none.
   const ShardGroup* find_group(ShardId shard) const;
   SlotSet hidden_slots() const;  // see MovingSlots
 
-  // For a restored cluster, which must have nothing to do with the nodes of the old store.
+  // Called after a restore, so that the new cluster never contacts the nodes of the old store.
   void forget_nodes();
 
   // For snapshots and digests. The bytes are empty without shards.

@@ -33,7 +33,8 @@ std::string SlotCopier::next_chunk(const Keyspace& keyspace, const Scripts& scri
       due_.pop_front();
     }
   }
-  // Some clients send EVALSHA to any shard to which they have once sent the script.
+  // Copy the cached scripts too, because some clients send a script once and then use EVALSHA at
+  // whichever shard has the key.
   for (const auto& [hash, kept] : scripts.all()) {
     if (chunk.is_full()) break;
     if (kept.used && sent_scripts_.insert(hash).second)

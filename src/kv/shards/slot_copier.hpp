@@ -27,8 +27,8 @@ class SlotCopier {
   // flush.
   std::string next_chunk(const Keyspace& keyspace, const Scripts& scripts, std::size_t bytes);
   void begin_round();
-  // The changes of large keys did not fit into the last chunk. The next one should not be delayed,
-  // because their kept versions take ever more memory meanwhile.
+  // Whether the changes of large keys did not fit into the last chunk. If so, the next chunk should
+  // not be delayed, because the old versions that LargeKeys keeps take more memory with each write.
   bool is_behind() const { return large_.is_refreshing(); }
 
   // The backlog is what the next round would send. Computing it may take some milliseconds.
@@ -39,7 +39,8 @@ class SlotCopier {
   };
   Backlog backlog(const Keyspace& keyspace) const;
 
-  // Lets another thread free the versions that are kept. The copier may only be destroyed then.
+  // Lets another thread free the kept versions of large keys. Afterwards, the only valid operation
+  // is destruction.
   void discard(const Keyspace& keyspace) { large_.discard(keyspace); }
 
  private:
@@ -55,13 +56,13 @@ class SlotCopier {
 
   SlotSpan span_;
   bool sends_changes_;
-  std::uint16_t next_slot_;  // these two are the place of the first round
+  std::uint16_t next_slot_;  // with next_position_, the scan cursor of the first round
   std::uint64_t next_position_ = 0;
-  std::deque<std::string> due_;  // keys of this round
+  std::deque<std::string> due_;  // keys still to be sent in this round
   std::set<std::string, std::less<>> changed_;
   std::optional<Unfinished> unfinished_;
   LargeKeys large_;
-  std::set<std::string> sent_scripts_;  // their hashes
+  std::set<std::string> sent_scripts_;  // SHA-1 hashes
   bool was_flushed_ = false;
 };
 

@@ -20,13 +20,13 @@ struct SlotRange {
 
 // The owner of each slot, as far as one shard knows it. At first the home shard has all slots.
 //
-// Only a slot's owner raises its epoch, by the entry in its own log that gives the slot away. So
-// each epoch of a slot has one owner, and of two maps the one with the higher epoch is right. A
-// shard's map may be outdated for the slots of others, but never calls a slot its own that it has
+// Only a slot's owner raises the slot's epoch, by the entry in its own log that gives the slot
+// away. So each epoch of a slot has one owner, and if two maps disagree, the higher epoch wins. A
+// shard's map may be outdated for other shards' slots, but never claims a slot that the shard has
 // given away.
 class SlotMap {
  public:
-  // The giver's highest revision and its cluster time, when it has given slots away.
+  // The highest revision and the cluster time of a shard at the moment when it gave slots away.
   struct Handover {
     std::uint64_t revision = 0;
     std::uint64_t time_ms = 0;
@@ -35,7 +35,7 @@ class SlotMap {
   };
 
   const SlotRange& range_of(std::uint16_t slot) const;
-  // They are in order and cover all slots. Neighbours differ in their owner or their epoch.
+  // The ranges are sorted and cover all slots. Neighbours differ in their owner or their epoch.
   std::span<const SlotRange> ranges() const { return ranges_; }
   SlotSet slots_of(ShardId owner) const;
   std::size_t count_of(ShardId owner) const { return slots_of(owner).size(); }
@@ -43,9 +43,8 @@ class SlotMap {
   SlotSet gained_since(const SlotMap& older, ShardId owner) const;
   // Changes whenever the shard gets or loses a slot.
   std::uint64_t digest_of(ShardId owner) const;
-  const Handover& last_handover() const {
-    return last_handover_;
-  }  // the highest numbers of all handovers
+  // The highest revision and the latest time over all handovers.
+  const Handover& last_handover() const { return last_handover_; }
 
   // Gives the slots from `first` to `last` that `from` owns to `to`.
   void give(std::uint16_t first, std::uint16_t last, ShardId from, ShardId to, Handover handover);

@@ -80,13 +80,14 @@ bool StringSender::put(const Entry& entry, ChunkWriter& chunk) {
     if (chunk.is_full()) return false;
     put_page(entry, next == changed_.end() ? held_ / kStringPageBytes : next->first, chunk);
   }
-  // A string that has grown meanwhile gets another pass.
+  // Skip the length check if the string has grown during this pass, because another pass follows.
   if (entry.view().size() == pass_end_)
     chunk.put_change(entry, string_change(StringChange::kCheck, pass_end_));
   return true;
 }
 
-// Only a string that has grown before has spare capacity.
+// Sends the first page, and has the target reserve memory for the whole string. Spare capacity is
+// included only if the string has some here, which means that it has grown before.
 void StringSender::put_start(const Entry& entry, ChunkWriter& chunk) {
   const LongString& string = *std::get<Value::Shared>(entry.content());
   held_ = std::min(string.size(), kStringPageBytes);

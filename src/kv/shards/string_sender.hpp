@@ -8,9 +8,9 @@
 
 namespace holdfast::kv {
 
-// Sends a long string to the target of a move, and then the blocks that change in it. A kept
-// version would be a second copy of the string. So the sender reads the key itself, and must be
-// told of each change in place. It must be dropped when the key is replaced or removed.
+// Sends a long string to the target of a slot move, and then the blocks that change in it. Keeping
+// the sent version would double the memory, so the sender reads the live key, and must be told of
+// each in-place change. The sender must be dropped when the key is replaced or removed.
 //
 // Blocks are sent page by page, each time with a digest of the whole page, which the target checks.
 class StringSender {
@@ -21,7 +21,7 @@ class StringSender {
   // Returns false if the chunk is full before the pass ends.
   // REQUIRES: the string has at least Value::kSharedFrom bytes.
   bool put(const Entry& entry, ChunkWriter& chunk);
-  std::uint64_t backlog(const Entry& entry) const;  // about the bytes of the next pass
+  std::uint64_t backlog(const Entry& entry) const;  // estimated bytes of the next pass
 
  private:
   void put_start(const Entry& entry, ChunkWriter& chunk);
@@ -29,14 +29,15 @@ class StringSender {
   void mark(std::size_t begin, std::size_t end);
 
   std::size_t held_ = 0;                          // the length of the string at the target
-  std::map<std::size_t, std::uint64_t> changed_;  // a bit for each block, by the number of the page
+  std::map<std::size_t, std::uint64_t> changed_;  // page number to bitmask of changed blocks
   std::size_t next_page_ = 0;
   std::size_t pass_end_ = 0;  // in bytes
 };
 
-// Applies a change at the target. Returns false if it does not fit, or if a digest differs.
+// Applies a change at the target. Returns false if it is invalid for the entry, or a digest
+// differs.
 bool change_string(const EntryHandle& entry, std::string_view change);
-// The memory that the change allocates for later ones.
+// The capacity in bytes that this change makes the target reserve for the rest of the string.
 std::size_t reserved_by_string_change(std::string_view change);
 
 }  // namespace holdfast::kv

@@ -1,5 +1,6 @@
-// The patch of a document has u64 offset, u64 removed bytes, and then the added ones. That of a
-// filter has u32 layer, its size, u64 items, and then u32 index and u64 value of each changed word.
+// A patch for a JSON document has u64 offset, u64 count of removed bytes, and then the added bytes.
+// A patch for a Bloom filter has u32 layer, the LayerSize, u64 items, and then u32 index and u64
+// value of each changed word.
 
 #include "kv/shards/structure_patches.hpp"
 
@@ -18,7 +19,7 @@ bool has_layers_of(const collection::Bloom& before, const collection::Bloom& aft
                             kSize);
 }
 
-// Returns its effort.
+// Writes the index and value of each changed word in the page. Returns the cost, for Patch::effort.
 std::uint64_t put_changed_words(const collection::BitPages& before,
                                 const collection::BitPages& after, std::uint64_t page,
                                 Writer& out) {
@@ -51,7 +52,7 @@ bool patch_filter(collection::Bloom& filter, Reader& in) {
 
 }  // namespace
 
-// A document that is mostly new is sent whole, because only that keeps to the pace of the move.
+// A document that is mostly new is sent whole again, because patches bypass the move's rate limit.
 StructurePatches::StructurePatches(const Content& before, std::uint64_t held, const Content& after)
     : held_(type_of(before) == type_of(after) ? held : 0) {
   if (held_ == 0) return;
@@ -76,7 +77,8 @@ StructurePatches::Patch StructurePatches::next(std::size_t room) {
   return difference_ ? next_splice(*difference_, room) : next_words(room);
 }
 
-// A splice that reaches the end of the target's text only cuts it off, and is the last one.
+// A splice that reaches the end of the text that the target has so far only truncates that text,
+// and is the last patch.
 StructurePatches::Patch StructurePatches::next_splice(json::Difference& difference,
                                                       std::size_t room) {
   constexpr std::size_t kAddedBytesMin = 256;
@@ -96,7 +98,8 @@ StructurePatches::Patch StructurePatches::next_splice(json::Difference& differen
   return patch;
 }
 
-// The bits of a new layer lie beyond those that the target has, so only its head is sent here.
+// For a new layer, only its size and item count are sent here. Its bits lie beyond the bytes that
+// the target has, and follow with CollectionSender::put_rest().
 StructurePatches::Patch StructurePatches::next_words(std::size_t room) {
   constexpr std::uint64_t kEffortMax = 50'000;
   const collection::Bloom::Layer& layer = new_layers_.front();

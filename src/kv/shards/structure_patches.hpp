@@ -15,7 +15,7 @@ class StructurePatches {
  public:
   struct Patch {
     std::string bytes;         // for patch_structure(); empty if nothing was found yet
-    std::uint64_t effort = 0;  // of the search; see TreeDifference::step()
+    std::uint64_t effort = 0;  // the cost of finding the patch; see TreeDifference::step()
   };
 
   // The target has the first `held` bytes of `before`. Both versions must outlive this object.
@@ -24,7 +24,7 @@ class StructurePatches {
   bool is_done() const;
   // Returns a patch of about `room` bytes at most. REQUIRES: !is_done().
   Patch next(std::size_t room);
-  // The bytes of `after` that the target has in the end; nullopt if it must start anew.
+  // How many bytes of `after` the target has after all patches; nullopt if sending must start over.
   std::optional<std::uint64_t> held() const {
     return held_ == 0 ? std::nullopt : std::optional(held_);
   }
@@ -36,7 +36,7 @@ class StructurePatches {
   std::uint64_t held_;
   std::optional<json::Difference> difference_;
   std::uint64_t unreported_effort_ = 0;
-  // These are for filters. The spans begin with the layer that is being compared.
+  // The fields below are for Bloom filters. Both spans begin at the layer being compared.
   std::span<const collection::Bloom::Layer> old_layers_;
   std::span<const collection::Bloom::Layer> new_layers_;
   std::uint32_t layer_ = 0;
@@ -44,7 +44,7 @@ class StructurePatches {
   std::uint64_t page_ = 0;
 };
 
-// Applies a patch at the target. Returns false if it does not fit; the value stays valid.
+// Applies a patch at the target. Returns false for an invalid patch, and never corrupts the value.
 bool patch_structure(Content& content, Reader& in);
 
 }  // namespace holdfast::kv

@@ -45,7 +45,7 @@ bool ClusterSettings::set(std::string_view name, std::string_view value) {
 std::uint64_t ClusterSettings::digest() const {
   std::uint64_t sum = 0;
   for (const std::string_view name : kNames) {
-    // Shards with older rules must get the same digest.
+    // Skip read-mode at its default, so that shards that predate the setting get the same digest.
     if (name != kReadModeSetting || limits.reads_locally) sum = checksum(get(name), sum);
   }
   return sum;

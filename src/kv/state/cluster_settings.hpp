@@ -11,7 +11,7 @@
 
 namespace holdfast::kv {
 
-// The values of the replicated settings, by name. Their texts are those of CONFIG GET.
+// The replicated settings, accessible by name. Values are formatted as in CONFIG GET.
 struct ClusterSettings {
   static constexpr std::array kNames{kCachesSetting, kPolicySetting,    kKeyEventsSetting,
                                      kWorkSetting,   kReplySetting,     kScriptMemorySetting,
@@ -21,7 +21,8 @@ struct ClusterSettings {
   static bool is_about_eviction(std::string_view name) {
     return name == kCachesSetting || name == kPolicySetting;
   }
-  // Whether a replica must refuse the name, because a node that has only these rules does.
+  // Whether the setting is newer than `rules`. Every replica must then refuse it, as older nodes
+  // do.
   static bool is_too_new(std::string_view name, std::uint32_t rules) {
     return (name == kGuardSetting && !has(rules, feature::kRunawayScripts)) ||
            (name == kCrossSlotSetting && !has(rules, feature::kStoreScope)) ||

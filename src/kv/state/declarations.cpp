@@ -51,10 +51,11 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
     const std::string& value = given->second;
     const bool is_changed = old == before.end() || old->second.value != value;
     Since since = is_changed ? Since::kChange : old->second.since;
-    // A new member that brings the line of the others must not undo a CONFIG SET.
+    // A new member that declares the same value as the existing members must not undo a CONFIG SET.
     if (is_first && has_line(setting, value, Since::kRestart)) since = Since::kRestart;
     if (has_started) since = std::max(since, Since::kRestart);
-    // The line must not come into force later only because the objection has gone.
+    // Another member blocks this value by declaring the default. Don't leave the value pending, or
+    // it would take effect as soon as that member's declaration is removed.
     if (has_line(setting, initial, Since::kChange)) since = Since::kNothing;
     record[given->first] = {value, since};
     const bool decides = value == initial;
@@ -121,7 +122,8 @@ void Declarations::settle_setting(std::string_view setting, ClusterSettings& set
   if (has_changed || have_all_restarted) put_in_force(setting, *value, settings);
 }
 
-// Settings that have lost their password never open the door.
+// Applies a new password once all members agree on it. Removing the password from their
+// configuration never turns authentication off.
 void Declarations::settle_password(Users& users, Index index) {
   const auto values = values_of(kPasswordSetting);
   const auto agreed = agreed_value(values);

@@ -12,55 +12,58 @@
 
 namespace holdfast::kv {
 
-// Its value is the rule that gives a user this password: "#hash", or kNoPassword.
+// The value of this setting is an ACL rule for the password: "#hash", or kNoPassword.
 inline constexpr std::string_view kPasswordSetting = "password";
 inline constexpr std::string_view kNoPassword = "nopass";
-// Whether the user has the password of such a rule. The user may be off.
+// Whether the user, even if disabled, has the password in `rule` ("#hash" or kNoPassword).
 bool has_password(const User& user, std::string_view rule);
 
 // Records what each member's own settings say about values that belong to the whole cluster, and
 // decides which value is in force. A setting that a node was given is called a line, whether it
 // comes from its file, a flag or a variable.
 //
-// The rule is made for eviction, which is off by default, and holds for all ClusterSettings:
-//  - One member restores the default: by a line that has it, at each start; or by removing the line
-//    that is in force, or the last line of any member. A removed member takes its lines with it.
+// The policy is designed for eviction, which is off by default, and applies to all ClusterSettings:
+//  - One member is enough to restore the default. A line with the default does so at each start. So
+//    does removing the line that is in force, or the last line that any member has for the setting.
+//    Removing a member removes its lines.
 //  - Any other new or changed line comes into force once all members have declared their lines, and
 //    none has another value. A member without a line does not object.
 //  - CONFIG SET overrules the lines until one of them changes, or until all members have the same
 //    line and have been restarted.
 //
-// A password is recorded once the user `default` is replicated. When all members have changed to
-// the same new password, it replaces the earlier one, unless ACL SETUSER has dealt with either.
-// A shard always records it, so that a node which has lost that line does not open the whole store.
+// Passwords are recorded once the user `default` is replicated. When all members have changed to
+// the same new password, it replaces the old one, unless ACL SETUSER has already removed the old or
+// added the new password. A shard always records passwords, so that a node whose configuration has
+// lost its password does not open the whole store.
 class Declarations {
  public:
-  using Lines = std::map<std::string, std::string, std::less<>>;  // by the name of the setting
+  using Lines = std::map<std::string, std::string, std::less<>>;  // setting name to value
 
-  // The parts of the state that follow the lines.
+  // The parts of the replicated state that a declaration can change.
   struct Governed {
     ClusterSettings& settings;
     Users& users;
-    Index index;                  // of the log entry
+    Index index;                  // index of the log entry being applied
     bool keeps_password = false;  // see keeps_password()
   };
 
-  // Records all lines of a node. `members` only counts if none are known yet, because a node that
-  // starts may know old ones. REQUIRES: the lines are valid.
+  // Records all settings that a node was configured with. `members` is used only if no members are
+  // known yet, because a starting node may have an outdated list. REQUIRES: the lines are valid.
   void declare(NodeId node, bool has_started, const Lines& lines, const std::set<NodeId>& members,
                const Governed& state);
-  // Forgets the lines of all other nodes.
+  // Sets the membership, and forgets the declarations of nodes that are not in it.
   void set_members(std::set<NodeId> members, const Governed& state);
-  // The setting has got a value that holds against all present lines.
+  // Records that the setting got a value, as by CONFIG SET, that overrides all current
+  // declarations.
   void overrule(std::string_view setting);
-  // The user `default` is replicated from now on, with this password of a node.
+  // Called when the user `default` becomes replicated. `rule` is the password it took from a node.
   void inherit_password(std::string_view rule) { password_ = rule; }
 
   // Whether passwords are recorded even if the user `default` is not replicated.
   static bool keeps_password(bool is_sharded, std::uint32_t rules) {
     return is_sharded && has(rules, feature::kStoreScope);
   }
-  // The rule with the last password that all members had.
+  // The last password on which all members agreed, as an ACL rule.
   std::string_view last_password() const {
     return password_.empty() ? kNoPassword : std::string_view(password_);
   }
@@ -68,7 +71,7 @@ class Declarations {
   const std::set<NodeId>& members() const { return members_; }  // empty until a node declares
   bool has_declared(NodeId node) const { return nodes_.contains(node); }
   Lines lines_of(NodeId node) const;
-  // The values of the nodes that have a line for this setting.
+  // Returns the value that each node has declared for this setting, if it has declared one.
   std::map<NodeId, std::string> values_of(std::string_view setting) const;
 
   // For snapshots and digests. restore() returns false if the bytes are malformed.
@@ -76,7 +79,7 @@ class Declarations {
   bool restore(std::string_view encoded);
 
  private:
-  // What has happened to a line since its setting last got a value.
+  // Whether a node has restarted or changed its declared value since the last overrule().
   enum class Since : std::uint8_t { kNothing, kRestart, kChange };
   struct Line {
     std::string value;
@@ -92,7 +95,7 @@ class Declarations {
 
   std::map<NodeId, Record> nodes_;
   std::set<NodeId> members_;
-  std::string password_;  // the last one that all members had; empty if it is not known
+  std::string password_;  // the last password on which all members agreed; empty if unknown
 };
 
 }  // namespace holdfast::kv

@@ -10,13 +10,13 @@
 namespace holdfast::kv {
 namespace {
 
-// The victims are the worst of this many times as many keys. Redis looks at five keys for each.
+// The number of keys sampled for each key to evict. Redis samples five.
 constexpr std::uint64_t kSamplesPerVictim = 10;
 constexpr std::uint64_t kSamplesMin = 256;
-// A batch ends after so many bytes of names, and after so many bytes to free.
+// Limits for one Evict batch: the bytes of its key names, and the bytes that it frees.
 constexpr std::size_t kVictimNamesMax = 256 << 10;
 constexpr std::uint64_t kVictimBytesMax = 8 << 20;
-constexpr std::size_t kIndexedAtOnce = 300;  // keys
+constexpr std::size_t kIndexedAtOnce = 300;  // minimum keys per call of index_more()
 
 struct Candidate {
   std::uint64_t rank;  // the highest is evicted first
@@ -39,7 +39,7 @@ std::uint64_t eviction_rank(const Cache& cache, const CacheIndex::Member& member
   std::unreachable();
 }
 
-// Returns about `count` keys: those of all databases whose hashes are in the next range.
+// Samples about `count` keys of the cache from all databases, by taking the next range of hashes.
 std::vector<Candidate> sample_cache(const Databases& databases, Cache& cache, std::uint64_t count,
                                     bool skips_chosen) {
   constexpr std::uint64_t kHashes = std::uint64_t{1} << 32;
@@ -71,7 +71,8 @@ bool Eviction::may_evict(std::uint32_t database, const Entry& entry, bool needs_
          !feeds_.is_stream(database, entry.key());
 }
 
-// The declaration may have changed since the leader chose, so each replica checks it again.
+// The cache settings may have changed since the leader chose the keys, so each key is checked
+// again.
 std::uint64_t Eviction::apply(const Evict& batch) {
   constexpr std::uint64_t kVictimWork = 1000;
   std::uint64_t work = 0;
@@ -143,7 +144,7 @@ std::string Eviction::take_reads() {
   return reads;
 }
 
-// The sender may know another declaration. A read then counts for no key, or for a wrong one.
+// If the sender has different cache settings, a read may be credited to no key or to a wrong key.
 void Eviction::add_reads(std::string_view reads) {
   for (Reader in(reads); in.remaining() >= sizeof(CacheRead);) {
     const CacheRead read{.database = in.u16(), .cache = in.u16(), .hash = in.u32()};

@@ -22,25 +22,27 @@ class Eviction {
 
   const CacheSettings& settings() const { return databases_.cache_settings(); }
   std::span<const Cache> caches() const { return databases_.caches(); }
-  // An import may still change any key, so nothing is evicted while it holds the expiries.
+  // Nothing is evicted while an import suspends expiry, because the import may still change any
+  // key.
   bool is_suspended() const { return databases_[0].holds_expiry(); }
   // Keys that this object has evicted. The count is not part of the state.
   std::uint64_t evicted() const { return evicted_; }
 
-  // Deletes the victims that are unchanged and still in a cache. Returns the work.
+  // Deletes the batch's keys that are unchanged and still in a cache. Returns the work done.
   std::uint64_t apply(const Evict& batch);
 
-  // After a declaration or the load of a snapshot, the caches lack their older keys. Each call of
-  // index_more() adds some, and more after much `work`, so that writes can't outrun it.
+  // After a cache is declared or a snapshot is loaded, the existing keys are not yet in the
+  // CacheIndex. Each call of index_more() adds some. Their number grows with the `work` of recent
+  // requests, so that writes can't outrun the indexing.
   bool is_indexing() const { return databases_.is_indexing_caches(); }
   void index_more(std::uint64_t work = 0);
 
   struct Victims {
     std::string encoded = {};  // see Evict
-    std::uint64_t bytes = 0;   // of the cache
+    std::uint64_t bytes = 0;   // bytes that evicting them frees in the cache
   };
-  // Chooses keys of a cache that take `bytes`, or fewer if one batch can't free so much. With
-  // `skips_chosen`, the victims of earlier calls are left out, unless they were used since.
+  // Chooses keys to evict from a cache to free `bytes`, or as much as one batch can. With
+  // `skips_chosen`, keys chosen by earlier calls are left out, unless they were used since.
   Victims choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen, std::uint32_t rules);
 
   // The reads of this node's clients since the last call, encoded for add_reads() at other nodes.

@@ -10,7 +10,7 @@
 namespace holdfast::kv {
 
 // Makes a request undoable. Between begin() and commit() or undo(), the request changes the state
-// as usual, the journal remembers how it was, and clients hear nothing of it.
+// as usual, the journal records the old state, and notifications to clients are held back.
 //
 // undo() restores keys, expiries, revisions, the contents and order of the databases, and
 // functions. Only a script that EVAL has added to the cache stays, because client libraries assume
@@ -41,7 +41,7 @@ class Journal {
   Libraries& libraries_;
   Notifier& notifier_;
   HeldNotices notices_;
-  std::optional<Code> code_;  // as it was before its first change
+  std::optional<Code> code_;  // saved before the request first changes scripts or libraries
 };
 
 }  // namespace holdfast::kv

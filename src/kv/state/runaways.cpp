@@ -15,7 +15,7 @@ constexpr std::size_t kRunawaysMax = 128;
 constexpr std::size_t kProvenMax = 256;
 constexpr std::uint64_t kThrottleDivisor = 100;
 
-// A script that stays endless gets one full run in this time.
+// How long throttling lasts. A script that always runs away gets one unthrottled run per period.
 std::uint64_t throttle_ms(const ScriptRun& run) {
   return std::max<std::uint64_t>(60'000, 12 * (run.work_max / 1'000'000));
 }
@@ -24,7 +24,7 @@ bool has_credit(const ScriptRun& run, const Runaways::Record& throttle) {
   return throttle.debt_until_ms < run.now_ms + throttle_ms(run);
 }
 
-// The names under which a run is counted, its own first.
+// The (script, user) pairs under which a run is counted: the exact pair, then the two wildcards.
 std::array<ScriptRun, 3> scopes_of(const ScriptRun& run) {
   return {run, ScriptRun{kAnyScript, run.user}, ScriptRun{run.script, kAnyUser, run.library}};
 }

@@ -9,30 +9,33 @@
 
 namespace holdfast::kv {
 
-// Throttles scripts as release 0.5.0 did, for its logs and for clusters that still have such a
-// member. Nothing here may change. From feature::kMeasuredThrottle on, Throttle takes its place.
+// Throttles scripts as release 0.5.0 did, to replay its logs and for clusters in which a member
+// still runs it. The behavior must not change. From feature::kMeasuredThrottle on, Throttle is
+// used.
 class Runaways {
  public:
   struct Record {
     std::string script;
     std::string user;
-    std::uint64_t library = 0;  // the checksum of its source, or zero
-    std::uint32_t stops = 0;    // with kAnyScript or kAnyUser, only different ones count
+    std::uint64_t library = 0;  // see ScriptRun::library_checksum()
+    // Runs stopped at a limit. A record for kAnyScript or kAnyUser counts distinct scripts or
+    // users.
+    std::uint32_t stops = 0;
     std::uint32_t stops_in_a_row = 0;
-    std::uint64_t throttled_until_ms = 0;  // zero: it has never been throttled
+    std::uint64_t throttled_until_ms = 0;  // zero: never throttled
     std::uint64_t kept_until_ms = 0;
-    // Each throttled run that is stopped moves this time on. While it is far ahead, runs get only
-    // the harmless work, so that many clients together can't take much time either.
+    // Each throttled run that is stopped advances this time. While it is far in the future, runs
+    // get only kHarmlessWork, so that even many clients together can't take much time.
     std::uint64_t debt_until_ms = 0;
   };
 
-  // Returns the record that throttles this run, or null. It is valid until the next other call.
+  // Returns the record that throttles this run, or null. It is valid until the records next change.
   const Record* find_throttle(const ScriptRun& run);
   static std::uint64_t work_for(const ScriptRun& run, const Record& throttle);
   void note_throttled_stop(const ScriptRun& run, const Record& throttle);
-  // The run had the full limits, and has reached one.
+  // Records that an unthrottled run was stopped at a limit.
   void note_stop(const ScriptRun& run);
-  // The run has ended by itself, after more than kHarmlessWork.
+  // Records that a run finished within its limits, after more than kHarmlessWork.
   void note_long_success(const ScriptRun& run);
   void forget_stops() { records_.clear(); }
 
@@ -48,8 +51,8 @@ class Runaways {
 
   // In both lists, the element that was changed last comes last.
   std::vector<Record> records_;
-  // Checksums of the scripts and users whose last long run was a success. The mistakes of other
-  // scripts and users don't throttle these.
+  // Checksums of the (script, user) pairs whose last long run succeeded. These pairs are not
+  // throttled when other scripts or users reach limits.
   std::vector<std::uint64_t> proven_;
 };
 

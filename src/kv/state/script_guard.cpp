@@ -21,13 +21,15 @@ ScriptRun script_run_of(const Reading& reading, std::string_view script, std::st
           .work_max = reading.request_limits.work()};
 }
 
-// A script is not to blame for the rest of its transaction.
+// Whether the script itself did much work. A short script is not blamed when the rest of its
+// transaction has used up the budget.
 bool was_long(const ScriptRun& run, std::uint64_t work) {
   return work > std::max(kHarmlessWork, run.work_max / 1000);
 }
 
-// An endless loop may fill Lua's memory or a reply before its work is used up. A full store and a
-// slot that has moved are never the script's fault.
+// Whether a stopped run counts toward throttling. Limits other than kWork can count too, because an
+// endless loop may fill Lua's memory or a reply first. A full store or a moved slot is never the
+// script's fault.
 bool is_stop_for_work(Limit limit, const ScriptRun& run, std::uint64_t work) {
   if (limit == Limit::kMemory || limit == Limit::kOfCommand) return false;
   return limit == Limit::kWork || work >= run.work_max / 10;
@@ -94,7 +96,7 @@ ScriptGuard::Outcome ScriptGuard::watch(RequestBudget& budget, const ScriptRun& 
   return outcome;
 }
 
-// A corrected library must load while all scripts of its user are throttled.
+// A throttle on kAnyScript does not prevent loading, so that the user can load a corrected library.
 bool ScriptGuard::may_load(const Execution& execution, std::string_view source) {
   const script::Sha1Hex hash(source);
   const ScriptRun run = script_run_of(reading_of(execution, {}), hash.view(), {});

@@ -23,15 +23,15 @@ class ScriptGuard {
     std::string user;
     std::uint64_t count = 0;
     std::uint64_t last_ms = 0;         // cluster time
-    std::uint64_t last_full_stop = 0;  // the value of full_stops() after it
+    std::uint64_t last_full_stop = 0;  // full_stops() just after this script last increased it
   };
 
-  // Returns the reply of `execute`, which runs the script within the budget of `reading`. The names
-  // are those of ScriptRun.
+  // Returns the reply of `execute`, which runs the script within the budget of `reading`. See
+  // ScriptRun for `script` and `library`.
   Reply run(const Reading& reading, std::string_view script, std::string_view library,
             absl::FunctionRef<Reply()> execute);
-  // The top-level code of a library has fixed limits, and the same result each time. So it is not
-  // run at all while it is throttled.
+  // Returns false while loading this library is throttled. Its top-level code has fixed limits and
+  // the same result each time, so running it again would be useless.
   bool may_load(const Execution& execution, std::string_view source);
   void note_stopped_load(const Execution& execution, std::string_view source);
   // A higher limit ends all throttling, and so does turning the guard off.
@@ -45,13 +45,15 @@ class ScriptGuard {
 
   Throttle& logged() { return logged_; }
   const Throttle& logged() const { return logged_; }
-  // For the runs that bypass the log at this node. The node keeps its time.
+  // The throttle for scripts that this node runs as reads, outside the log. The node must advance
+  // its clock.
   Throttle& of_reads() { return of_reads_; }
-  // Like Throttle::throttled(), under any rules.
+  // Like Throttle::throttled() for logged scripts, but also works before
+  // feature::kMeasuredThrottle.
   std::vector<ThrottledCalls> throttled_in_log(std::uint64_t now_ms,
                                                std::uint64_t estimate_ms) const;
-  const std::vector<Stops>& stops() const { return stops_; }  // of the latest scripts
-  // The number of runs that had the full limits, and were stopped for their work.
+  const std::vector<Stops>& stops() const { return stops_; }  // the most recently stopped scripts
+  // The number of unthrottled runs that were stopped for doing too much work.
   std::uint64_t full_stops() const { return full_stops_; }
 
   // For snapshots and digests. restore() returns false if the bytes are malformed.

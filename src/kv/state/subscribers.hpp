@@ -22,7 +22,7 @@ class Subscribers {
  public:
   enum class Kind : std::uint8_t { kChannel, kPattern, kShardChannel };
   static constexpr std::array kKinds{Kind::kChannel, Kind::kPattern, Kind::kShardChannel};
-  // Subscribers of a longer name are counted at their own node only.
+  // Subscriptions to longer names are not replicated, and are counted only at the client's node.
   static constexpr std::size_t kNameBytesMax = 64 << 10;
 
   // Returns false, and does nothing, if the name is too long.
@@ -47,7 +47,7 @@ class Subscribers {
 
  private:
   struct Topic {
-    std::map<NodeId, std::uint32_t> counts;  // none is zero
+    std::map<NodeId, std::uint32_t> counts;  // zero counts are erased
 
     std::uint64_t sum(NodeId except) const;
   };

@@ -12,8 +12,9 @@ namespace {
 constexpr std::size_t kStopsThatThrottle = 3;
 constexpr std::size_t kCountedStopsMax = 64;
 constexpr std::size_t kProvenScriptsMax = 256;
-// A throttled run gets a hundredth of the work until ten were stopped. So a stop costs the other
-// clients at most 1.1 times its duration, which is a tenth of the run and its pause together.
+// A throttled run gets 1% of the work limit, until ten such runs were stopped. So a runaway script
+// of duration T blocks other clients for at most 1.1 T. With the pause of 10 T that follows the
+// run, that is a tenth of the time.
 constexpr std::uint64_t kThrottledWorkDivisor = 100;
 constexpr std::uint64_t kThrottledStopsMax = 10;
 constexpr std::uint64_t kPausePerDuration = 10;

@@ -12,57 +12,60 @@ namespace holdfast::kv {
 struct ScriptRun {
   std::string_view script;  // its SHA-1 hash, or the name of the function
   std::string_view user;
-  std::string_view library = {};  // the source of a function; another source is another script
-  std::uint64_t now_ms = 0;       // cluster time
-  std::uint64_t work_max = 0;     // the setting max-work-ms, as work
+  // The source of a function's library. If it changes, the function counts as a different script.
+  std::string_view library = {};
+  std::uint64_t now_ms = 0;    // cluster time
+  std::uint64_t work_max = 0;  // the setting max-work-ms, in the unit of kv/core/work.hpp
 
   std::uint64_t library_checksum() const;  // zero for a script
   std::uint64_t checksum_of_names() const;
 };
 
-// These stand for scripts whose text varies, and for a script that many users call. No real name
-// has a space.
+// Wildcard names, used to throttle a user whose script text varies, or a script that many users
+// call. They can't collide with real names, which have no spaces.
 inline constexpr std::string_view kAnyScript = "any script";
 inline constexpr std::string_view kAnyUser = "any user";
-// A throttled script gets at least this much work, unless the limit itself is very low.
+// The minimum work budget of a throttled script, unless max-work-ms itself is very low.
 inline constexpr std::uint64_t kHarmlessWork = 500'000;
 
-// The calls that are throttled under one name.
+// A script and user whose calls are throttled. They may be kAnyScript and kAnyUser.
 struct ThrottledCalls {
   std::string script;
   std::string user;
   std::uint64_t left_ms = 0;
 };
 
-// Leaves nine tenths of the time to other clients while scripts keep being stopped for their work;
-// see docs/scripts.md. It is a leaky bucket: each stop is added, the oldest is forgiven after each
-// pause without a stop, and scripts are throttled while the bucket is full.
+// Leaves 90% of the time to other clients while scripts keep hitting the work limit; see
+// docs/scripts.md. It is a leaky bucket: each stopped run (a stop) is added, the oldest stop leaks
+// out after each pause without a new one, and scripts are throttled while the bucket is full.
 //
-// Work only estimates time, so the length of a pause comes from a measurement; see set_duration().
-// The results depend only on the calls, so an object can be replicated. A change of any constant
-// then needs new rules for log entries.
+// Counted work only estimates time, so the length of a pause is based on a measurement; see
+// set_duration(). The class is deterministic, so an object can be replicated. Changing any of its
+// constants therefore needs a new feature in rules.hpp.
 class Throttle {
  public:
-  // Forgives the stops whose pauses have ended. The times of all calls must be of one clock.
+  // Drops the oldest stop for each pause that has elapsed. All calls must use the same clock.
   void advance(std::uint64_t now_ms);
-  // Returns the name under which this run is throttled, without the time. Otherwise the run has the
-  // full limits.
+  // Returns the script and user under which this run is throttled, with left_ms unset. Returns
+  // nullopt if the run is not throttled.
   std::optional<ThrottledCalls> find(const ScriptRun& run) const;
   std::uint64_t work_for(const ScriptRun& throttled) const;
 
-  void note_stop(const ScriptRun& run);  // of a run that had the full limits
+  void note_stop(const ScriptRun& run);  // an unthrottled run was stopped at a limit
   void note_throttled_stop() { ++throttled_stops_; }
-  // The run has ended by itself, after more than kHarmlessWork.
+  // Records that a run finished within its limits, after more than kHarmlessWork.
   void note_long_success(const ScriptRun& run);
   void forget_stops();
 
-  // Returns the number of the last stop if its duration is not known yet, and otherwise zero. No
-  // stop is forgiven until then.
+  // Returns the sequence number of the last stopped run if its duration is not known yet, and
+  // otherwise zero. advance() drops nothing until the duration is known.
   std::uint64_t unmeasured_stop() const { return stops_.empty() || pause_ms_ != 0 ? 0 : counted_; }
-  // Begins the first pause. Does nothing unless `stop` is the unmeasured_stop().
+  // Records how long a stopped run took, and begins a pause proportional to that. Does nothing
+  // unless `stop` equals unmeasured_stop().
   void set_duration(std::uint64_t stop, std::uint64_t took_ms, std::uint64_t now_ms);
 
-  // `estimate_ms` stands for the duration of an unmeasured stop.
+  // Lists the throttled calls. If the last stopped run is not measured yet, `estimate_ms` is used
+  // as its duration.
   std::vector<ThrottledCalls> throttled(std::uint64_t now_ms, std::uint64_t estimate_ms) const;
 
   // For snapshots and digests. restore() returns false if the bytes are malformed.
@@ -78,16 +81,17 @@ class Throttle {
     auto operator<=>(const Stop&) const = default;
   };
 
-  // If the stops are of many scripts or users, this returns the name for all that they may become.
+  // If stops_ has enough different scripts or users, returns a name that covers them all, using
+  // kAnyScript or kAnyUser where they differ.
   std::optional<ThrottledCalls> find_wide_name() const;
 
   std::vector<Stop> stops_;            // the oldest first
-  std::uint64_t counted_ = 0;          // all stops that there have been
-  std::uint64_t throttled_stops_ = 0;  // since the last of stops_
+  std::uint64_t counted_ = 0;          // total number of note_stop() calls
+  std::uint64_t throttled_stops_ = 0;  // throttled runs stopped since the last note_stop()
   std::uint64_t pause_ms_ = 0;         // zero: the last stop is not measured yet
   std::uint64_t pause_end_ms_ = 0;
-  // The scripts and users whose last long run was a success, the latest last. The stops of other
-  // scripts and users don't throttle these.
+  // Checksums of the (script, user) pairs whose last long run succeeded, oldest first. These pairs
+  // are not throttled when other scripts or users reach limits.
   std::vector<std::uint64_t> proven_;
 };
 

@@ -7,15 +7,15 @@
 
 namespace holdfast::kv {
 
-// The place of compact_btree() in a B-tree.
+// The position at which compact_btree() resumes.
 template <class Element>
 struct BtreeCursor {
-  std::optional<Element> last = {};  // that is done
+  std::optional<Element> last = {};  // the last element processed
   bool is_done = false;
 };
 
-// The nodes of a B-tree can't be moved. But if a run of its elements is erased and inserted again,
-// they are in new nodes. Returns true when the whole tree is done.
+// Defragments a B-tree. Its nodes can't be moved, so runs of elements are erased and reinserted,
+// which puts them in new nodes. Returns true when the whole tree is done.
 template <class Btree>
 bool compact_btree(Btree& tree, BtreeCursor<typename Btree::value_type>& cursor,
                    collection::Compaction& compaction) {

@@ -9,7 +9,7 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::size_t kOwnReadsMax = 1 << 16;  // of one cache; further ones are not reported
+constexpr std::size_t kOwnReadsMax = 1 << 16;  // per cache; further reads are not reported
 
 std::uint32_t member_hash(std::string_view key) {
   return static_cast<std::uint32_t>(checksum(key));
@@ -51,7 +51,7 @@ CacheIndex::Members::const_iterator CacheIndex::Part::find(std::uint32_t hash,
   return members.end();
 }
 
-// Keys with the same hash are rare, and share their reads.
+// A read counts for all keys with this hash. Collisions are rare.
 bool CacheIndex::Part::use(std::uint32_t hash) const {
   bool is_news = false;
   for (auto at = members.lower_bound({hash}); at != members.end() && at->hash == hash; ++at) {
@@ -156,7 +156,8 @@ void CacheIndex::add_old(const Entry& entry, std::uint32_t age) {
   insert(*part, {hash, part->cache->clock.used_before(age), &entry});
 }
 
-// It does not ask the feeds, because SWAPDB can move a key to the name of a feed's stream.
+// Unlike part_for(), this does not exclude the streams of feeds, because SWAPDB can put an indexed
+// key under the name of a feed's stream.
 Usage CacheIndex::take(const Entry& entry) {
   Part* part = const_cast<Part*>(part_of(entry.key()));
   if (part == nullptr || (part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0))

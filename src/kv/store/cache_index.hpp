@@ -14,13 +14,13 @@
 #include "kv/store/entry.hpp"
 #include "kv/store/feeds.hpp"
 
-// Which keys are in a cache, how much memory they take, and how they were used. Reads leave no
-// trace in the log, so all of this differs between nodes, and no reply in the log may depend on it.
+// Tracks which keys are in a cache, how much memory they take, and how they were used. Reads are
+// not logged, so this data differs between nodes, and no logged command's reply may depend on it.
 // Only CacheIndex::cache_of() is the same on all replicas.
 
 namespace holdfast::kv {
 
-inline constexpr std::uint64_t kCacheIndexBytes = 24;  // for each key
+inline constexpr std::uint64_t kCacheIndexBytes = 24;  // memory overhead of the index per key
 inline std::uint64_t cached_bytes_of(const Entry& entry) {
   return memory_of(entry) + kCacheIndexBytes;
 }
@@ -29,20 +29,20 @@ inline std::uint64_t cached_bytes_of(const Entry& entry) {
 struct Usage {
   static constexpr std::uint32_t kTickMask = (1 << 24) - 1;
   std::uint32_t tick : 24 = 0;
-  std::uint32_t count : 8 = 0;  // zero: the key is new, or was chosen as a victim
+  std::uint32_t count : 8 = 0;  // zero: the key is new, or was chosen for eviction
 };
 
-// Counts the uses of a cache instead of time. So it is equally precise at any load.
+// A logical clock that advances with the uses of a cache, so it is equally precise at any load.
 class UsageClock {
  public:
-  // The clock advances this far while each key of the cache is used once.
+  // A round is as many uses as the cache has keys.
   static constexpr std::uint32_t kTicksPerRound = 256;
 
-  // Records a use of one of `keys` keys. Returns false if the usage says so already.
+  // Records a use of a key in a cache of `keys` keys. Returns false if `usage` needs no update.
   bool use(Usage& usage, std::uint64_t keys);
   Usage used_before(std::uint32_t ticks) const { return {(now_ - ticks) & Usage::kTickMask, 1}; }
   std::uint32_t age(Usage usage) const { return (now_ - usage.tick) & Usage::kTickMask; }
-  // The number of uses, which is halved every 16 rounds.
+  // The key's use count, which is halved every 16 rounds (see kTicksPerRound).
   std::uint32_t frequency(Usage usage) const;
 
  private:
@@ -50,11 +50,11 @@ class UsageClock {
   std::uint64_t uses_in_tick_ = 0;
 };
 
-// A read of a key, as nodes tell it to each other.
+// A read of a cached key, in the form in which nodes report it to each other.
 struct CacheRead {
   std::uint16_t database = 0;
-  std::uint16_t cache = 0;  // its number
-  std::uint32_t hash = 0;   // of the key
+  std::uint16_t cache = 0;  // Cache::number
+  std::uint32_t hash = 0;   // hash of the key
 };
 
 // A declared cache. Its keys may be in several databases.
@@ -64,13 +64,14 @@ struct Cache {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;  // see cached_bytes_of()
   UsageClock clock = {};
-  std::uint32_t next_sample = 0;          // the hash at which the next search for victims begins
-  std::vector<CacheRead> own_reads = {};  // that the other nodes were not told yet
+  std::uint32_t next_sample = 0;          // the hash at which eviction samples next
+  std::vector<CacheRead> own_reads = {};  // local reads not yet reported to the other nodes
 };
 
-// The keys of the caches in one keyspace. It points to the entries, so each must be removed before
-// it is changed, moved or destroyed. With it, the search for victims takes the same time however
-// many other keys there are. The streams of feeds are never evicted, so they are left out.
+// Indexes the keys of one keyspace that belong to caches, so that the time to find keys to evict
+// does not depend on the number of other keys. The index points to entries, so an entry must be
+// removed from it before being changed, moved or destroyed. The streams of feeds are never evicted,
+// so they are left out.
 class CacheIndex {
  public:
   struct Member {
@@ -82,7 +83,7 @@ class CacheIndex {
   // The order of the hashes is random, so any range of them is a fair sample. Unlike a hash table,
   // a B-tree never stalls to grow.
   using Members = absl::btree_multiset<Member>;
-  // The place from which on the keyspace may have keys that the index lacks.
+  // The progress of indexing existing keys. Keys from this position on may not be indexed yet.
   struct Cursor {
     std::uint32_t slot = 0;
     std::uint64_t position = 0;
@@ -91,37 +92,38 @@ class CacheIndex {
   CacheIndex() = default;
   // Makes an empty index for those of the caches that may have keys in this database.
   CacheIndex(std::span<Cache> caches, std::uint32_t database);
-  // The streams of these feeds are in this database. `feeds` may be null.
+  // Keeps the streams that `feeds` has in `database` out of the index. `feeds` may be null.
   void spare_streams(const Feeds* feeds, std::uint32_t database) {
     feeds_ = feeds;
     database_ = database;
   }
-  // Takes all keys out of the sums of their caches, and returns them to be destroyed.
+  // Empties the index and updates the caches' totals. Returns the members for the caller to
+  // destroy.
   std::vector<Members> take_members();
 
   bool has_caches() const { return !parts_.empty(); }
   bool has_same_caches(const CacheIndex& other) const;
   const Cache* cache_of(const Entry& entry) const;     // null: the key must not be evicted
-  const Cache* cache_for(std::string_view key) const;  // the same for a key that has an expiry
+  const Cache* cache_for(std::string_view key) const;  // like cache_of(), assuming an expiry
   const Members* members_of(const Cache& cache) const;
   const Member* member_of(const Entry& entry) const;  // null if the index does not have the key
-  std::uint64_t size() const { return size_; }        // keys
+  std::uint64_t size() const { return size_; }        // number of keys
   // See UsageClock::frequency(). Returns nullopt if the index does not have the key.
   std::optional<std::uint32_t> frequency_of(const Entry& entry) const;
 
-  // Adds a new key, or a changed one with what remove() has returned. This counts as a use.
+  // Adds a key, which counts as a use. For a changed key, pass the Usage that remove() returned.
   void add(const Entry& entry, Usage usage = {}) {
     if (has_caches()) add_used(entry, usage);
   }
   Usage remove(const Entry& entry) { return has_caches() ? take(entry) : Usage(); }
-  // Adds a key that is older than the index, unless it is there. Its `age` is in ticks.
+  // Adds a key that existed before the index, unless it is indexed already. `age` is in ticks.
   void add_old(const Entry& entry, std::uint32_t age);
 
-  // With `is_own`, the read is added to Cache::own_reads if it changes anything.
+  // Records a read. If `is_own` and the key's Usage changes, also adds it to Cache::own_reads.
   void note_read(std::string_view key, std::uint32_t database, bool is_own) const;
   void note_read(const CacheRead& read) const;
 
-  // Goes on in the part with this number. Returns true when all are done.
+  // Continues defragmenting at position `at` of parts_[part]. Returns true when all parts are done.
   bool compact(std::size_t& part, BtreeCursor<Member>& at, collection::Compaction& compaction);
 
   Cursor cursor;
@@ -143,8 +145,8 @@ class CacheIndex {
   void add_used(const Entry& entry, Usage usage);
   Usage take(const Entry& entry);
 
-  std::vector<Part> parts_;                                    // by the numbers of their caches
-  std::map<std::string, std::size_t, std::less<>> by_prefix_;  // indexes of parts_
+  std::vector<Part> parts_;                                    // sorted by Cache::number
+  std::map<std::string, std::size_t, std::less<>> by_prefix_;  // values are indexes into parts_
   std::uint64_t size_ = 0;
   const Feeds* feeds_ = nullptr;
   std::uint32_t database_ = 0;

@@ -8,9 +8,10 @@
 namespace holdfast::kv {
 
 struct DirtyKeys::Queue {
-  std::vector<std::string> prefixes;  // sorted; none begins with another one
+  std::vector<std::string> prefixes;  // sorted; no element is a prefix of another
   std::deque<std::string> keys;
-  boost::unordered_flat_set<std::string_view, std::hash<std::string_view>> queued;  // into `keys`
+  // Views of the strings in `keys`, to detect duplicates.
+  boost::unordered_flat_set<std::string_view, std::hash<std::string_view>> queued;
 };
 
 DirtyKeys::DirtyKeys() = default;

@@ -17,9 +17,10 @@ class DirtyKeys {
   DirtyKeys& operator=(DirtyKeys&&) noexcept;
   ~DirtyKeys();
 
-  // Only keys with these prefixes are noted from now on. Those that were noted before remain.
+  // From now on, records only keys with these prefixes. Keys that are already queued remain.
   void follow(std::vector<std::string> prefixes);
-  // This is false at first and after note_all(). Any key may have changed then.
+  // False until follow() is called, and again after note_all(). While it is false, callers must
+  // assume that any key has changed.
   bool is_following() const { return queue_ != nullptr; }
 
   void note(std::string_view key) {

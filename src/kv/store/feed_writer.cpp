@@ -17,7 +17,7 @@ using collection::Stream;
 
 constexpr std::uint64_t kFeedEntryWork = 200;
 
-// The names of an entry's fields, each after its length.
+// The field names of a feed entry, each preceded by its length.
 constexpr std::string_view kFeedFields = "\3key\5event\10revision\4type\4more";
 constexpr std::string_view kFeedFieldsWithValue = "\3key\5event\10revision\4type\5value\4more";
 
@@ -42,12 +42,12 @@ void empty_for_reuse(Buffer& buffer) {
   if (buffer.capacity() * sizeof(buffer[0]) > kReusedBytesMax) buffer.shrink_to_fit();
 }
 
-// Removes a little more than needed, so that it is rarely needed. The newest entry stays.
+// Trims to a little below `bytes_max`, so that trimming is rare. Always keeps the newest entry.
 void trim_to_bytes(Stream& stream, std::uint64_t bytes_max, collection::Garbage& garbage) {
   if (stream.weight_of_entries() <= bytes_max) return;
   const std::uint64_t goal = bytes_max - std::min<std::uint64_t>(bytes_max / 8, 256 << 10);
   while (stream.weight_of_entries() > goal && stream.count() > 1) {
-    // The oldest entries may be much larger than the others.
+    // Search for the number of entries to trim, because the oldest may be much larger than average.
     const std::uint64_t excess = stream.weight_of_entries() - goal;
     std::uint64_t count = 1;
     while (2 * count < stream.count() && stream.bytes_of(0, 2 * count) <= excess) count *= 2;
@@ -102,8 +102,9 @@ void FeedWriter::note_reset(SlotSpan span) {
   }
 }
 
-// A command reports an event just before or after the change, or after the changes of two keys, as
-// RENAME does. A key that stays gets its first event, so SET with EX is "set" and not "expire".
+// A command reports an event just before or after the change, or after changing two keys, as RENAME
+// does. So only the last two notes are searched. A key that is not removed keeps its first event,
+// so SET with EX yields "set" and not "expire".
 void FeedWriter::note_event(std::uint32_t database, std::string_view key, std::string_view name) {
   if (name == "new") return;
   const std::size_t first = notes_.size() - std::min<std::size_t>(notes_.size(), 2);
@@ -142,7 +143,7 @@ std::uint64_t FeedWriter::make_entries(const Note& note, std::uint64_t bytes_max
       return 0;
     case Kind::kWritten:
       entry = keyspace.find(key);
-      if (entry == nullptr) return 0;  // its removal follows
+      if (entry == nullptr) return 0;  // a later note reports the key's removal
       if (event.empty()) event = "update";
       revision = keyspace.revision_of(*entry);
       break;
@@ -181,7 +182,8 @@ std::uint64_t FeedWriter::make_entries(const Note& note, std::uint64_t bytes_max
   return work;
 }
 
-// A request may have far more entries than the stream keeps. Only the newest ones take memory.
+// A request may produce far more entries than the stream keeps. Drops the oldest pending entries
+// early to save memory.
 void FeedWriter::skip_surplus(const Feed& feed, Waiting& waiting) {
   std::size_t count =
       waiting.ends.size() / 2 >= feed.maxlen ? waiting.ends.size() - feed.maxlen : 0;
@@ -209,7 +211,8 @@ std::uint64_t FeedWriter::append() {
 }
 
 void FeedWriter::append_to(Feed& feed, const Waiting& waiting) {
-  // To remove many entries takes hardly longer than to remove one.
+  // Let the stream exceed maxlen a little, because trimming many entries costs hardly more than
+  // one.
   const std::uint64_t slack = std::min<std::uint64_t>(feed.maxlen / 8, 256);
   Keyspace& keyspace = databases_[feed.database];
   edit_typed<Stream>(keyspace, feed.stream, [&, &garbage = keyspace.garbage()](Stream& stream) {
@@ -261,7 +264,7 @@ std::optional<std::string> FeedWriter::find_misuse() {
   constexpr std::size_t kShownMax = 128;
   if (changed_streams_.empty()) return std::nullopt;
   for (const std::size_t index : std::exchange(changed_streams_, {})) {
-    if (index >= feeds_.size()) break;  // feeds were dropped since
+    if (index >= feeds_.size()) break;  // feeds were dropped after the change
     const Feed& feed = feeds_[index];
     if (can_take_entries(std::as_const(databases_)[feed.database].find(feed.stream), feed))
       continue;

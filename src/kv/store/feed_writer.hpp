@@ -31,22 +31,22 @@ class FeedWriter {
   void note_reset(SlotSpan span);  // all keys of these slots have changed
   void note_event(std::uint32_t database, std::string_view key, std::string_view name);
 
-  // These two return their work; see kv/core/work.hpp.
-  // end_command() gives up once waiting_bytes() is above `bytes_max`. The request must be undone
-  // then.
+  // end_command() and append() return the work done; see kv/core/work.hpp. end_command() gives up
+  // once waiting_bytes() exceeds `bytes_max`, and the caller must then undo the request.
   std::uint64_t end_command(std::uint64_t bytes_max = UINT64_MAX);
-  // Includes end_command(). REQUIRES: the keyspaces do not report to this object meanwhile.
+  // Calls end_command() first. REQUIRES: no keyspace reports changes to this object during the
+  // call.
   std::uint64_t append();
   void discard();
   // The size of the entries that wait for append(). It is equal on all replicas.
   std::size_t waiting_bytes() const { return waiting_bytes_; }
 
-  // At most how many bytes of entries a command with these words makes, if it has one key.
+  // An upper bound on the bytes of feed entries that a single-key command with `args` produces.
   std::uint64_t bytes_for(Args args) const;
   // Whether a command with these words may change the stream of a feed.
   bool names_stream(Args args) const;
-  // Returns an error if the request has made a feed's key unfit for further entries. The request
-  // must be undone then.
+  // Returns an error if the request has changed a feed's stream key so that the feed can't append
+  // to it any more. The caller must then undo the request.
   std::optional<std::string> find_misuse();
 
  private:
@@ -58,15 +58,17 @@ class FeedWriter {
   struct Note {
     std::uint32_t database = 0;
     Kind kind = Kind::kOnlyNamed;
-    Text key = {};  // of a reset: empty, or the stream of the only feed that gets it
+    // For kReset, this names the stream of the only affected feed, or is empty for all feeds.
+    Text key = {};
     Text event = {};
-    std::uint64_t revision = 0;  // of a removal
+    std::uint64_t revision = 0;  // set only for kRemoved
   };
-  // The entries of one feed, without their last field, as Stream::append_packed() takes them.
+  // The pending entries of one feed, packed for Stream::append_packed(). Their last field, `more`,
+  // is added when they are appended.
   struct Waiting {
     std::string bytes;
     std::vector<std::size_t> ends;
-    std::uint64_t skipped = 0;  // earlier entries, for which the stream has no room
+    std::uint64_t skipped = 0;  // older entries dropped because of MAXLEN or MAXBYTES
   };
 
   Text keep(std::string_view text);
@@ -82,13 +84,14 @@ class FeedWriter {
 
   Feeds& feeds_;
   Databases& databases_;
-  std::vector<Note> notes_;  // of the current command
+  std::vector<Note> notes_;  // the changes of the current command
   std::string texts_;
   std::vector<Waiting> waiting_;           // in the order of feeds_
-  std::vector<std::size_t> with_entries_;  // indexes of waiting_
+  std::vector<std::size_t> with_entries_;  // indexes of the non-empty elements of waiting_
   std::size_t waiting_bytes_ = 0;
   std::string entry_;
-  std::set<std::size_t> changed_streams_;  // indexes of their feeds, since the last find_misuse()
+  // The indexes of the feeds whose stream keys were changed since the last find_misuse().
+  std::set<std::size_t> changed_streams_;
 };
 
 }  // namespace holdfast::kv

@@ -14,7 +14,7 @@
 namespace holdfast::kv {
 namespace {
 
-// In the encoded number of a database, this bit says that FeedSettings::maxbytes follows the feed.
+// This bit is set in a feed's encoded database number if the feed's encoding ends with maxbytes.
 constexpr std::uint32_t kHasMaxbytes = 1U << 31;
 
 std::optional<EntryHandle> take_key(Keyspace& keyspace, std::string_view key) {
@@ -48,7 +48,9 @@ Feed& Feeds::append(Feed feed) {
 
 Feed& Feeds::add(FeedSettings settings, Databases& databases) {
   Keyspace& keyspace = databases[settings.database];
-  keyspace.erase(settings.stream);  // other feeds must learn if an earlier key has expired
+  // An expired key with this name may still be stored. Erase it, so that other feeds see the
+  // expiry.
+  keyspace.erase(settings.stream);
   Feed& feed = append(Feed{std::move(settings), above_dropped_, 0});
   collection::Stream stream;
   stream.last_id = {feed.last, 0};

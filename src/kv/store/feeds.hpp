@@ -17,16 +17,16 @@ class Databases;
 
 // The arguments of FEED CREATE.
 struct FeedSettings {
-  static constexpr std::size_t kNameBytesMax = 4096;  // of the stream's key, and of the prefix
+  static constexpr std::size_t kNameBytesMax = 4096;  // limits both `stream` and `prefix`
   static constexpr std::uint32_t kValueBytesMax = 64 << 10;
 
   std::uint32_t database = 0;
   std::string stream = {};
   std::string prefix = {};
   std::uint32_t maxlen = 10'000;
-  std::uint32_t value_bytes = 0;  // entries have strings up to this length; zero: no values
+  std::uint32_t value_bytes = 0;  // entries include string values up to this size; zero: none
   std::uint32_t ttl_s = 0;        // zero: the feed lasts until FEED DROP
-  std::uint64_t maxbytes = 0;     // of the entries in the stream; zero: no limit
+  std::uint64_t maxbytes = 0;     // maximum size of the stream's entries; zero: no limit
 
   bool operator==(const FeedSettings&) const = default;
 };
@@ -38,9 +38,9 @@ struct Feed : FeedSettings {
   std::uint64_t end_ms() const { return renewed_ms + std::uint64_t{ttl_s} * 1000; }
 };
 
-// The feeds of all databases, which are part of the replicated state; see docs/feeds.md. They are
-// kept apart from their streams, so their numbers go on when a stream is deleted. FeedWriter makes
-// the entries.
+// The change feeds of all databases, which are part of the replicated state; see docs/feeds.md. A
+// feed is stored apart from its stream, so its entry numbers continue if the stream is deleted.
+// FeedWriter makes the entries.
 class Feeds {
  public:
   static constexpr std::size_t kCountMax = 1024;
@@ -53,14 +53,15 @@ class Feeds {
 
   // Returns null if no feed has this stream. The pointer is valid until a feed is added or dropped.
   Feed* find(std::uint32_t database, std::string_view stream);
-  // Whether a feed writes to this key. Such a key is in no feed, and must never be evicted.
+  // Whether a feed writes to this key. No feed reports changes of such a key, and it must never be
+  // evicted.
   bool is_stream(std::uint32_t database, std::string_view key) const {
     return index_of(database, key).has_value();
   }
   std::optional<std::size_t> index_of(std::uint32_t database, std::string_view stream) const;
   bool is_stream_anywhere(std::string_view key) const { return by_stream_.contains(key); }
-  // Calls visit(index) for each feed that covers the key, or without a key, for all of the
-  // database.
+  // Calls visit(index) for each feed whose prefix matches `key`. If `key` is nullopt, visits all
+  // feeds of the database.
   template <class Visit>
   void for_each_covering(std::uint32_t database, std::optional<std::string_view> key,
                          const Visit& visit) const {
@@ -74,7 +75,8 @@ class Feeds {
     for (const auto& prefix : prefixes->second) visit_all(prefix);
   }
 
-  // Adds a feed with an empty stream. REQUIRES: the stream's key is missing, and is no feed's.
+  // Adds a feed with an empty stream. REQUIRES: the stream's key does not exist, and no feed uses
+  // it.
   Feed& add(FeedSettings settings, Databases& databases);
   // Removes a feed and its stream. Returns false if there is no such feed.
   bool drop(std::uint32_t database, std::string_view stream, Databases& databases);
@@ -84,8 +86,9 @@ class Feeds {
   // All further entries, also those of new feeds, get numbers above `floor`.
   void skip_to(std::uint64_t floor);
 
-  // The feeds of these slots of database 0 move to another shard with their streams. The first
-  // function returns them for the last one. A shard may so get more than kCountMax.
+  // When slots of database 0 move to another shard, feeds move with their streams. The source calls
+  // encoded_of() and forget(), and the target passes the bytes to adopt(). The target may end up
+  // with more than kCountMax feeds.
   std::string encoded_of(SlotSpan span) const;
   void forget(SlotSpan span);
   void adopt(std::string_view encoded, std::uint64_t session_time_ms);
@@ -103,7 +106,7 @@ class Feeds {
   void index_again();
 
   std::vector<Feed> feeds_;  // in the order of their creation
-  // These two have the indexes in feeds_, by database.
+  // Both maps hold indexes into feeds_. Their uint32_t keys are database numbers.
   ByName<std::map<std::uint32_t, std::size_t>> by_stream_;
   std::map<std::uint32_t, ByName<std::vector<std::size_t>>> by_prefix_;
   std::uint64_t none_ends_before_ms_ = 0;

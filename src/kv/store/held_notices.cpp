@@ -28,7 +28,7 @@ void HeldNotices::add_change(std::optional<std::string_view> key) {
 }
 
 void HeldNotices::count_message(std::size_t bytes) {
-  constexpr std::size_t kOverheadBytes = 128;  // of a message on its way to a subscriber
+  constexpr std::size_t kOverheadBytes = 128;  // per message queued for a subscriber
   message_bytes_ += kOverheadBytes + bytes;
 }
 

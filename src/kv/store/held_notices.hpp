@@ -9,7 +9,7 @@ namespace holdfast::kv {
 
 class Notifier;
 
-// The messages and the changed keys of a request that may still be undone, in their order.
+// Buffers, in order, the Pub/Sub messages and key changes of a request that may still be undone.
 class HeldNotices {
  public:
   void add_message(std::string_view channel, std::string_view text, bool is_sharded,
@@ -19,7 +19,7 @@ class HeldNotices {
   void count_message(std::size_t bytes);
   std::size_t message_bytes() const { return message_bytes_; }
 
-  // REQUIRES: `notifier` does not hold notices back.
+  // Delivers the buffered notices. REQUIRES: `notifier` is no longer buffering.
   void report_to(Notifier& notifier) const;
   void clear();
 

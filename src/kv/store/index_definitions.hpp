@@ -14,14 +14,14 @@ struct Definition;
 
 namespace holdfast::kv {
 
-// The replicated part of the search indexes: their definitions and aliases. With shards they belong
-// to the catalog. Each node derives the rest; see Indexer.
+// The replicated part of the search indexes: their definitions and aliases. In a sharded store they
+// are part of the Catalog. Each node builds the contents of the indexes itself; see Indexer.
 class IndexDefinitions {
  public:
-  static constexpr std::size_t kCountMax = 1024;  // of indexes, and also of aliases
+  static constexpr std::size_t kCountMax = 1024;  // applies to indexes and aliases separately
   static constexpr std::size_t kBytesMax = 4 << 20;
 
-  using Name = std::pair<std::uint32_t, std::string>;  // with the database
+  using Name = std::pair<std::uint32_t, std::string>;  // database number and name
   struct Defined {
     std::shared_ptr<const search::Definition> definition;
     std::uint64_t digest = 0;  // is never zero
@@ -29,7 +29,7 @@ class IndexDefinitions {
   };
 
   const std::map<Name, Defined>& all() const { return indexes_; }
-  const std::map<Name, std::string>& aliases() const { return aliases_; }  // with their indexes
+  const std::map<Name, std::string>& aliases() const { return aliases_; }  // alias to index name
   bool empty() const { return indexes_.empty(); }
   // Finds an index by its name or an alias. Returns null if there is none.
   const Defined* find(std::uint32_t database, std::string_view name) const;
@@ -40,7 +40,7 @@ class IndexDefinitions {
   void put(std::uint32_t database, search::Definition definition);
   // REQUIRES: the index exists, and no index has the name of the alias.
   void put_alias(Name alias, std::string index);
-  void drop(const Name& name);  // an alias, or an index with its aliases
+  void drop(const Name& name);  // drops an alias, or an index with its aliases
   void drop_database(std::uint32_t database);
 
   // These three are zero or empty if there is no index.

@@ -10,8 +10,8 @@ void KeyJournal::note_change(const EntryHandle& entry) {
   count_copied_bytes(*entry);
 }
 
-// A change in place copies a short string, or a leaf. Lists and streams change at their ends, so
-// their later changes meet leaves that are copied already.
+// An in-place change copies a short string or one tree leaf. Lists and streams change at their
+// ends, so only their first change is counted: later ones hit leaves that are copied already.
 void KeyJournal::count_copied_bytes(const Entry& entry) {
   constexpr std::uint64_t kCopiedBytesMax = 2048;
   const bool copies = !has_changed(entry) || row_of(entry.type()).edits == Edits::kAnywhere;
@@ -19,7 +19,8 @@ void KeyJournal::count_copied_bytes(const Entry& entry) {
   replaced_bytes_ += last_leaf_bytes_;
 }
 
-// An entry that the step has changed already lacks a copy only if those changes gave inverses.
+// Copies the entry, unless the journal has a copy. An entry that was changed before can lack a copy
+// only if those changes were recorded as inverses.
 void KeyJournal::save(const EntryHandle& entry) {
   const bool is_first = !has_changed(*entry);
   if ((!is_first && inverses_.empty()) || saved_.entries.contains(entry->key())) return;
@@ -27,7 +28,8 @@ void KeyJournal::save(const EntryHandle& entry) {
   if (is_first) saved_bytes_ += weight_of(*entry);
 }
 
-// The bytes are counted as for a copy, because held_bytes() is part of the rules for log entries.
+// Counts the bytes as if the entry were copied, because held_bytes() affects the result of log
+// entries and must be the same in all releases.
 void KeyJournal::before_change(const EntryHandle& entry, Inverse inverse) {
   count_copied_bytes(*entry);
   if (saved_.entries.contains(entry->key())) return;
@@ -53,7 +55,7 @@ void KeyJournal::save_missing(std::string_view key) {
   saved_.entries.insert(EntryHandle(key, std::string_view()));
 }
 
-// A key that the step has both created and deleted needs no undo.
+// A key that the request has both created and deleted needs no undo.
 void KeyJournal::forget_if_new(std::string_view key) {
   const auto at = saved_.entries.find(key);
   if (at != saved_.entries.end() && (*at)->revision() == 0) saved_.entries.erase(at);
@@ -70,7 +72,7 @@ Sharing KeyJournal::save_patch(const Entry& entry, std::size_t offset, std::size
   LongString& string = **shared;
   const std::string_view old = entry.view().substr(std::min(offset, string.size()), length);
   const std::size_t bytes = patch_bytes_ + sizeof(Patch) + old.size();
-  if (bytes > string.size()) return Sharing::kWithNobody;  // a copy of the string is smaller
+  if (bytes > string.size()) return Sharing::kWithNobody;  // copying the string is cheaper
   patch_bytes_ = bytes;
   saved_.patches.push_back(
       {&string, string.size(), std::min(offset, string.size()), std::string(old)});
@@ -85,8 +87,8 @@ collection::Garbage& KeyJournal::garbage() {
   return garbage_;
 }
 
-// Without garbage, a saved collection shares all but a few nodes with the changed one, and is
-// destroyed quickly.
+// Saved entries go to `garbage` only after a bulk removal. Otherwise a saved collection shares all
+// but a few nodes with the live one, and is quick to destroy here.
 void KeyJournal::commit(collection::Garbage& garbage) {
   is_open_ = saves_keys_ = false;
   inverses_.clear();
@@ -98,7 +100,7 @@ void KeyJournal::commit(collection::Garbage& garbage) {
   }
   if (!saved_.patches.empty()) saved_.patches = std::vector<Patch>();
   patch_bytes_ = 0;
-  // To clear a table takes time for its whole capacity, so only a small one is used again.
+  // Clearing a hash table takes time proportional to its capacity, so only a small one is reused.
   constexpr std::size_t kReusedMax = 128;
   if (saved_.entries.bucket_count() > kReusedMax) saved_.entries = Entries();
   saved_.entries.clear();

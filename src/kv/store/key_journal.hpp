@@ -14,16 +14,18 @@
 
 namespace holdfast::kv {
 
-// Remembers how the keys of one keyspace were before a step changed them; see Journal.
+// Records the old state of the keys that a step (an undoable request) changes in one keyspace; see
+// Journal.
 //
-// It has one copy of each changed entry, however often the step changes it. The copy of a
-// collection shares all elements, so it takes constant time. The copy of a long string shares its
-// bytes. If the step changes these in place, the journal keeps the overwritten bytes as a patch, so
+// The journal keeps one copy of each changed entry, however often the step changes it. The copy of
+// a collection shares all elements, so it takes constant time. The copy of a long string shares its
+// bytes. If the step changes them in place, the journal keeps the overwritten bytes as a patch, so
 // that a SETBIT in a script does not copy a bitmap of many megabytes.
 //
-// After the copy of a list, a change must copy a leaf and the path to it. So a push or a pop gives
-// its inverse instead, as long as the journal has no copy of that entry. An undo applies the
-// inverses to the copy that a later change has caused, or else to the present entry.
+// Once a list is shared with a copy, a change must copy a leaf and the path to it. To avoid that, a
+// push or pop records its inverse operation instead, as long as the journal has no copy of the
+// entry. An undo applies the inverses to the copy, if a later change made one, and otherwise to the
+// current entry.
 class KeyJournal {
  public:
   // The counters of the keyspace when the step began.
@@ -39,12 +41,12 @@ class KeyJournal {
   };
   struct Patch {
     LongString* string;  // is owned by a saved entry
-    std::size_t size;    // of the string before the change
+    std::size_t size;    // the string's length before the change
     std::size_t offset;
     std::string bytes;
   };
   using Inverse = std::function<void(Content&)>;
-  // A step may change far more keys than a Table is made for.
+  // This is not a Table, because a request may change far more keys than a Table is designed for.
   using Entries = boost::unordered_flat_set<EntryHandle, KeyHash, KeyEqual>;
   // The things that an undo must put back. An entry with revision zero stands for a missing key.
   struct Saved {
@@ -60,7 +62,8 @@ class KeyJournal {
     saved_bytes_ = replaced_bytes_ = last_leaf_bytes_ = cleared_bytes_ = 0;
   }
   bool is_open() const { return is_open_; }
-  // The keyspace was cleared, and has kept its old tables. All further keys are new ones.
+  // Called when the keyspace is cleared. It keeps its old tables for the undo, and all later keys
+  // are new, so no further key needs saving.
   void stop_saving_keys(std::uint64_t cleared_bytes) {
     if (std::exchange(saves_keys_, false)) cleared_bytes_ = cleared_bytes;
   }
@@ -68,7 +71,7 @@ class KeyJournal {
   std::uint64_t held_bytes() const {
     return cleared_bytes_ + std::min(saved_bytes_, replaced_bytes_);
   }
-  // Whether the step has changed this entry before.
+  // Whether the entry has changed since open().
   bool has_changed(const Entry& entry) const {
     return is_open_ && entry.revision() > saved_.counters.revision;
   }
@@ -80,19 +83,22 @@ class KeyJournal {
   void before_change(const EntryHandle& entry) {
     if (saves_keys_) note_change(entry);
   }
-  // Whether the next change may give its inverse. The limit bounds the memory of a long script.
+  // Whether the next change may be recorded as an Inverse. kInversesMax bounds the memory of a long
+  // script.
   bool takes_inverse() const { return saves_keys_ && inverses_.size() < kInversesMax; }
-  // Replaces before_change(). REQUIRES: takes_inverse(); the entry gets a new revision.
+  // Records `inverse` instead of copying the entry.
+  // REQUIRES: takes_inverse(), and the change gives the entry a new revision.
   void before_change(const EntryHandle& entry, Inverse inverse);
-  // Follows before_change() if the whole value is replaced.
+  // Must be called after before_change() if the whole value is replaced.
   void before_replace(const Entry& entry) {
     if (saves_keys_) replaced_bytes_ += weight_of(entry);
   }
-  // A change has copied so many bytes besides one leaf.
+  // Accounts for bytes that a change has copied beyond the one tree leaf that before_change()
+  // counts.
   void note_copied(std::uint64_t bytes) {
     if (saves_keys_) replaced_bytes_ += bytes;
   }
-  // Follows before_change() if that change has copied no leaf.
+  // Takes back the tree leaf that before_change() has counted, if the change did not copy one.
   void note_no_leaf_copied() {
     if (saves_keys_) replaced_bytes_ -= std::exchange(last_leaf_bytes_, 0);
   }
@@ -101,19 +107,20 @@ class KeyJournal {
     if (saves_keys_ && has_changed(*entry)) forget_if_new(entry->key());
     before_replace(*entry);
   }
-  // `revision` is that of the slot's last removal so far.
+  // `revision` is the slot's KeyRevisions::last_removal(), which is about to be overwritten.
   void before_removal(std::uint16_t slot, std::uint64_t revision) {
     if (is_open_ && revision <= saved_.counters.revision)
       saved_.removals.push_back({slot, revision});
   }
-  // A string is about to be extended, or changed in these bytes. Returns whether the bytes that it
-  // shares with the journal may be changed in place. REQUIRES: before_change() was called.
+  // Called before a string is extended, or overwritten in this range. Returns whether the buffer
+  // that it shares with the journal may be changed in place. REQUIRES: before_change() was called.
   Sharing before_patch(const Entry& entry, std::size_t offset, std::size_t length) {
     return saves_keys_ ? save_patch(entry, offset, length) : Sharing::kWithNobody;
   }
 
-  // Takes the elements that the step removes in bulk. The saved entries still own all that are
-  // older than the step. So the others are destroyed soon, and a long step can't pile them up.
+  // Receives the elements that the request removes in bulk. Each call frees the previous garbage,
+  // so a long request can't pile it up. Elements that an undo needs are kept alive by the saved
+  // entries.
   collection::Garbage& garbage();
 
   // Applies the inverses, so that saved_entries() has all changed keys. An undo begins with this.
@@ -121,7 +128,7 @@ class KeyJournal {
   const Entries& saved_entries() const { return saved_.entries; }
   // Closes the journal. Saved entries that take long to destroy go to `garbage`.
   void commit(collection::Garbage& garbage);
-  // Closes the journal, and gives the saved entries their old bytes.
+  // Closes the journal, and restores the patched bytes of the saved strings.
   // REQUIRES: no entry in any keyspace shares bytes that were patched.
   [[nodiscard]] Saved undo_patches();
 
@@ -130,7 +137,7 @@ class KeyJournal {
 
   struct InvertibleChange {
     std::string key;
-    std::uint64_t revision;  // of the entry before the change
+    std::uint64_t revision;  // the entry's revision before the change
     Inverse inverse;
   };
 
@@ -147,9 +154,9 @@ class KeyJournal {
   Saved saved_;
   std::vector<InvertibleChange> inverses_;  // in the order of the changes
   std::size_t patch_bytes_ = 0;
-  std::uint64_t saved_bytes_ = 0;      // the weight of the saved entries
-  std::uint64_t replaced_bytes_ = 0;   // at most so much of it is not shared with the keyspace
-  std::uint64_t last_leaf_bytes_ = 0;  // the part of it that before_change() has added last
+  std::uint64_t saved_bytes_ = 0;      // sum of weight_of() over the saved entries
+  std::uint64_t replaced_bytes_ = 0;   // upper bound on saved bytes not shared with the keyspace
+  std::uint64_t last_leaf_bytes_ = 0;  // the last before_change()'s share of replaced_bytes_
   std::uint64_t cleared_bytes_ = 0;
   collection::Garbage garbage_;
 };

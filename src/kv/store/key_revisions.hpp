@@ -13,13 +13,14 @@ namespace holdfast::kv {
 // The revisions that a snapshot of a keyspace contains besides the keys.
 struct Revisions {
   std::uint64_t last = 0;         // every change has a higher revision than all before it
-  std::uint64_t all_changed = 0;  // of the last change of all keys; zero if there was none
-  // This has the revision of each slot's last removal. It is empty if no key was ever removed.
+  std::uint64_t all_changed = 0;  // revision of the last change to all keys at once, or zero
+  // For each slot, the revision of its last key removal. Empty if no key was ever removed.
   std::vector<std::uint64_t> removals = {};
   RemovedKeys removed_keys = {};  // is replicated only with feature::kWatchOfMissingKeys
 };
 
-// Numbers the changes of one keyspace, and remembers those that leave no entry behind.
+// Assigns revisions to the changes of one keyspace. Also stores the revisions of changes that leave
+// no entry behind, such as removals.
 class KeyRevisions {
  public:
   const Revisions& get() const { return revisions_; }
@@ -45,7 +46,7 @@ class KeyRevisions {
     removals_sum_ += digest(revision) - digest(revisions_.removals[slot]);
     revisions_.removals[slot] = revision;
   }
-  // Gives all replicas the same RemovedKeys, whichever snapshots they have started from.
+  // Resets RemovedKeys, so that it is equal on all replicas, whichever snapshots they started from.
   void forget_removed_keys() {
     removed_keys() = {};
     removed_keys().add_unnamed(revisions_.last);
@@ -58,7 +59,7 @@ class KeyRevisions {
     }
   }
   // Combines the revisions with the digest of the keys. Removals are included, because they decide
-  // whether a transaction is executed.
+  // whether WATCH aborts a transaction.
   std::uint64_t digest_with(std::uint64_t keys) const {
     const auto changes = checksum({}, checksum({}, revisions_.last) + revisions_.all_changed);
     return checksum({}, checksum({}, keys + changes) + removals_sum_);

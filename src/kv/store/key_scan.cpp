@@ -44,8 +44,9 @@ void add_first(const SlotTable& entries, std::uint64_t position, std::size_t cou
   }
 }
 
-// Counts the work of add_first() between two hash positions; without `end`, up to the last one. It
-// reads whole parts, whose borders differ between replicas, so half of a full part stands for them.
+// Counts the work of add_first() from hash position `begin` to `end`, or to the end of the slot.
+// add_first() reads whole parts of the SlotTable, whose boundaries differ between replicas. To stay
+// deterministic, this charges a fixed half of a full part (kInPart) for that overhead.
 void count_search_in_slot(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t begin,
                           std::optional<std::uint64_t> end) {
   constexpr std::uint64_t kInPart = 400, kPositions = std::uint64_t{1} << kHashPositionBits;

@@ -36,8 +36,8 @@ ScanStep add_keys(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t po
 std::vector<PositionedKey> keys_from(const Keyspace& keyspace, std::uint16_t slot,
                                      std::uint64_t position, std::size_t count);
 
-// Returns null if that key has expired or the slot has fewer keys. The order of the keys is
-// unspecified.
+// Returns the slot's `nth` key in an unspecified order, or null if that key has expired or the slot
+// has too few keys.
 const Entry* nth_of_slot(const Keyspace& keyspace, std::uint16_t slot, std::size_t nth);
 
 // Calls visit(entry) for every key of the slot that has not expired, in an unspecified order.

@@ -21,7 +21,7 @@ std::uint64_t exact_version_of(const Keyspace& keyspace, std::string_view key) {
   return keyspace.find(key) == nullptr ? keyspace.revision() * 2 + 1 : version_of(keyspace, key);
 }
 
-// If a missing key was created since, it got a revision above `watched_at`.
+// If the key was missing at WATCH and was created afterwards, it got a revision above `watched_at`.
 bool may_have_changed(const Keyspace& keyspace, std::string_view key, std::uint64_t version,
                       std::uint64_t& work) {
   const std::uint64_t present = version_of(keyspace, key);

@@ -12,13 +12,13 @@ namespace holdfast::kv {
 // key of its slot is deleted.
 std::uint64_t version_of(const Keyspace& keyspace, std::string_view key);
 
-// With feature::kWatchOfMissingKeys, WATCH takes this version instead. For a missing key, it
-// tells the present revision.
+// WATCH uses this instead of version_of() from feature::kWatchOfMissingKeys on. For a missing key,
+// the version encodes the keyspace's current revision.
 std::uint64_t exact_version_of(const Keyspace& keyspace, std::string_view key);
 
-// Whether a key may have changed since it had a version of either kind. If it has been missing
-// all the time, this is true only after Keyspace::change_all() or beyond the limits of RemovedKeys.
-// Adds to `work`.
+// Whether a key may have changed since version_of() or exact_version_of() returned `version`. For a
+// key that was missing all along, this is true only after Keyspace::change_all(), or if RemovedKeys
+// has overflowed. Adds the cost of the check to `work`.
 bool may_have_changed(const Keyspace& keyspace, std::string_view key, std::uint64_t version,
                       std::uint64_t& work);
 

@@ -26,7 +26,7 @@ std::size_t size_of_slots(const Keyspace& keyspace, const SlotSet& slots) {
   return sum;
 }
 
-// The first pieces of a collection make a valid collection, so a snapshot may begin at any time.
+// A partly received collection is a valid collection, so a snapshot may begin at any time.
 bool stage_key(Keyspace& keyspace, const Pair& pair) {
   if (pair.revision == 0 || pair.revision > Entry::kRevisionMax) return false;
   const bool is_string = pair.type == Type::kString;
@@ -67,7 +67,7 @@ void unstage_key(Keyspace& keyspace, std::string_view key) {
     keyspace.stored().detach(location, keyspace.garbage());
 }
 
-// The order of hash positions is the same on all replicas.
+// Keys are dropped in the order of their hash positions, so all replicas drop the same keys.
 void drop_leftovers(Keyspace& keyspace, std::size_t count) {
   SlotSet left = keyspace.moving().hidden;
   left.remove(keyspace.moving().staged);

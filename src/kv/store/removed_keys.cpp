@@ -18,7 +18,7 @@ void RemovedKeys::add(Key key) {
   maybe_forget();
 }
 
-// Many keys are forgotten at once, so that each is moved only once.
+// Forgets old keys in large batches, so that each remaining key is moved in the vector only once.
 void RemovedKeys::maybe_forget() {
   if (keys_.size() - size_before_step_ < 2 * kKept) return;
   const std::ranges::subrange old(keys_.begin() + static_cast<std::ptrdiff_t>(size_before_step_),

@@ -9,25 +9,25 @@
 
 namespace holdfast::kv {
 
-// The keys that were removed last from one keyspace. With it, a transaction learns that a missing
-// key which it watches was not created and removed again in the meantime.
+// The most recently removed keys of one keyspace. They let EXEC verify that a watched key which is
+// missing was not created and removed again since WATCH.
 //
-// It has at least the last kKept keys, and fewer than twice as many outside a step. About older
-// ones it knows only the highest revision that one of them had.
+// At least the last kKept keys are kept, and between requests fewer than twice as many. For older
+// keys, only their highest revision is remembered.
 class RemovedKeys {
  public:
   static constexpr std::size_t kKept = 4096;
 
   struct Key {
     std::uint64_t hash;
-    std::uint64_t revision;  // of the key's last change before its removal
+    std::uint64_t revision;  // revision of the key's last change before its removal
   };
   static Key key_of(std::string_view name, std::uint64_t revision);
 
   void add(Key key);
-  // Stands for any keys up to this revision, without naming them.
+  // Records that unknown keys with revisions up to `revision` may have been removed.
   void add_unnamed(std::uint64_t revision) { unnamed_revision_ = revision; }
-  // Returns false if it is certain that the key was not removed with a revision above `revision`.
+  // Returns false only if the key was certainly not removed with a revision above `revision`.
   bool may_have(std::string_view name, std::uint64_t revision) const;
   std::size_t size() const { return keys_.size(); }
 
@@ -53,7 +53,7 @@ class RemovedKeys {
 
   std::vector<Key> keys_;  // the oldest first
   std::uint64_t unnamed_revision_ = 0;
-  std::size_t size_before_step_ = 0;  // an undo needs these keys; zero outside a step
+  std::size_t size_before_step_ = 0;  // the size that undo_step() restores; zero outside a step
   std::uint64_t unnamed_before_step_ = 0;
 };
 

@@ -32,14 +32,14 @@ void StoredKeys::drop_tables(std::unique_ptr<KeyTables> cleared) {
   const KeyTables::Totals& totals = cleared->totals();
   const bool has_snapshot = snapshot_ != nullptr && snapshot_->needs_tables();
   if (has_snapshot) snapshot_->take_tables(std::exchange(cleared->slots(), {}), totals.bytes);
-  // A few keys are destroyed now. One log entry can contain thousands of FLUSHALLs, and tables in
-  // dropped_ take memory until the whole entry is applied.
+  // Tables with few keys are destroyed right away. One log entry can contain thousands of
+  // FLUSHALLs, and tables in dropped_ take memory until the whole entry is applied.
   const bool has_little = totals.size < kSlotCount && totals.bytes < kSlotCount * sizeof(Slot);
   if (has_snapshot || !has_little) dropped_.push_back({.keys = std::move(cleared)});
 }
 
 void StoredKeys::empty_cache_index() {
-  constexpr std::size_t kFewKeys = 10'000;  // these are destroyed at once
+  constexpr std::size_t kFewKeys = 10'000;  // an index up to this size is destroyed on this thread
   auto all = cached_.take_members();
   if (std::ranges::any_of(all, [](const auto& members) { return members.size() > kFewKeys; })) {
     dropped_.push_back({.cached = std::move(all)});
@@ -66,8 +66,9 @@ std::vector<DroppedKeys> StoredKeys::take_dropped() {
   return std::exchange(dropped_, {});
 }
 
-// The numbers of snapshots wrap around. Every complete snapshot leaves its number in all entries.
-// So an entry can have the next number only if 65,535 snapshots in a row were abandoned.
+// Snapshot numbers are 16 bits and wrap around. Every complete snapshot stamps its number on all
+// entries, so the next number can be in use only if 65,535 snapshots in a row were abandoned. In
+// that case all entries are stamped again first.
 void StoredKeys::begin_snapshot(std::uint32_t database) {
   end_snapshot();
   if (static_cast<std::uint16_t>(snapshots_begun_ + 1) == last_complete_snapshot_) {

@@ -14,11 +14,12 @@
 
 namespace holdfast::kv {
 
-// The place at which StoredKeys::compact() goes on.
+// The position at which StoredKeys::compact() resumes.
 struct CompactionCursor {
   std::size_t slot = 0;
-  std::uint64_t position = 0;                                     // in the slot
-  std::vector<std::pair<std::string, std::uint64_t>> unfinished;  // collections, with positions
+  std::uint64_t position = 0;  // hash position within the slot
+  // The keys of partly compacted collections, each with the position at which to resume.
+  std::vector<std::pair<std::string, std::uint64_t>> unfinished;
   Deadlines::Cursor deadlines;
   Deadlines::Cursor field_deadlines;
   std::size_t cache = 0;
@@ -33,9 +34,10 @@ struct DroppedKeys {
   std::vector<CacheIndex::Members> cached = {};
 };
 
-// The entries of a Keyspace, and all that this node must keep in step with them: a snapshot in
-// progress, the index of the caches, and the keys that search indexes must read again. Every entry
-// comes, changes and goes through this class. It knows no time, revision, event or undo.
+// The entries of a Keyspace, and the node-local structures that must stay in sync with them: a
+// snapshot in progress, the index of the caches, and the keys that search indexes must read again.
+// Every insertion, change and removal goes through this class. It does not deal with time,
+// revisions, events or undo.
 class StoredKeys {
  public:
   using Location = KeyTables::Location;
@@ -62,37 +64,39 @@ class StoredKeys {
     }
     return has_changed;
   }
-  // Replaces all keys. Keys that a snapshot may need must be put back, or go to drop_tables().
+  // Replaces all keys and returns the old tables. If a snapshot may need those, the caller must put
+  // them back or pass them to drop_tables().
   KeyTables exchange_tables(KeyTables tables);
   void drop_tables(std::unique_ptr<KeyTables> cleared);
 
   DirtyKeys& dirty_keys() const { return dirty_; }
-  // The keys belong to these caches from now on, as far as those are in this database. The caches
-  // must stay where they are until the next call.
+  // From now on, indexes the keys under those `caches` that cover `database`. The Cache objects
+  // must stay at their addresses until the next call.
   void follow_caches(std::span<Cache> caches, const Feeds* feeds, std::uint32_t database);
   const CacheIndex& cache_index() const { return cached_; }
   CacheIndex& cache_index() { return cached_; }
 
-  // Also takes the copies of readers. During a step, use Keyspace::garbage() instead.
+  // Collects memory to be freed later, including readers' copies of values. During an undoable
+  // request, use Keyspace::garbage() instead.
   collection::Garbage& garbage() const { return garbage_; }
   std::vector<DroppedKeys> take_dropped();
   void keep_dropped(std::vector<DroppedKeys> dropped) { dropped_ = std::move(dropped); }
 
-  // All further functions REQUIRE that no step of the keyspace is in progress.
+  // The functions below must not be called during an undoable request (Keyspace::begin_step()).
 
   // Begins a snapshot of the current keys, and abandons an earlier one that is not finished.
-  // `database` is the number that the keyspace has now; another one may have it later.
+  // `database` is the keyspace's current number, which SWAPDB may change later.
   void begin_snapshot(std::uint32_t database = 0);
   void end_snapshot();
-  const KeyspaceSnapshot* snapshot() const { return snapshot_.get(); }  // null: there is none
-  // Appends the next pairs of the snapshot to a chunk, about `bytes`. Appends nothing and returns
-  // false if the snapshot is complete. REQUIRES: there is one.
+  const KeyspaceSnapshot* snapshot() const { return snapshot_.get(); }  // null if there is none
+  // Appends about `bytes` of the snapshot's next key-value pairs to `chunk`. Appends nothing and
+  // returns false if the snapshot is complete. REQUIRES: a snapshot is in progress.
   bool put_snapshot(std::size_t bytes, std::string& chunk);
   // Adds an entry of a snapshot that is being loaded. Returns false if the key is there already.
   bool restore(std::uint16_t slot, EntryHandle entry);
 
-  // Moves memory until `compaction` is spent; see node::Defragmenter. Returns true when all keys
-  // are done. REQUIRES: no snapshot is in progress.
+  // Defragments until the budget of `compaction` is spent; see node::Defragmenter. Returns true
+  // when all keys are done. REQUIRES: no snapshot is in progress.
   bool compact(CompactionCursor& cursor, collection::Compaction& compaction);
   // Frees the memory of erased members of sorted sets. It visits about `count` members, and
   // changes nothing that a command can see.
@@ -106,7 +110,7 @@ class StoredKeys {
   void move_entry(const EntryHandle& entry);
 
   std::uint16_t snapshots_begun_ = 0;           // no entry has a later `done_snapshot`
-  std::uint16_t last_complete_snapshot_ = 0;    // no entry has an earlier one
+  std::uint16_t last_complete_snapshot_ = 0;    // no entry has an earlier `done_snapshot`
   std::unique_ptr<KeyspaceSnapshot> snapshot_;  // null: no snapshot is in progress
   KeyTables tables_;
   CacheIndex cached_;

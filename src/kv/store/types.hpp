@@ -9,8 +9,8 @@
 
 #include "kv/core/rules.hpp"
 
-// A type of values has a number, a row here, and a class in Content. Code that differs for each
-// type has one overload for each class, so the compiler names every place that a new type needs.
+// Each value type has a Type, a row in kTypeRows, and a class in Content. Type-specific code has
+// one overload per class, so the compiler reports every place that a new type must extend.
 
 namespace holdfast::kv {
 
@@ -20,21 +20,22 @@ enum class Type : std::uint8_t { kString, kList, kSet, kSortedSet, kHash, kStrea
 enum class Makeup : std::uint8_t {
   kBytes,
   kElements,        // the key is deleted with its last element
-  kElementsOrNone,  // the key stays without elements
-  kStructure,       // its size is its weight, whatever count_in() says
+  kElementsOrNone,  // the key continues to exist when empty
+  kStructure,       // the size is measured by weight_of(), not by count_in()
 };
-// Repeated changes at the ends meet leaves that an undo has copied already.
+// Where commands change a value. Repeated changes at the ends hit tree leaves that were already
+// copied for the undo, so KeyJournal counts only the first change.
 enum class Edits : bool { kAtEnds, kAnywhere };
 
-// All numbers are part of the rules for log entries.
+// These numbers affect the result of log entries, so changing one needs a new feature in rules.hpp.
 struct TypeRow {
   Type type;
   std::string_view name;  // as TYPE replies
   Makeup makeup;
   Edits edits;
-  std::uint64_t overhead_bytes;  // a generous estimate for a small key, besides its weight
-  std::uint64_t leaf_bytes;      // a change copies so much while the value is shared
-  const Feature& feature;        // as a reference, it makes a row with too few columns an error
+  std::uint64_t overhead_bytes;  // a generous estimate for a small key, on top of weight_of()
+  std::uint64_t leaf_bytes;      // bytes that one change copies while the value is shared
+  const Feature& feature;        // a reference, so that a row with too few columns won't compile
 };
 
 // clang-format off
@@ -71,7 +72,7 @@ constexpr bool may_be_empty(Type type) {
 constexpr bool is_structure(Type type) {
   return row_of(type).makeup == Makeup::kStructure;
 }
-// Whether a state with these rules can have values of the type with this number.
+// Whether `number` is a Type that exists in this version of the rules.
 constexpr bool rules_have_type(std::uint64_t rules, std::uint8_t number) {
   return number < kTypeCount && has(rules, kTypeRows[number].feature);
 }

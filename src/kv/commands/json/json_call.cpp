@@ -121,7 +121,8 @@ Reply JsonCall::too_costly(std::string_view excess, std::string_view advice) con
   return Reply::error(resp::ErrorCode::kPathTooCostly, {detail});
 }
 
-// A search that the limit has ended may look like another error, so the limit comes first.
+// A path search cut short by the work limit can cause a misleading error, so is_ok() records the
+// limit's error first.
 void JsonCall::fail(Reply error) {
   if (is_ok()) error_ = std::move(error);
 }
@@ -154,8 +155,8 @@ std::optional<JsonWrite::Version> JsonWrite::whole(const json::Compact& text,
   return Version{json::Document::of(text.text), 1, old == nullptr ? 0 : old->size()};
 }
 
-// After a large change, the old version is treated as a replaced value: it is freed in steps, and
-// counts for the memory of an undo.
+// After a large change, the old version is treated as a replaced value: it is freed incrementally,
+// and counts toward the memory held for an undo.
 void JsonWrite::store(std::string_view key, Version version, std::string_view event) {
   constexpr std::uint64_t kLargeChangeBytes = 16 << 10;
   Keyspace& keyspace = execution_.keyspace();

@@ -24,7 +24,7 @@ class JsonCall {
  public:
   using Visit = absl::FunctionRef<void(const json::Value&)>;
 
-  // Only a write has a `work_max`.
+  // Only write commands pass a `work_max`.
   JsonCall(const Keyspace& keyspace, std::uint32_t rules, Args args,
            std::uint64_t work_max = UINT64_MAX);
 
@@ -33,18 +33,19 @@ class JsonCall {
   void allow_work_on(const json::Document& document);
   json::Path path(std::string_view text);
   json::Compact value(std::string_view text);
-  // The arguments at these positions may be missing.
+  // These two functions read the optional argument at index `at`, and use a default if it is
+  // absent.
   json::Path path_at(std::size_t at) { return path(at < args_.size() ? args_[at] : "."); }
   std::int64_t integer_at(std::size_t at, std::int64_t otherwise = 0);
   void allow_words(std::size_t most);
 
   void for_each_match(const json::Document& document, const json::Path& path, Visit visit);
-  // The same for a write whose reply has no item for each match.
+  // Like for_each_match(), for a write whose reply does not have an item per match.
   void for_each_target(const json::Document& document, const json::Path& path, Visit visit);
   std::optional<json::Value> first_match(const json::Document& document, const json::Path& path);
   // Accounts for memory that the command needs until it ends. Returns is_ok().
   bool hold(std::uint64_t bytes);
-  // Appends the text of a value, unless the memory for it is lacking.
+  // Appends the text of a value, unless hold() refuses the memory for it.
   void append_text(const json::Value& value, std::string& out);
 
   json::Rules rules() const { return json_rules(rules_); }
@@ -53,7 +54,8 @@ class JsonCall {
   void fail(Reply error);
   Reply finish(Reply reply = {}) { return is_ok() ? std::move(reply) : std::move(*error_); }
 
-  // Redis's errors name the last path either as it was given, or as a JSONPath.
+  // Depending on the command, Redis's errors quote a path as given, or converted to a JSONPath
+  // ("$").
   enum class Spelling : bool { kGiven, kDollar };
   Reply missing_path(Spelling spelling, std::string_view other_cause = {}) const;
 
@@ -72,7 +74,8 @@ class JsonCall {
   std::optional<Reply> error_;
 };
 
-// The same for a write. It builds new versions of documents, and stores them only at its end.
+// A JsonCall for a write command. It builds new versions of documents, and stores them only at the
+// end of the command.
 class JsonWrite : public JsonCall {
  public:
   using Version = json::Edits::Result;
@@ -88,9 +91,9 @@ class JsonWrite : public JsonCall {
   // These two return nullopt after an error, or if nothing has changed.
   std::optional<Version> apply(json::Edits& changes, const json::Document& document);
   std::optional<Version> whole(const json::Compact& text, const json::Document* old);
-  // The key keeps its expiry. The caller must not ask for errors afterwards.
+  // The key keeps its expiry. The change is final, so the caller must check for errors beforehand.
   void store(std::string_view key, Version version, std::string_view event);
-  // Ends a command that has one key.
+  // Ends a single-key command: stores `version` and returns `reply`, or returns the first error.
   Reply commit(std::string_view key, std::optional<Version> version, std::string_view event,
                Reply reply);
 
@@ -101,8 +104,7 @@ class JsonWrite : public JsonCall {
 // The memory for one match, or for one item of a reply.
 inline constexpr std::uint64_t kJsonItemBytes = 64;
 
-// Returns the index in an array of this size that is closest to the wanted one, which counts from
-// the end if it is negative.
+// Clamps `index` to an array of `size` elements. A negative index counts from the end.
 std::uint32_t nearest_element(std::int64_t index, std::int64_t size);
 
 std::string_view json_type_name(json::Kind kind);

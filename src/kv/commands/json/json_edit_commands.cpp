@@ -1,5 +1,6 @@
-// The JSON commands that change values of one kind. A JSONPath gives an array with an item for each
-// match, which is null for another kind. A legacy path gives the item for its last fitting match.
+// The JSON commands that change values of one JSON type, such as arrays. For a JSONPath, the reply
+// has an item per match, which is null for a match of the wrong type. For a legacy path, the reply
+// is the item of the last match that has the right type.
 
 #include <absl/numeric/int128.h>
 
@@ -13,7 +14,7 @@ namespace {
 
 using json::Number;
 using Spelling = JsonCall::Spelling;
-using Item = std::optional<Reply>;  // nullopt for a match of another kind
+using Item = std::optional<Reply>;  // nullopt for a match of the wrong JSON type
 
 constexpr std::string_view kNoArray = "not an array";
 
@@ -30,7 +31,8 @@ class PathEdit : public JsonWrite {
 
   bool is_legacy() const { return path_.is_legacy(); }
 
-  // `cause` and `spelling` are for the error of a legacy path without a fitting match.
+  // `cause` and `spelling` make the error for a legacy path that matches no value of the right
+  // type.
   Reply run(std::string_view cause, Change change, Spelling spelling = Spelling::kDollar) {
     if (document_ == nullptr) return finish(no_json_key());
     json::Edits changes = edits();
@@ -92,7 +94,7 @@ std::expected<Number, const char*> calculate(Operation operation, const Number& 
   return std::unexpected("ERR numeric overflow");
 }
 
-// RESP2 has the results as JSON, and RESP3 as an array of numbers.
+// The reply is JSON text in RESP2, and an array of numbers in RESP3.
 Reply change_numbers(Execution& execution, Args args, Operation operation, std::string_view event) {
   PathEdit edit(execution, args, args[2], event);
   const std::optional<Number> operand = json::read_number(edit.value(args[3]).text);

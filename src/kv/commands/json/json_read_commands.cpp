@@ -25,7 +25,8 @@ struct PathRead : JsonCall {
     allow_words(words_max);
   }
 
-  // `if_missing` chooses the error for a legacy path without a match; nullopt stands for null.
+  // `if_missing` chooses the error for a legacy path without a match. With nullopt, the reply is
+  // null.
   Reply answer(std::optional<Spelling> if_missing,
                absl::FunctionRef<Reply(const json::Value&)> reply_for) {
     if (wanted.is_legacy()) {
@@ -41,7 +42,7 @@ struct PathRead : JsonCall {
   Reply without_key(Reply error = no_json_key()) {
     return finish(wanted.is_legacy() ? Reply::null() : std::move(error));
   }
-  // These two are for a match of another kind.
+  // expected() and unfit() make the reply for a match of the wrong JSON type.
   Reply expected(std::string_view kind, const json::Value& match) const {
     return wanted.is_legacy() ? wrong_json_type(kind, match) : Reply::null();
   }
@@ -95,7 +96,8 @@ std::expected<GetOptions, Reply> read_get_options(Args args) {
   return in.result(std::move(options));
 }
 
-// The result is an object with a member for each path. One JSONPath makes all members arrays.
+// The result is an object with a member for each path. If any path is a JSONPath and not a legacy
+// path, every member is an array of matches.
 std::string text_of_paths(JsonCall& call, const Document& document, Args paths) {
   const bool only_first = std::ranges::all_of(
       paths, [&](std::string_view text) { return call.path(text).is_legacy(); });
@@ -149,7 +151,7 @@ Reply mget(const Keyspace& keyspace, std::uint32_t rules, Args args) {
 Reply type(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   PathRead read(keyspace, rules, args);
   const auto name_for = [&](const json::Value& match) {
-    read.hold(kJsonItemBytes);  // for the second shape
+    read.hold(kJsonItemBytes);  // the reply is built twice, for RESP2 and RESP3
     return Reply::bulk_of(json_type_name(match.kind()));
   };
   Reply reply = read.document == nullptr ? read.finish() : read.answer(std::nullopt, name_for);
@@ -216,7 +218,7 @@ Reply array_index(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   });
 }
 
-// The array of matches and a transaction each add a level.
+// Two nesting levels are reserved, for the array of matches and for the reply of EXEC.
 constexpr int kRespLevelsMax = kReplyDepthMax - 2;
 
 Reply to_resp(JsonCall& call, const json::Value& value, int level) {
@@ -254,7 +256,7 @@ Reply debug_memory(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   });
 }
 
-// Estimates. They decide whether a read runs beside other commands; JsonCall limits the real work.
+// Work estimates. They decide whether a read runs on another thread. JsonCall limits the real work.
 
 constexpr std::uint64_t kVisitedByteWork = 8;
 
@@ -276,7 +278,8 @@ std::uint64_t work_of_read(const EstimatedCall& call) {
   return work_of_path(call, call.args.size() > 2 ? call.args[2] : ".", kMatchedByteWork);
 }
 
-// Several words or keys count like copies of the whole documents, which keeps the estimate cheap.
+// For a command with several arguments or keys, this simply charges for copying each whole
+// document, which is cheap to compute.
 std::uint64_t work_of_documents(const EstimatedCall& call) {
   std::uint64_t bytes = 0;
   for_each_key(call.row.keys, call.args, [&](std::size_t at) {
@@ -290,13 +293,14 @@ std::uint64_t work_of_get(const EstimatedCall& call) {
   return call.args.size() <= 3 ? work_of_read<1>(call) : work_of_documents(call);
 }
 
-// In a transaction or script, a read pays only for what it visits.
+// In a transaction or script, the estimate is zero, so a read is charged only for what it visits.
 constexpr Work estimated(std::uint64_t (*on_data)(const EstimatedCall&)) {
   return {.on_data = on_data,
           .as_part = [](const EstimatedCall&, std::uint64_t) { return std::uint64_t{0}; }};
 }
 
-// JSON.TYPE has no estimate, because a long read is encoded before its shape could be chosen.
+// JSON.TYPE has no work estimate, so it never runs on another thread, where its reply would be
+// encoded before the RESP2 or RESP3 form is chosen.
 // clang-format off
 constexpr Command kCommands[] = {
     {.name = "json.arrindex", .arity = -4, .keys = one_key(Use::kRead),

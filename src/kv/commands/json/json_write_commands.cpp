@@ -81,7 +81,8 @@ Reply merge(Execution& execution, Args args) {
   return set_or_merge(execution, args, Mode::kMerge, "json.merge");
 }
 
-// A later triple sees the earlier ones. Nothing is stored unless all are valid.
+// Each (key, path, value) triple sees the effects of earlier ones. Nothing is stored unless all are
+// valid.
 Reply mset(Execution& execution, Args args) {
   if (args.size() % 3 != 1) return wrong_arity("json.mset");
   JsonWrite call(execution, args);
@@ -92,7 +93,7 @@ Reply mset(Execution& execution, Args args) {
         earlier != versions.end() ? &earlier->second.document : call.find(args[at]);
     auto version = with_value(call, old, args.subspan(at + 1), Mode::kAlways);
     if (!version) continue;
-    // Wildcards can make the documents grow by far more than the size of the command.
+    // Limit the extra growth, because wildcards can add far more bytes than the command has.
     const std::uint64_t given = (old == nullptr ? 0 : old->weight()) + args[at + 2].size();
     call.hold(std::max(version->document.weight(), given) - given);
     Version& latest = versions[args[at]];
@@ -155,7 +156,7 @@ Reply clear(Execution& execution, Args args) {
   return call.commit(args[1], std::move(version), "json.clear", size_reply(count));
 }
 
-// Filters can tell what a document contains, so all these commands need the right to read it.
+// JSONPath filters can reveal a document's contents, so these commands also need read permission.
 // clang-format off
 constexpr Command kCommands[] = {
     {.name = "json.clear", .arity = -2, .flags = kFrees, .keys = one_key(Use::kReadUpdate),

@@ -23,13 +23,13 @@ constexpr std::uint64_t kNodeEntries = 100;
 constexpr std::uint64_t kNodeBytes = 4096;
 constexpr std::uint64_t kDefaultLimit = 100 * kNodeEntries;
 
-// Returns how many of the `count` oldest entries fill whole nodes.
+// Returns how many of the `count` oldest entries would fill whole nodes in Redis.
 //
-// Clients and their tests expect that "~" leaves as many entries as in Redis. It would not be
-// slower to remove exactly the surplus. A node of Redis begins at every hundredth entry that is
-// added to a stream. If an earlier command has cut the first node, the rest of it can be removed.
-// Large entries end a node earlier. Only the entries decide this, and not the leaves in which they
-// are stored, because a replica that has loaded a snapshot has other leaves.
+// Exact trimming would be no slower here, but clients and their tests expect "~" to leave as many
+// entries as in Redis. Redis starts a node at every hundredth entry added, or earlier if the
+// entries are large. The rest of a partly trimmed first node counts as a whole node. The result
+// must not depend on our own tree leaves, because they differ on a replica that has loaded a
+// snapshot.
 std::uint64_t in_whole_nodes(const Stream& stream, std::uint64_t count, std::uint32_t rules) {
   if (count == stream.count()) return count;
   const std::uint64_t removed = stream.entries_added - stream.count();
@@ -164,7 +164,7 @@ std::uint64_t Trimming::count(const Stream& stream) const {
   if (!is_approximate_) return surplus;
   const std::uint64_t limit = limit_.value_or(kDefaultLimit);
   const std::uint64_t allowed = limit == 0 ? stream.count() : std::min(stream.count(), limit);
-  // With DELREF and ACKED, Redis looks at single entries, and only the limit counts in nodes.
+  // With DELREF and ACKED, Redis trims single entries, and rounds only LIMIT to whole nodes.
   if (pending_.value_or(Pending::kKeep) != Pending::kKeep) {
     return std::min(surplus, in_whole_nodes(stream, allowed, rules_));
   }
@@ -193,11 +193,11 @@ std::uint64_t Trimming::trim(Stream& stream, Garbage& garbage) const {
 
 std::uint64_t Trimming::count_lookups(const Stream& stream) const {
   if (pending_.value_or(Pending::kKeep) == Pending::kKeep || stream.count() == 0) return 0;
-  // XADD adds an entry before it trims.
+  // Add one, because XADD appends an entry before it trims.
   const std::uint64_t surplus = std::min(count(stream) + 1, stream.count());
   const std::uint64_t pending = count_pending_among(stream, surplus);
   if (pending_ == Pending::kDelete || pending == 0) return stream.groups.size() + pending;
-  // ACKED passes over entries, which is much faster than to look them up.
+  // ACKED iterates over entries in order, which is much faster than looking each one up.
   constexpr std::uint64_t kVisitsInLookup = 8;
   return stream.groups.size() + std::min(pending, surplus) +
          (surplus + count_pending_among(stream, stream.count())) / kVisitsInLookup;

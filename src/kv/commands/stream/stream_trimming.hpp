@@ -23,7 +23,7 @@ std::optional<Pending> parse_pending(std::string_view word);
 // and XTRIM.
 class Trimming {
  public:
-  explicit Trimming(std::uint32_t rules) : rules_(rules) {}  // those in force; see kRules
+  explicit Trimming(std::uint32_t rules) : rules_(rules) {}  // the version in force; see rules.hpp
 
   // Returns false if the next word is not an option of trimming. REQUIRES: there is a word.
   bool read_option(OptionReader& in);
@@ -39,9 +39,9 @@ class Trimming {
   enum class By : std::uint8_t { kNothing, kLength, kId };
 
   void read_threshold(OptionReader& in, By by);
-  // The number of entries to remove if no group needs any of them.
+  // The number of entries to remove, ignoring whether they are pending in a consumer group.
   std::uint64_t count(const collection::Stream& stream) const;
-  // The number of the oldest entries among which ACKED may choose.
+  // How many of the oldest entries ACKED may consider. They were all delivered to every group.
   std::uint64_t count_candidates(const collection::Stream& stream) const;
 
   std::uint32_t rules_;
