@@ -6,12 +6,12 @@
 
 namespace holdfast::node {
 
-// Gives memory back after churn. When the heap's pages have much unused room, it walks through the
-// data in short steps, and moves what lies in sparse pages; see collection::Compaction. It takes at
-// most a quarter of the node's time.
+// Reduces heap fragmentation. When the heap's pages have much unused space, it walks through the
+// data in short steps and moves allocations out of sparse pages; see collection::Compaction. This
+// takes at most a quarter of the node's time.
 //
-// It also sweeps sorted sets after large removals. Writes may be refused until that is done, so
-// this comes first, may take half of the time, and can't be turned off.
+// It also frees the members left by large removals from sorted sets (the sweep). Writes may be
+// refused until then, so the sweep has priority, may take half the time, and can't be turned off.
 class Defragmenter {
  public:
   explicit Defragmenter(Context& node) : node_(node) {}
@@ -25,12 +25,12 @@ class Defragmenter {
   void sweep();
 
   Context& node_;
-  Instant next_at_;  // of a step, or of a look at the heap
+  Instant next_at_;  // when to take the next step, or to check the heap again
   Instant next_sweep_at_;
   bool is_walking_ = false;
-  std::uint64_t seen_ = 0;  // blocks, in this walk
+  std::uint64_t seen_ = 0;  // blocks visited in this walk
   std::uint64_t moved_ = 0;
-  // The waste that the last walk could not mend. It is left alone for a while.
+  // Wasted bytes that the last walk could not reclaim. They are ignored until lasting_until_.
   std::uint64_t lasting_waste_ = 0;
   Instant lasting_until_;
 };

@@ -25,7 +25,7 @@ namespace {
 constexpr Duration kFactsInterval = std::chrono::milliseconds(500);
 constexpr Duration kLoadInterval = std::chrono::seconds(1);
 
-// The errors that have a label of their own, and the causes that they stand for.
+// The errors that the metrics count separately, each with the label for its cause.
 constexpr std::array<std::pair<resp::ErrorCode, std::string_view>, 10> kRefusalCauses{
     {{resp::ErrorCode::kOutOfMemory, "memory"},
      {resp::ErrorCode::kDiskFull, "disk"},
@@ -94,13 +94,14 @@ void HealthCollector::end_turn(Instant now) {
   scripts_.end_turn(now);
   lease_.end_turn(now);
   if (now < due_) return;
-  // The others learn soon that a node which has just started is ready.
+  // Update more often while catching up, so that peers learn quickly when this node is ready.
   due_ = now + (catch_up_.is_caught_up() ? kFactsInterval : kFactsInterval / 5);
   backups_.exchange();
   if (now - measured_at_ >= kLoadInterval) measure_load(now);
   const health::Host host = node_.environment.host();
   if (host.disk.size_bytes != 0) {
-    // The first and the last segment are only partly used, and removed files free their space late.
+    // The margin includes four log segments, because the first and the last segment are only partly
+    // used, and deleted files free their space late.
     const std::uint64_t space = host.disk.free_bytes + host.folder_bytes;
     const std::uint64_t margin = node_.options.disk_reserve_bytes + 4 * node_.options.segment_bytes;
     node_.replica.set_disk_bytes(space - std::min(margin, space / 2));
@@ -114,7 +115,7 @@ void HealthCollector::end_turn(Instant now) {
   node_.shard_health = health::encode(health::judge_cluster(view_with(std::move(facts))));
 }
 
-// A snapshot is both the dump of Redis and the rewrite of its log.
+// A snapshot is reported both as an RDB save and as an AOF rewrite, because it serves as both.
 void HealthCollector::add_info(std::vector<std::pair<std::string, std::string>>& lines) const {
   lines.emplace_back("rdb_last_save_time", std::to_string(snapshot_unix_ms_ / 1000));
   lines.emplace_back("rdb_saves", std::to_string(events_.snapshots));
@@ -211,7 +212,7 @@ health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status
                          .rules_known = status.rules_known,
                          .has_lease = status.has_lease,
                          .lease_lost_ms = whole_ms(lease_.lost_for(now))};
-  // A follower's commit index ends with its own log, so only the others can tell what it lacks.
+  // A follower's commit index can't exceed its own log, so measure its lag against the peers too.
   Index committed = std::max(status.commit_index, status.applied_index);
   for (const raft::Member& member : status.membership.members) {
     if (!node_.is_up(member.id)) raft.unheard.push_back(member.id);
@@ -258,7 +259,7 @@ health::ObstacleFacts HealthCollector::obstacle_facts(Instant now) {
   if (node_.shard_refusal)
     obstacles.shard_refusal = std::get<kv::Reply::Error>(node_.shard_refusal->value).text;
   if (const kv::ImportState& import = node_.replica.machine().import_state(); import.is_active()) {
-    // The import can't write while the cluster has no majority.
+    // Time without a majority does not count as the import's silence, since it can't write then.
     if (import_step_.first != import.stepped_ms || !catch_up_.is_caught_up())
       import_step_ = {import.stepped_ms, now};
     obstacles.import_source = import.source;
@@ -278,10 +279,10 @@ health::Settings HealthCollector::shared_settings() const {
                           {"tls-cert-file", is_set(!options.tls.certificate.empty())}};
   if (node_.replica.machine().shards().has_several())
     values["shard-listen"] = is_set(options.shard_listen.has_value());
-  // ACL SETUSER may have replaced the password of the settings.
+  // Look at the default user, because ACL SETUSER may have replaced the configured password.
   if (node_.replica.is_current()) {
     const auto user = frontend::find_user(kv::kDefaultUser, settings_, services_);
-    // A node that only keeps the last password of its shard has none of its own.
+    // A password that the node has merely inherited from its shard counts as "not set".
     const bool is_given = !node_.options.password.empty() ||
                           node_.replica.machine().users().find(kv::kDefaultUser) != nullptr;
     values["password"] = is_set(is_given && user && !user->needs_no_password());
@@ -292,7 +293,7 @@ health::Settings HealthCollector::shared_settings() const {
     values[std::string(row.name)] =
         row.secret == config::Secret::kNo ? text : is_set(!text.empty());
   }
-  // `local` holds for the whole cluster, so the nodes can't differ in that.
+  // `read-mode local` is not reported: it applies to the whole cluster, so nodes can't differ.
   values[std::string(kv::kReadModeSetting)] = options.has_leader_lease() ? "lease" : "read-index";
   return values;
 }
@@ -330,8 +331,8 @@ health::PortFacts HealthCollector::port_facts() const {
           .shard = own.shard_address ? own.shard_address->to_string() : ""};
 }
 
-// Between two middle clocks, the one that differs more counts. So if two nodes disagree and nobody
-// can tell which is right, both say so.
+// Returns how far this node's wall clock is ahead of the members' median. Of two middle values, the
+// larger difference is used, so that if two nodes disagree, both report it.
 std::int64_t HealthCollector::clock_ahead_ms(Instant now) const {
   std::vector<std::int64_t> aheads{0};
   for (const raft::Member& member : node_.raft().membership().members) {
@@ -345,7 +346,7 @@ std::int64_t HealthCollector::clock_ahead_ms(Instant now) const {
   return std::abs(static_cast<double>(low)) > std::abs(static_cast<double>(high)) ? low : high;
 }
 
-// Before a cluster begins, the nodes of --cluster stand for its members.
+// Until the cluster is bootstrapped, the nodes in --cluster are shown as its members.
 health::View HealthCollector::view_with(health::Facts own) const {
   const NodeId self = node_.options.id;
   raft::Membership membership = node_.raft().membership();
@@ -385,7 +386,7 @@ health::View HealthCollector::with_other_shards(health::View view) const {
     auto told = health::decode_shard_health(status.health);
     health::ShardHealth shard = told ? std::move(*told) : health::judge_from_outside(row);
     shard.cluster = status.group.cluster;
-    // These addresses are never wildcards, and are also known for nodes that are down.
+    // Prefer the addresses in status.group: they are never wildcards, and include down nodes.
     for (const kv::ShardNode& voter : status.group.nodes) {
       auto node = std::ranges::find(shard.nodes, voter.id, &health::ShardHealth::Node::id);
       if (node == shard.nodes.end()) {

@@ -9,8 +9,8 @@
 
 namespace holdfast::node {
 
-// Collects the facts by which operators see whether this node is well. Twice a second it stores
-// them in Context::facts, from where they go to the other members.
+// Collects this node's health::Facts for operators. Twice a second it stores them in
+// Context::facts, from where they are sent to the other members.
 class HealthCollector {
  public:
   // REQUIRES: the arguments outlive this object.
@@ -20,7 +20,7 @@ class HealthCollector {
 
   void end_turn(Instant now);
   health::View view();
-  // Adds its lines to those of frontend::Process::process_info().
+  // Appends the INFO fields about snapshots, backups and certificates, for process_info().
   void add_info(std::vector<std::pair<std::string, std::string>>& lines) const;
   health::Sample sample(const Clients& clients);
   BackupWatch& backups() { return backups_; }
@@ -47,18 +47,19 @@ class HealthCollector {
   BackupWatch backups_{node_};
   ScriptWatch scripts_{node_};
   LeaseWatch lease_{node_};
-  // The cluster time of the import's last step, and when this node has first seen it.
+  // The cluster time of the import's last progress, and when this node first saw that value.
   std::pair<std::uint64_t, Instant> import_step_;
   bool has_been_current_ = false;  // see replica::Replica::is_current()
   Instant due_;
   Instant measured_at_ = node_.started;
-  health::LoadFacts load_;  // only the rates and times
+  health::LoadFacts load_;  // only the request rates and latencies are filled in
   health::Events events_;
-  // The last values that the events were counted with.
+  // The last seen term, leader and snapshot. Each change is counted in events_.
   Term term_ = node_.raft().term();
-  NodeId leader_;  // stays during an election
+  NodeId leader_;  // keeps the former leader during an election
   Index snapshot_ = node_.raft().snapshot().index;
-  std::uint64_t snapshot_unix_ms_ = node_.unix_ms();  // as in Redis, the start counts as one
+  // The time of the last snapshot. As in Redis, it is initially the time of the node's start.
+  std::uint64_t snapshot_unix_ms_ = node_.unix_ms();
 };
 
 }  // namespace holdfast::node

@@ -20,7 +20,7 @@ class LeaseWatch {
   Context& node_;
   std::optional<Instant> lacks_since_;
   bool has_had_lease_ = false;
-  bool is_reported_ = false;  // the log has a warning about the present gap
+  bool is_reported_ = false;  // a warning was logged for the current period without a lease
 };
 
 }  // namespace holdfast::node

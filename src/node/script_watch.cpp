@@ -13,7 +13,7 @@ namespace {
 
 constexpr Duration kScriptWatchPause = std::chrono::seconds(1);
 
-// The throttle of this node's reads follows the monotonic clock, which also runs without a leader.
+// Scripts that run as reads are throttled by the monotonic clock, which advances without a leader.
 std::uint64_t monotonic_ms(Instant time) {
   return static_cast<std::uint64_t>((time - Instant()) / std::chrono::milliseconds(1));
 }
@@ -25,12 +25,13 @@ ScriptWatch::ScriptWatch(Context& node)
 
 void ScriptWatch::before_requests(Instant now) {
   node_.replica.machine().throttle_of_reads().advance(monotonic_ms(now));
-  // A snapshot replaces the guard by one that has counted nothing.
+  // Loading a snapshot resets the guard's count, so logged_stops_ may have to go down too.
   stops_before_ = guard().full_stops();
   logged_stops_ = std::min(logged_stops_, stops_before_);
 }
 
-// A turn ends after a long run, so its time is that of the run and its undo.
+// An event-loop turn ends after a long script, so the time since `begin` is taken as the time to
+// run the script and roll it back.
 void ScriptWatch::measure_requests(Instant begin) {
   const std::uint64_t stops = guard().full_stops();
   if (stops <= stops_before_) return;
@@ -45,7 +46,8 @@ void ScriptWatch::end_turn(Instant now) {
   log_stops(now);
 }
 
-// A node that got the stop in a snapshot has not executed the run.
+// Returns the run time of the last stopped script. A node that learned of the stop from a snapshot
+// has no measurement, and assumes the work limit.
 std::uint64_t ScriptWatch::estimate_ms() const {
   return took_ms_.value_or(node_.replica.machine().request_limits().work_ms);
 }
@@ -84,7 +86,7 @@ void ScriptWatch::log_stops(Instant now) {
 
 std::vector<health::ScriptFacts> ScriptWatch::facts(const replica::Status& status) const {
   constexpr std::uint64_t kShownMs = 600'000;
-  // The time in the state stands still while nobody writes.
+  // Derive the cluster time from the wall clock, because the state's time advances only on writes.
   const std::uint64_t now_ms = node_.unix_ms() - static_cast<std::uint64_t>(status.wall_ahead_ms);
   const kv::Throttle& of_reads = node_.replica.machine().throttle_of_reads();
   std::vector<health::ScriptFacts> all;

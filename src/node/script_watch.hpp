@@ -5,8 +5,8 @@
 
 namespace holdfast::node {
 
-// Measures how long the runs of scripts take that are stopped for their work, and tells the
-// kv::Throttle, which has no clock. It also tells the operator about these scripts.
+// Measures how long a script ran before it was stopped at its work limit, and passes that time to
+// kv::Throttle, which has no clock. It also reports stopped scripts to the operator.
 //
 // The leader writes its measurement to the log. So a throttle ends at the same cluster time on all
 // nodes, whichever of them leads or restarts meanwhile.
@@ -14,7 +14,7 @@ class ScriptWatch {
  public:
   explicit ScriptWatch(Context& node);
 
-  // The replica executes all requests of a turn between these two calls.
+  // In each event-loop turn, the replica executes all requests between these two calls.
   void before_requests(Instant now);
   void measure_requests(Instant begin);
   void end_turn(Instant now);
@@ -29,7 +29,7 @@ class ScriptWatch {
 
   Context& node_;
   OwnWrites::TopicId topic_;
-  std::optional<std::uint64_t> took_ms_;  // of the last stop that this process has seen
+  std::optional<std::uint64_t> took_ms_;  // the run time of the last script stopped in this process
   // The values of kv::ScriptGuard::full_stops() before the requests, and at the last log line.
   std::uint64_t stops_before_ = 0;
   std::uint64_t logged_stops_ = 0;

@@ -6,14 +6,14 @@ namespace holdfast::node {
 
 namespace {
 
-// Anybody may be able to connect, so a client gets little memory.
+// The sentinel port may be open to anybody, so its clients get tight memory limits.
 constexpr std::size_t kSentinelWordBytesMax = 4 << 10;
 constexpr std::size_t kSentinelCommandBytesMax = 64 << 10;
 constexpr std::int64_t kSentinelClientsBytesMax = 16 << 20;
 
 // ioredis closes a client for good if +switch-master arrives while it asks a sentinel for the
-// master. After the death of a leader, its question waits for just that moment. So it hears the
-// news later, unless it has reconnected by then, which ends its old subscriptions.
+// master. After a leader's death, its query is pending at exactly that moment. So events for
+// ioredis are delayed by this time. If it reconnects meanwhile, it does not get them.
 constexpr Duration kIoredisReconnectTime = std::chrono::seconds(2);
 
 frontend::Settings sentinel_settings(const Options& options) {
@@ -69,7 +69,8 @@ void Sentinel::plan_announcements(Instant now, const frontend::SentinelView& vie
   if (view.leader != published_.leader && former != nullptr && !former->state.is_up) {
     ioredis_waits_until_ = now + kIoredisReconnectTime;
   }
-  // For the hosts, see SentinelView::seen_at().
+  // Group the clients by due time and by the host that they connected to, because the announced
+  // addresses depend on that host; see SentinelView::seen_at().
   std::map<std::pair<Instant, std::string>, std::set<std::uint64_t>> audiences;
   clients_.for_each([&](const frontend::ClientState& client, const auto& /*load*/) {
     const bool waits = now < ioredis_waits_until_ && client.lib_name.starts_with("ioredis");
@@ -99,7 +100,7 @@ void Sentinel::end_turn(Instant now) {
     clients_.tell(now, client, &frontend::Connection::end_login_delay);
   }
   clients_.flush(now);
-  shared_.subscriptions.take_changes();  // no other node counts these subscribers
+  shared_.subscriptions.take_changes();  // discarded: no other node counts these subscribers
 }
 
 Instant Sentinel::next_deadline() const {

@@ -84,12 +84,12 @@ class Services final : public frontend::LocalReplica,
   HealthCollector& health_;
   Shards& shards_;
   const std::uint16_t port_;
-  const bool log_changes_users_;  // the log that the node has found at its start
+  const bool log_changes_users_;  // the Raft log found at startup has changes to ACL users
   const std::string run_id_;
   const std::size_t keys_loaded_ = node_.replica.machine().key_count();  // from the snapshot
 };
 
-// Writes what clients have done to the node's log, in a way that can't fill the disk.
+// Writes clients' actions to the server's log, with limits so that clients can't fill the disk.
 class Audit final : public frontend::AuditLog {
  public:
   explicit Audit(const Context& node) : node_(node) {}
@@ -102,7 +102,7 @@ class Audit final : public frontend::AuditLog {
  private:
   const Context& node_;
   int wrong_passwords_ = 0;                              // in the current minute
-  Instant wrong_passwords_until_;                        // the end of that minute
+  Instant wrong_passwords_until_;                        // the end of the current minute
   std::set<std::string, std::less<>> missing_commands_;  // logged by report_missing_command()
 };
 

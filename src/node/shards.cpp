@@ -73,12 +73,12 @@ void Shards::end_turn(Instant now, bool clients_are_behind) {
   requests_.end_turn(now);
 }
 
-// The results of a turn may have replies from before a slot has left, and from after it. So this is
-// called before and after them.
+// Flushes all client-side caches if a slot has left this shard. A turn's results may include
+// replies from before and after the move, so this is called both before and after delivering them.
 void Shards::maybe_empty_caches() {
   const kv::ShardState& state = node_.replica.machine().shards();
   if (state.slots == slots_) return;
-  // A slot may also have left and come back between two turns.
+  // A slot that has left and come back since the last turn counts as having left.
   SlotSet stayed = state.slots.slots_of(state.own);
   stayed.remove(state.slots.gained_since(slots_, state.own));
   if (stayed == slots_.slots_of(state.own)) return;
@@ -86,8 +86,9 @@ void Shards::maybe_empty_caches() {
   host_.note({.what = replica::Notice::Changed()});
 }
 
-// Nothing will happen here to the keys and channels of slots that were given away. Clients drop
-// their caches at once, and those that wait are sent on when the new owner serves.
+// Reacts to changes of this shard's slots. A slot that was given away causes no more events here,
+// so client-side caches are flushed at once, and waiting clients are redirected once the new owner
+// serves the slot.
 void Shards::follow_own_slots(Instant now) {
   const kv::ShardState& state = node_.replica.machine().shards();
   const kv::Moves& moves = state.moves;
@@ -95,7 +96,8 @@ void Shards::follow_own_slots(Instant now) {
                         moves.incoming ? moves.incoming->step : Index());
   if (std::exchange(steps_, steps) == steps && state.slots == slots_) return;
   maybe_empty_caches();
-  clients_.services().shared.waiters.key_changed(std::nullopt);  // keys may have arrived
+  // Let all blocked clients check their keys again, because a move may have brought keys.
+  clients_.services().shared.waiters.key_changed(std::nullopt);
   node_.has_work = true;
   slots_ = state.slots;
   clients_.send_away(now,

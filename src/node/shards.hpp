@@ -12,14 +12,14 @@
 
 namespace holdfast::node {
 
-// A node's part in a store with several shards; see docs/internals/shards.md. It does nothing while
-// the store has none.
+// Holds all of a node's components for a store with several shards; see docs/internals/shards.md.
+// It does nothing while the store is not sharded.
 class Shards {
  public:
   Shards(Context& node, Clients& clients, frontend::SharedState& shared, Channels& channels,
          Questions& questions, const Start& start);
 
-  // These are for a far_node(); see PeerEvents.
+  // These handle the PeerEvents of nodes in other shards.
   std::optional<std::string> objection_to(const wire::Hello& hello) {
     return links_.objection_to(hello);
   }
@@ -27,8 +27,8 @@ class Shards {
   void receive(NodeId from, const wire::PeerMessage& message);
   void lost(NodeId peer) { links_.lost(peer); }
 
-  // Returns true if the write is taken care of. Otherwise the caller submits it. The store may have
-  // got shards of which this node does not know yet, but only if the node has a shard port.
+  // Returns true if this class takes over the write. Otherwise the caller submits it. A node with a
+  // shard port always checks, because the store may have gained shards that it doesn't know of yet.
   bool take_write(replica::RequestKey key, const kv::Call& call) {
     if (!node_.options.shard_listen && !is_sharded()) return false;
     note_read(call);
@@ -43,7 +43,7 @@ class Shards {
   }
   // Must be called before the clients get the output.
   void take_output(replica::Output& output);
-  // `clients_are_behind`: some results of the applied entries have not reached them yet.
+  // `clients_are_behind` means that some results of applied entries are not delivered yet.
   void end_turn(Instant now, bool clients_are_behind);
   // Must be called after the clients were flushed.
   void flush(Instant now);
@@ -77,8 +77,8 @@ class Shards {
   SpanWatch spans_{node_};
   Forwarder forwarder_;
   ForwardingHost host_;
-  kv::SlotMap slots_;              // as of the last turn
-  std::pair<Index, Index> steps_;  // the same for the outgoing and the incoming step
+  kv::SlotMap slots_;              // the slot map as of the last event-loop turn
+  std::pair<Index, Index> steps_;  // ids of the outgoing and incoming move steps last seen
 };
 
 }  // namespace holdfast::node

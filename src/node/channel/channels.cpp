@@ -11,11 +11,11 @@ namespace holdfast::node {
 
 namespace {
 
-// A node has a turn for each of its reports, so a longer time between two turns is a stall.
+// The event loop runs at least once per report interval, so a longer gap means a stalled process.
 constexpr Duration kTurnGapMax = wire::kReportInterval;
 // A session outlasts a connection that is opened again within this time.
 constexpr Duration kReconnectPatience = std::chrono::seconds(1);
-// No more than this is kept for a peer that is silent for longer than clients wait.
+// A session is reset if more than this is queued for a peer that is silent beyond request-timeout.
 constexpr std::size_t kBytesForSilentPeerMax = 4 * kWindowBytes;
 
 }  // namespace
@@ -53,7 +53,7 @@ void Channels::add_handler(MessageType type, Handler handler) {
   handlers_[type] = std::move(handler);
 }
 
-// The members of a cluster need no keep-alives, because they hear each other's reports.
+// Only sessions with other shards use keep-alives. Members of a cluster hear each other's reports.
 ChannelSession& Channels::session_with(NodeId peer) {
   if (const auto found = sessions_.find(peer); found != sessions_.end()) return found->second;
   const Instant time = running_time();
@@ -108,7 +108,7 @@ void Channels::receive_in_session(NodeId from, const wire::ChannelFrame& frame) 
     frames_.push_back(
         {from, wire::ChannelFrame{.from = frame.to, .to = frame.from, .has_ended = true}});
   }
-  // Only an end that asks for an answer can begin a session.
+  // Only a frame with wants_answer can begin a new session.
   if (!is_known && !frame.wants_answer) return;
   ChannelSession& session = session_with(from);
   session.receive(peers_[from].heard_at, frame,
@@ -126,7 +126,8 @@ void Channels::deliver(NodeId from, MessageType type, std::string_view fields) {
   reset(from);
 }
 
-// A peer that is heard may still confirm nothing, if the link fails in one direction.
+// Whether the session should be reset. Besides silence, this checks for missing acknowledgements,
+// because the link may fail in only one direction.
 bool Channels::is_hopeless(NodeId peer, const ChannelSession& session, Instant time) {
   Peer& known = peers_[peer];
   if (known.has_channels && node_.environment.is_connected(peer)) known.usable_at = time;
@@ -168,7 +169,7 @@ void Channels::flush(Instant now) {
     next = std::min(next, session.has_ended() ? time : session.next_deadline());
   }
   due_ = sessions_.empty() ? Instant::max() : next + stalled_;
-  // An older release closes the connection at a frame that it does not know.
+  // Drop frames for peers without channels: an older release would close the connection.
   std::erase_if(frames_, [this](const replica::Outgoing& frame) { return !reaches(frame.to); });
   if (!frames_.empty()) node_.environment.send(std::exchange(frames_, {}));
 }

@@ -10,8 +10,8 @@
 namespace holdfast::node {
 
 // Carries typed messages of any size between this process and its peers, once and in order; see
-// codec.hpp and docs/internals/channel.md. Messages belong to a session. When that is reset, only
-// a prefix of each direction has arrived, and the next message begins a new session.
+// codec.hpp and docs/internals/channel.md. Messages belong to a session. When a session is reset,
+// the last messages in each direction may be lost, and the next message begins a new session.
 class Channels {
  public:
   // REQUIRES: `seed` differs at each start.
@@ -19,22 +19,23 @@ class Channels {
 
   // Whether both nodes run a version that has channels.
   bool reaches(NodeId peer) const;
-  // The message is delivered, or a reset follows. May be called at any time, and calls nobody.
+  // Queues the message. Either it is delivered, or the session is reset. May be called at any time,
+  // because it invokes no callbacks.
   template <class M>
   void send(NodeId peer, const M& message) {
     session_with(peer).send(message);
     due_ = Instant();
   }
-  // Sends a small message outside the session, for a state that is told again and again. It waits
-  // for no other message, and may be lost, repeated or late. It leaves with Context::outbox.
-  // REQUIRES: reaches(peer).
+  // Sends a small message outside the session, through Context::outbox. It is never queued behind
+  // other messages, but may be lost, duplicated or late, so use it for state that is sent
+  // regularly. REQUIRES: reaches(peer).
   template <class M>
   void announce(NodeId peer, const M& message) {
     std::string bytes;
     append_message(message, bytes);
     node_.outbox.push_back({peer, wire::ChannelFrame{.bytes = Payload(std::move(bytes))}});
   }
-  // Sets the only handler of this type. Views in a message are valid until the handler returns.
+  // Sets the only handler for messages of type M. Their string_views are valid until it returns.
   template <class M>
   void on(std::function<void(NodeId from, M&& message)> handler) {
     add_handler(M::kType, [handle = std::move(handler)](NodeId from, std::string_view fields) {
@@ -44,7 +45,7 @@ class Channels {
       return true;
     });
   }
-  // Listeners learn of a reset before any message of a later session. They may send.
+  // Adds a callback for resets. It runs before any message of a later session, and may call send().
   void on_reset(std::function<void(NodeId peer)> listener) {
     listeners_.push_back(std::move(listener));
   }
@@ -54,13 +55,14 @@ class Channels {
 
   // The time since the peer was last heard, without the time in which this process was stalled.
   Duration silence(NodeId peer) const;
-  // The time for which frames of the peer have arrived, but have confirmed none of the messages
-  // that wait. The link then fails in one direction, or loses large frames.
+  // How long frames have kept arriving from the peer without acknowledging any pending message. A
+  // long time means that the link fails in one direction, or loses large frames.
   Duration stuck_for(NodeId peer) const;
-  // A sender of much data must pause by this. Up to 64 KiB are confirmed only after 200 ms.
+  // The bytes that the peer has not acknowledged. Bulk senders must use this for flow control. The
+  // acknowledgement of the last 64 KiB may be delayed by 200 ms.
   std::size_t unconfirmed_bytes(NodeId peer) const;
 
-  // See PeerEvents. Each message of a peer shows that it is alive, so receive() wants all of them.
+  // See PeerEvents. receive() must get all of a peer's messages, since each shows that it is alive.
   void introduced(const wire::Hello& hello);
   void receive(NodeId from, const wire::PeerMessage& message);
   void heard(NodeId peer);
@@ -72,7 +74,8 @@ class Channels {
   Instant next_deadline() const { return due_; }
 
  private:
-  using Handler = std::function<bool(NodeId from, std::string_view fields)>;  // false: malformed
+  // A handler returns false if the message is malformed.
+  using Handler = std::function<bool(NodeId from, std::string_view fields)>;
   struct Peer {
     bool has_channels = false;
     Instant heard_at;

@@ -133,7 +133,7 @@ class MessageReader {
   void get(std::optional<T>& value) {
     value = next<bool>() ? std::optional(next<T>()) : std::nullopt;
   }
-  // Memory grows with the items that are in the input, not with the number that is announced.
+  // The vector grows item by item, so that a bogus count can't cause a huge allocation.
   template <class T>
   void get(std::vector<T>& items) {
     std::uint32_t left = in_.u32();
@@ -191,7 +191,7 @@ struct MessageHead {
   }
 
   MessageType type;
-  std::size_t message_bytes;  // with the head
+  std::size_t message_bytes;  // including this header
 };
 
 template <class M>

@@ -21,9 +21,9 @@ struct QuestionMessage {
 struct AnswerMessage {
   static constexpr MessageType kType = MessageType::kAnswer;
 
-  std::uint64_t number = 0;  // of the question
+  std::uint64_t number = 0;  // the QuestionMessage::number that this answers
   kv::Reply reply;
-  std::uint64_t catalog_version = 0;  // of the answering node, after the command
+  std::uint64_t catalog_version = 0;  // the answering node's version after the command
 
   static auto fields(auto& m) { return std::tie(m.number, m.reply, m.catalog_version); }
 };

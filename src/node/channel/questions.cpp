@@ -60,7 +60,8 @@ bool Questions::is_down(NodeId peer) const {
          channels_.silence(peer) > config::down_after(node_.options);
 }
 
-// A callback may ask again. That question ends in a later turn, even if the peer is down.
+// Fails the questions that have timed out or whose peer is down. A new question that a callback
+// asks is left for a later turn, so that the loop ends.
 void Questions::end_turn(Instant now) {
   const std::uint64_t last = last_number_;
   for (auto at = open_.begin(); at != open_.end() && at->first <= last;) {

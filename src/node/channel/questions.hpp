@@ -5,11 +5,11 @@
 
 namespace holdfast::node {
 
-// Has a peer of this or another shard execute a command at most once, and waits for its answer.
+// Remote calls: asks a peer in any shard to execute a command at most once, and awaits the answer.
 class Questions {
  public:
   using Kind = QuestionMessage::Kind;
-  // Without an answer, the command may have been executed, or may still be.
+  // Gets nullopt if no answer came. The command may then have been executed, or may still be.
   using Done = std::function<void(std::optional<AnswerMessage>)>;
   using Respond = std::function<void(kv::Reply)>;
   // `words` is not empty, and is valid during the call. `respond` may be kept and called later.
@@ -17,8 +17,8 @@ class Questions {
 
   Questions(Context& node, Channels& channels);
 
-  // Calls `done` once, but not within this call: when the answer arrives, when the peer is down,
-  // or after `patience`.
+  // Calls `done` exactly once, and never from within ask(): when the answer arrives, when the peer
+  // is down, or after the timeout `patience`.
   void ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done);
   void answer_with(Kind kind, Responder responder) { responders_[kind] = std::move(responder); }
 
@@ -42,7 +42,7 @@ class Questions {
   Channels& channels_;
   std::map<Kind, Responder> responders_;
   std::map<std::uint64_t, Open> open_;  // by number
-  std::uint64_t last_number_;           // begins above the numbers of earlier processes
+  std::uint64_t last_number_;           // starts above the numbers used before a restart
 };
 
 }  // namespace holdfast::node

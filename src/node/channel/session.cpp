@@ -6,16 +6,17 @@ namespace holdfast::node {
 
 namespace {
 
-// For kLossMemory after a loss, an end that waits asks for a confirmation at each kProbeInterval.
-// Otherwise keep-alives do that, so a sound link carries no frames only for confirmations.
+// For kLossMemory after a loss, an end with unacknowledged data probes every kProbeInterval. At
+// other times keep-alives serve as probes, so a healthy link needs no extra frames.
 constexpr Duration kProbeInterval = std::chrono::milliseconds(25);
 constexpr Duration kLossMemory = std::chrono::seconds(5);
 constexpr std::size_t kUntoldBytesMax = 64 << 10;
 
 }  // namespace
 
-// A frame of another end may be late, or the peer may have begun again. The next frame of this end
-// finds that out, because a peer answers with a farewell for an end that it no longer has.
+// Returns false for a frame of another session. Such a frame is either late or means that the peer
+// has begun a new session. This end sends a frame to find out: if the peer no longer has this
+// session, it answers with a farewell().
 bool ChannelSession::accepts(const wire::ChannelFrame& frame) {
   if (!is_open_ && !frame.has_ended) {
     peer_id_ = frame.from;
@@ -49,7 +50,7 @@ void ChannelSession::note_newest(Instant now, const wire::ChannelFrame& frame) {
   const Duration pause = std::min(now - std::exchange(seen_at_, now), kKeepAlive);
   ignored_for_ = std::min(ignored_for_ + pause, stuck_for(now));
   if (has_gap || out_.has_losses()) lossy_until_ = now + kLossMemory;
-  // The peer must learn of a gap before a fragment at once, because the fragment has to wait.
+  // After a loss, acknowledge each fragment at once, so that the peer resends missing ones quickly.
   owes_frame_ |= frame.fragment != 0 && now < lossy_until_;
 }
 
@@ -65,7 +66,7 @@ std::optional<wire::ChannelFrame> ChannelSession::take_frame(Instant now) {
   if (is_open_ && out_.can_send()) {
     out_.fill(frame);
   } else {
-    // An answer asks for no further one, or the two ends would never rest.
+    // A frame that is itself an answer requests none, or the ends would answer each other for ever.
     frame.wants_answer = !is_open_ || (needs_answer() && !owes_frame_);
   }
   if (!std::exchange(is_waiting_, needs_answer())) progress_at_ = now;

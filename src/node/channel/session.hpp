@@ -6,11 +6,11 @@
 
 namespace holdfast::node {
 
-// One end of a session between two processes. Frames may be lost, repeated or late, and messages
-// arrive once and in order; see docs/internals/channel.md.
+// One end of a session between two processes. It delivers messages once and in order, although
+// frames may be lost, duplicated or late; see docs/internals/channel.md.
 //
-// Each end has an id that is never used again. An end is open once a frame has named that id. From
-// then on it belongs to the end that has sent this frame, and only then does it send messages.
+// Each end has an id that is never reused. An end opens when it receives a frame addressed to its
+// id. From then on it is paired with that frame's sender, and only then does it send messages.
 class ChannelSession {
  public:
   static constexpr Duration kKeepAlive = std::chrono::milliseconds(200);
@@ -28,7 +28,7 @@ class ChannelSession {
   // Returns the next frame that is due.
   std::optional<wire::ChannelFrame> take_frame(Instant now);
   Instant next_deadline() const;
-  // Frames may have been lost just now.
+  // To be called when frames may have been lost. The session then probes more often for a while.
   void expect_losses(Instant now);
 
   // Frees the unconfirmed messages. No further ones are sent or delivered.
@@ -38,9 +38,9 @@ class ChannelSession {
 
   std::uint64_t id() const { return id_; }
   std::size_t unconfirmed_bytes() const { return out_.unconfirmed_bytes(); }
-  // The time for which this end has waited in vain for a confirmation.
+  // How long this end has been waiting for an acknowledgement.
   Duration stuck_for(Instant now) const { return is_waiting_ ? now - progress_at_ : Duration(); }
-  // The same without the time in which the peer was silent.
+  // Like stuck_for(), but without the time in which the peer was silent.
   Duration ignored_for() const { return ignored_for_; }
 
  private:
@@ -57,7 +57,7 @@ class ChannelSession {
   bool is_waiting_ = false;  // needs_answer(), as of the last frame
   SendWindow out_;
   ReceiveWindow in_;
-  std::uint64_t serial_ = 0;  // of the last frame that was sent
+  std::uint64_t serial_ = 0;  // the serial number of the last frame sent
   std::uint64_t seen_ = 0;    // the highest serial that has arrived
   std::size_t untold_bytes_ = 0;
   Instant told_at_;

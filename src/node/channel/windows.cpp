@@ -8,9 +8,9 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::size_t kEarlyBits = 64;  // of wire::ChannelFrame::early
+constexpr std::size_t kEarlyBits = 64;  // the width of the bitmap wire::ChannelFrame::early
 
-// Returns the length of the message that begins with these bytes, as far as they tell it.
+// Returns the length of the message that `bytes` begins, or the header's if that is incomplete.
 std::size_t known_length(std::string_view bytes) {
   if (bytes.size() < MessageHead::kBytes) return MessageHead::kBytes;
   return MessageHead::of(bytes).message_bytes;
@@ -48,8 +48,8 @@ void SendWindow::fill(wire::ChannelFrame& frame) {
   frame.bytes = fragments_[place].bytes;
 }
 
-// A fragment is lost if a later frame has arrived without it. No timeout decides that, so nothing
-// is sent twice to a peer that is merely slow.
+// A fragment counts as lost if the peer has seen a later frame but lacks the fragment. There is no
+// retransmission timeout, so nothing is sent twice to a peer that is merely slow.
 bool SendWindow::confirm(const wire::ChannelFrame& frame) {
   const std::uint64_t before = confirmed_;
   for (; confirmed_ < frame.received && sent_ > 0; ++confirmed_, --sent_) {
@@ -99,7 +99,8 @@ void ReceiveWindow::split(std::string_view bytes, const Deliver& deliver) {
   }
 }
 
-// Memory grows in a few large steps with the bytes that have arrived, whatever the head announces.
+// Appends to an incomplete message. The buffer grows in proportion to the bytes received, so that a
+// bogus length in the header can't cause a huge allocation.
 void ReceiveWindow::continue_partial(std::string_view& bytes, const Deliver& deliver) {
   constexpr std::size_t kGrowth = 16;
   const std::size_t length = known_length(partial_);

@@ -14,10 +14,10 @@ namespace holdfast::node {
 
 // Fragments are small, so that a large message does not hold up the other messages of a peer link.
 inline constexpr std::size_t kFragmentBytesMax = 128 << 10;
-// No further fragment is sent while this many bytes are under way.
+// No new fragment is sent while this many bytes are in flight.
 inline constexpr std::size_t kWindowBytes = 4 << 20;
 
-// Keeps the fragments until the peer has confirmed them.
+// Cuts outgoing messages into fragments, and keeps these until the peer has acknowledged them.
 class SendWindow {
  public:
   template <class M>
@@ -31,8 +31,8 @@ class SendWindow {
   bool can_send() const;
   // Puts a lost or a new fragment into the frame. REQUIRES: can_send(); the frame has its serial.
   void fill(wire::ChannelFrame& frame);
-  // Takes note of the fragments that the sender of this frame has and lacks. Returns true if it
-  // has confirmed further ones.
+  // Processes the acknowledgements in `frame`, and detects lost fragments. Returns true if new
+  // fragments were acknowledged.
   bool confirm(const wire::ChannelFrame& frame);
   bool has_losses() const { return !lost_.empty(); }
   std::size_t unconfirmed_bytes() const { return cut_bytes_ + uncut_.size(); }
@@ -40,18 +40,18 @@ class SendWindow {
  private:
   struct Fragment {
     Payload bytes;
-    std::uint64_t serial = 0;  // of the last frame that has carried it
+    std::uint64_t serial = 0;  // the serial number of the last frame that carried this fragment
   };
 
   void cut();
 
   std::string uncut_;
-  std::deque<Fragment> fragments_;  // from number confirmed_ + 1 on
+  std::deque<Fragment> fragments_;  // the first has the number confirmed_ + 1
   std::size_t cut_bytes_ = 0;
   std::uint64_t confirmed_ = 0;
-  std::size_t sent_ = 0;  // the first so many of fragments_ are under way
+  std::size_t sent_ = 0;  // this many at the front of fragments_ are in flight
   std::size_t sent_bytes_ = 0;
-  std::vector<std::size_t> lost_;  // places in fragments_, the oldest last
+  std::vector<std::size_t> lost_;  // indexes into fragments_, the oldest last
 };
 
 // Puts the fragments into their order, and finds the messages in them.
@@ -68,7 +68,7 @@ class ReceiveWindow {
   void continue_partial(std::string_view& bytes, const Deliver& deliver);
 
   std::uint64_t received_ = 0;
-  std::map<std::uint64_t, Payload> early_;  // fragments that have overtaken one
+  std::map<std::uint64_t, Payload> early_;  // fragments that arrived out of order, by number
   std::size_t early_bytes_ = 0;
   std::string partial_;  // the beginning of a message that spans fragments
 };

@@ -42,9 +42,9 @@ struct Context {
   std::uint64_t unix_ms() const { return environment.unix_time_us() / 1000; }
   const raft::Core& raft() const { return replica.core(); }
   std::uint32_t rules() const { return replica.machine().rules(); }
-  // A node that listens on all interfaces and advertises no address tells a host to which nobody
-  // can connect. This replaces it by the host at which peers reach that node, unless all members
-  // are on one machine. Returns nullopt if no host is known.
+  // A node that listens on all interfaces and advertises no address reports a wildcard host. This
+  // returns `address` with a wildcard replaced by the host at which peers reach `node`, unless all
+  // members are on one machine. Returns nullopt if no host is known.
   std::optional<Address> reachable(NodeId node, std::optional<Address> address) const;
   std::optional<Address> client_address(NodeId node) const {
     return reachable(node, peers.client_address(node));
@@ -53,17 +53,17 @@ struct Context {
   std::optional<Address> address_to_move_to() const;
   // Whether the node is connected, and has not been silent for long. True for this node itself.
   bool is_up(NodeId node) const;
-  // Whether clients may be sent to this node, or to a peer as far as it has told.
+  // Whether clients may be sent to `node`. For a peer, this relies on its last report.
   bool can_serve(NodeId node) const;
-  // Whether this node follows a leader, but lacks so much that a read would wait for long.
+  // Whether this node follows a leader, but lags so far behind that a read would wait long.
   bool is_catching_up() const;
-  const wire::ServingState* serving_state_of(NodeId peer) const;  // null if it has not told it
-  // Whether both nodes send their serving states, and answer questions.
+  const wire::ServingState* serving_state_of(NodeId peer) const;  // null if not reported
+  // Whether this node and `peer` both run versions that send serving states and answer questions.
   bool knows_reports(NodeId peer) const;
   wire::OlderPeer as_older_peer(NodeId peer) const;
   // Appends the report to `messages`, in a form that the peer understands.
   void add_report(std::vector<replica::Outgoing>& messages, NodeId peer, wire::Report report) const;
-  // The time for a request to the replica, which needs times that don't go back.
+  // Returns the timestamp for a request to the replica, which requires that these never decrease.
   Instant submission_time(std::optional<Instant> known = {}) {
     return submitted_at = std::max(submitted_at, known ? *known : now());
   }
@@ -71,8 +71,8 @@ struct Context {
   Duration work_time_max() const {
     return replica.work_patience() + 2 * options.replica.request_timeout;
   }
-  void connect_to_peers();  // those of this cluster, and `far_peers`
-  // Sends the messages at the end of the turn, because that is not allowed at every moment.
+  void connect_to_peers();  // to the members of this cluster, and to `far_peers`
+  // Queues the messages until the end of the event-loop turn, when it is safe to send them.
   void send_later(std::vector<replica::Outgoing> messages);
   template <class... Args>
   void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) const {
@@ -92,7 +92,7 @@ struct Context {
   OwnWrites own_writes{*this};
   PeerReports reports;
   Payload facts;             // for this node's reports; see HealthCollector
-  std::string shard_health;  // the same for its reports to other shards
+  std::string shard_health;  // for this node's reports to other shards
   std::string lost_files;    // what is gone from the data folder; see storage::DiskRoom::kLost
   health::SpanFacts spans;   // see SpanWatch
   kv::Sending sending;       // see MoveMeter
@@ -100,17 +100,17 @@ struct Context {
   frontend::Link link = frontend::Link::kNoCluster;
   std::vector<replica::Outgoing> outbox;   // see send_later()
   Instant submitted_at;                    // see submission_time()
-  bool has_work = false;                   // something was submitted while the turn ended
+  bool has_work = false;                   // work is pending, so another turn must follow
   bool is_far_behind = false;              // see HealthCollector
   bool accepts_clients = true;             // see Shutdown
   bool is_asking_shards = false;           // requests wait; see ShardGate
   std::optional<kv::Reply> shard_refusal;  // the reply to requests while the shard is stopped
   kv::StopReason shard_stop = kv::StopReason::kNone;  // see ShardJudge
-  ShardId claiming_shard;                             // the same
+  ShardId claiming_shard;                             // see ShardJudge
   std::optional<Exit> exit;
 };
 
-// The nodes with which this one may begin a cluster.
+// Returns the nodes with which this node may bootstrap a new cluster.
 std::map<NodeId, Address> first_nodes(const Options& options, const Start& start);
 // The settings of the connections to clients.
 frontend::Settings make_settings(const Options& options);

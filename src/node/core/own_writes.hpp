@@ -17,18 +17,18 @@ struct Context;
 // The one queue for the writes that a node makes for itself, and for which no client waits. They
 // are applied in the order in which they are submitted.
 //
-// A write that fails is not repeated, because its content may be outdated by then. Instead, each
-// topic is asked again and again to write whatever the log still lacks.
+// A failed write is not retried, because its content may be outdated by then. Instead, each
+// component that writes registers a Topic, which is polled to write whatever the log still lacks.
 class OwnWrites {
  public:
   struct Topic {
     kv::Feature needs;
-    // Calls submit() if the log lacks something. It is called in each turn in which this node is
-    // current, the feature is in force, and no write of the topic is under way. After a call that
-    // has submitted a write, it is not called for a second. It is empty if the topic's owner
-    // decides by itself when to write.
+    // Should call submit() if the log lacks something. It is polled in each event-loop turn while
+    // this node is up to date, the feature `needs` is enabled, and no write of the topic is in
+    // flight. After it has submitted a write, polling pauses for a second. Leave it empty if the
+    // topic's owner decides by itself when to write.
     std::function<void()> write_missing = {};
-    bool begins_at_once = false;  // it is also called in the first turn, whatever the node's state
+    bool begins_at_once = false;  // also call write_missing in the first turn, unconditionally
   };
   enum class TopicId : std::size_t {};
   using Done = std::function<void(const kv::Reply&)>;

@@ -9,14 +9,14 @@
 
 namespace holdfast::node {
 
-// The last news of a peer. See PeerMonitor, which keeps it up to date.
+// The latest information about a peer. PeerMonitor keeps it up to date.
 struct PeerReport {
   Instant heard_at;        // when its last message of any kind arrived
-  bool is_silent = false;  // that was too long ago; see down_after()
-  // These are the newest ones that it has told since it has connected.
+  bool is_silent = false;  // heard_at is too long ago; see down_after()
+  // The remaining fields hold the newest values that the peer has reported since it connected.
   std::optional<wire::ServingState> serving = {};
   Payload health = {};
-  std::optional<bool> can_serve = {};  // releases up to 0.4.0 don't tell it
+  std::optional<bool> can_serve = {};  // releases up to 0.4.0 don't send this
   Payload moves = {};                  // see own_move_report()
 };
 using PeerReports = std::map<NodeId, PeerReport>;

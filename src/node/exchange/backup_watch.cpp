@@ -9,7 +9,8 @@ namespace holdfast::node {
 
 namespace {
 
-// A later time than this comes from a wrong clock, and would hide all failures until then.
+// Timestamps further in the future than this are ignored. They come from a wrong clock, and would
+// hide missed backups until that time.
 constexpr std::uint64_t kBackupAheadMsMax = 60'000;
 constexpr std::uint64_t kArchiveRecordMs = 10'000;
 

@@ -5,18 +5,18 @@
 
 namespace holdfast::node {
 
-// Knows when the cluster has last served a whole backup, and how far an archive has come. Any node
-// may serve these, so each takes the newest times from the facts of the others. The times are no
-// replicated state, because an archiver would then write to the log that it follows. Each node
-// keeps them in its data folder instead.
+// Tracks when the cluster last served a complete backup, and how far the log is archived. Any node
+// may serve backups and archivers, so each adopts the newest times from its peers' health reports.
+// The times are kept in each data folder and not replicated, because archiving would otherwise add
+// entries to the very log that it follows.
 class BackupWatch {
  public:
   explicit BackupWatch(Context& node) : node_(node) {}
 
   void backup_saved() { saved_ms_ = node_.unix_ms(); }
-  // An archiver asks for the entries from `first` on, so it has stored the earlier ones.
+  // Notes that an archiver has asked for entries from `first` on, and so has stored earlier ones.
   void entries_asked(Index first);
-  // Takes the times of the other members, and keeps the result. To be called regularly.
+  // Adopts newer times from the other members, and saves them to disk. To be called regularly.
   void exchange();
   health::BackupFacts facts() const;
 
@@ -32,9 +32,9 @@ class BackupWatch {
   Context& node_;
   std::uint64_t saved_ms_ = 0;
   Mark archived_;
-  Mark awaited_;  // the next one that the archiver at this node will reach
+  Mark awaited_;  // the next Mark that the archiver reading from this node will reach
   bool has_read_record_ = false;
-  // These are the times in the record.
+  // The times that were last saved in the data folder.
   std::uint64_t kept_saved_ms_ = 0;
   std::uint64_t kept_archived_ms_ = 0;
 };

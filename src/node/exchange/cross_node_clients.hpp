@@ -6,7 +6,7 @@
 
 namespace holdfast::node {
 
-// The parts by which clients of different nodes see each other, as if they used one server.
+// The components that let clients of different nodes interact as if they used one server.
 struct CrossNodeClients {
   CrossNodeClients(Context& node, Questions& to_peers, frontend::SharedState& shared,
                    const frontend::Settings& settings, frontend::NodeServices& services)

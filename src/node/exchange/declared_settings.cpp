@@ -22,7 +22,8 @@ std::string id_list(const std::set<NodeId>& ids) {
 
 }  // namespace
 
-// While the lines of other members can't be known, a start does not turn eviction on.
+// Settings that turn eviction on are left out of to_configure_: without declarations, this node
+// can't know whether the other members agree.
 DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users)
     : node_(node),
       topic_(node.own_writes.add({.needs = kv::feature::kCaches,
@@ -52,7 +53,7 @@ void DeclaredSettings::options_reloaded() {
   if (node_.replica.is_current()) write_missing();
 }
 
-// Before a cluster begins, the nodes of --cluster stand for its members.
+// Until the cluster is bootstrapped, the nodes in --cluster count as its members.
 std::set<NodeId> DeclaredSettings::members() const {
   std::set<NodeId> ids;
   for (const raft::Member& member : node_.raft().membership().members) ids.insert(member.id);
@@ -76,7 +77,7 @@ void DeclaredSettings::write_missing() {
   const kv::Declarations& declared = machine.declarations();
   const bool is_awaited =
       declared.members().contains(node_.options.id) && !declared.has_declared(node_.options.id);
-  // A new shard records its password at once, because its next start may lack it.
+  // On becoming a shard, declare the password at once, because the node may restart without it.
   const bool is_sharded = machine.shards().is_sharded();
   may_be_outdated_ |= std::exchange(was_sharded_, is_sharded) != is_sharded;
   if (!std::exchange(may_be_outdated_, false) && !owes_start_ && !is_awaited) return;
@@ -93,7 +94,8 @@ void DeclaredSettings::declare(bool with_password) {
   std::vector<std::string> words{std::string(kv::kDeclare),
                                  std::to_string(node_.options.id.value()), has_started ? "1" : "0",
                                  id_list(members())};
-  // A node that starts does not know the rules yet. If they refuse a line, it declares again.
+  // A starting node does not know the cluster's version of the rules for log entries, and assumes
+  // the newest. If a setting is rejected as too new, the node declares again.
   const std::uint32_t rules = node_.replica.is_current() ? node_.rules() : kv::kRules;
   for (const auto& [name, value] : own_lines(node_.options, with_password, rules)) {
     words.insert(words.end(), {name, value});
@@ -134,7 +136,7 @@ void DeclaredSettings::end_turn(Instant now) {
     node_.log(LogLevel::kWarning, "{}. {}", drift.text, drift.advice);
     known_.push_back(drift);
   }
-  if (!is_current || must_declare(node_)) return;  // not everything was compared
+  if (!is_current || must_declare(node_)) return;  // find_drift() has skipped some checks
   known_ = std::move(found);
   logs_all_ = false;
 }

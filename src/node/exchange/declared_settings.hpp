@@ -10,9 +10,9 @@
 
 namespace holdfast::node {
 
-// Writes this node's settings for the whole cluster to the log, where kv::Declarations decides what
-// is in force. Logs how they differ from the cluster's state: all differences after the start and
-// after each reload, and later each new problem.
+// Writes ("declares") this node's values for cluster-wide settings to the Raft log, where
+// kv::Declarations decides which apply. It also warns where they differ from the cluster's values:
+// about all differences after a start or reload, and later only about new problems.
 class DeclaredSettings {
  public:
   // `log_changes_users`: see replica::InitialState.
@@ -30,15 +30,15 @@ class DeclaredSettings {
   Context& node_;
   const OwnWrites::TopicId topic_;
   const bool log_changes_users_;
-  kv::Declarations::Lines lines_;  // without the password
+  kv::Declarations::Lines lines_;  // this node's cluster-wide settings, without the password
   bool is_first_turn_ = true;
-  bool owes_start_;  // the log has yet to learn that the node has started with lines
-  // Until the cluster has declarations, these settings are to be written as by CONFIG SET.
+  bool owes_start_;  // the settings that the node started with are not declared yet
+  // The settings to write as by CONFIG SET, while the cluster lacks kv::feature::kDeclaredSettings.
   std::set<std::string> to_configure_;
-  bool may_be_outdated_ = true;  // the recorded lines are not looked at in every turn
+  bool may_be_outdated_ = true;  // compare with the recorded declaration again; not done each turn
   bool was_sharded_ = false;
   Instant comparison_due_;
-  std::vector<health::Drift> known_;  // at the last comparison
+  std::vector<health::Drift> known_;  // the differences found by the last comparison
   bool logs_all_ = true;
 };
 

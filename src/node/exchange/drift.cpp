@@ -23,7 +23,7 @@ std::string shown_value(std::string_view value) {
   return fmt::format("'{}{}'", value.substr(0, kShownMax), value.size() > kShownMax ? "..." : "");
 }
 
-// Returns why a line is not in force, or nullopt if it will be in a moment.
+// Returns why the configured `value` is not in effect, or nullopt if it will be in a moment.
 std::optional<std::string> obstacle(const Context& node, std::string_view setting,
                                     std::string_view value) {
   if (kv::ClusterSettings::is_too_new(setting, node.rules()))
@@ -122,8 +122,8 @@ std::optional<Drift> rescue_drift(const Context& node) {
                "rescue."};
 }
 
-// Members come and go while the settings stay. So it is only a problem if the cluster is smaller
-// than the settings say, because then it survives fewer failures than the operator believes.
+// The membership may change without the settings being updated. A difference is a problem only if
+// the cluster is smaller than configured, since it then survives fewer failures than expected.
 std::optional<Drift> member_drift(const Options& options, const raft::Membership& membership) {
   if (!membership.contains(options.id)) return std::nullopt;
   const char* advice =
@@ -132,7 +132,7 @@ std::optional<Drift> member_drift(const Options& options, const raft::Membership
   if (!options.join.empty() && membership.members.size() == 1) {
     return Drift{"join is set, but the node is the only member of its cluster", advice};
   }
-  // With --auto-join, members come and go while this node runs.
+  // Skip the comparison with --auto-join, where membership changes are expected.
   if (options.cluster.empty() || options.auto_join) return std::nullopt;
   std::vector<NodeId> members;
   std::vector<NodeId> moved;

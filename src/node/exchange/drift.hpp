@@ -10,23 +10,24 @@
 
 namespace holdfast::node {
 
-// A node without a leader compares its members after this time, in which it has read its own log.
+// A node that finds no leader still compares the configured members with the stored membership
+// after this time, by which it has read its own log.
 inline constexpr Duration kTimeToFindLeader = std::chrono::seconds(5);
 
-// The node's own settings for values of the whole cluster, in the form of the log. Those that need
-// newer rules are left out.
+// Returns the node's values for cluster-wide settings, as written to the log. It omits settings
+// that need a newer version of the rules for log entries than `rules`.
 kv::Declarations::Lines own_lines(const Options& options, bool with_password,
                                   std::uint32_t rules = kv::kRules);
-// Whether the replicated state lacks this node's present lines, and needs them. It needs none until
-// some member has a line.
+// Whether this node must write own_lines() to the log, because the replicated state lacks them.
+// Nothing has to be declared until some member has a cluster-wide setting.
 bool must_declare(const Context& node);
-// Whether the password is among the lines that the cluster records for this node.
+// Whether this node's declaration of its settings includes the password.
 bool declares_password(const Context& node);
 
-// Compares the node's settings with the state of its cluster. Until the node is current, only the
-// members are compared, because the rest of the state may be old.
+// Returns the differences between the node's settings and its cluster's state. Until the node is up
+// to date, only the membership is compared, because the rest of the state may be stale.
 std::vector<health::Drift> find_drift(const Context& node);
-// Returns notes about settings that would serve these libraries better.
+// Returns advice on settings that would suit these client libraries better.
 std::vector<health::Drift> advise_for(const std::set<frontend::Library>& libraries,
                                       const Context& node);
 

@@ -18,12 +18,13 @@ std::uint64_t bytes_beyond(std::uint64_t bytes, std::uint64_t used) {
   return bytes - std::min(bytes, used);
 }
 
-// The room of one member, at a moment at which it had `data_bytes`.
+// One member's free capacity, measured when the size of its data was `data_bytes`.
 struct MemberRoom {
   kv::Room room;
   std::uint64_t data_bytes = 0;
 
-  // Reports are a little old, but all members get the same data.
+  // Lowers `room` to the peer's if that is less. The peer's report is slightly old, so it is first
+  // corrected by the change in data size since then, which is the same on all members.
   void narrow_to(MemberRoom peer) {
     if (peer.room.is_limited() && peer.room.bytes > 0)
       peer.room.bytes = bytes_beyond(peer.room.bytes + peer.data_bytes, data_bytes);
@@ -31,7 +32,8 @@ struct MemberRoom {
   }
 };
 
-// The node's own files count as space, so that the room does not jump with each snapshot.
+// Returns how many more bytes of data the disk can take. The node's own files count as available
+// space, so that the result does not jump with each snapshot.
 std::uint64_t room_on_disk(const Context& node) {
   const health::Host host = node.environment.host();
   if (host.disk.size_bytes == 0) return UINT64_MAX;
@@ -43,7 +45,7 @@ std::uint64_t room_on_disk(const Context& node) {
                   bytes_beyond(host.disk.free_bytes, spare));
 }
 
-// Hidden keys are never evicted.
+// Hidden keys (in slots that are arriving or have left) don't count: they are never evicted.
 std::uint64_t evictable_memory(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   if (node.options.maxmemory == 0 || !machine.eviction().settings().has_policy()) return 0;
@@ -51,8 +53,8 @@ std::uint64_t evictable_memory(const Context& node) {
                   bytes_beyond(machine.memory(), kv::hidden_memory(machine.keyspace(0))));
 }
 
-// Returns the room without eviction, and that with it. A tenth of each limit of memory is left for
-// the clients' own writes. See replica::DataLimit for what the limits apply to.
+// Returns this node's free capacity without eviction, and with it. A tenth of each memory limit is
+// reserved for clients' writes. See replica::DataLimit for what the limits apply to.
 std::array<MemberRoom, 2> own_rooms(const Context& node) {
   using Limit = kv::Room::Limit;
   const kv::StateMachine& machine = node.replica.machine();

@@ -14,7 +14,7 @@ namespace {
 using frontend::Link;
 using wire::kReportInterval;
 
-// Several elections fit into this time.
+// A node counts as cut off after this long without a leader, enough time for several elections.
 Duration cut_off_after(const Options& options) {
   return std::max<Duration>(std::chrono::seconds(3), 5 * options.replica.raft.election_timeout_max);
 }
@@ -24,7 +24,7 @@ Duration cut_off_after(const Options& options) {
 void PeerMonitor::introduced(const wire::Hello& hello) {
   node_.reports[hello.from] = {.heard_at = node_.now()};
   has_new_peer_ = true;
-  // This node may be elected before the peer reports, and then needs its wall clock.
+  // Treat the hello as a first report: this node needs the peer's wall clock if it is elected soon.
   receive(hello.from, wire::report_in(hello, node_.as_older_peer(hello.from)));
 }
 
@@ -85,10 +85,10 @@ bool PeerMonitor::is_urgent(const wire::ServingState& state) const {
 void PeerMonitor::check_silence(Instant now) {
   std::erase_if(node_.reports,
                 [&](const auto& peer) { return node_.peers.hello_of(peer.first) == nullptr; });
-  // This node was busy or suspended, so messages may be waiting to be read.
+  // Skip the check if this node was busy or suspended, because messages may be waiting to be read.
   if (now - due_ > kReportInterval) return;
   for (auto& [peer, known] : node_.reports) {
-    // An older version sends no reports. It only answers the leader's heartbeats.
+    // An older version only answers heartbeats, so only the leader can tell that it is silent.
     const bool should_speak = node_.knows_reports(peer) || node_.raft().is_leader();
     known.is_silent = should_speak && now - known.heard_at > down_after(node_.options);
   }
@@ -125,7 +125,8 @@ void PeerMonitor::give_hints() {
   node_.replica.set_peer_hints(std::move(hints));
 }
 
-// A follower may get heartbeats although its own messages are lost. It gets no entries then.
+// The leader counts only if it also hears this node. A follower whose own messages are lost still
+// gets heartbeats, but no entries.
 bool PeerMonitor::has_leader() const {
   const NodeId leader = node_.raft().leader();
   if (!leader || leader == node_.options.id) return static_cast<bool>(leader);
@@ -133,7 +134,7 @@ bool PeerMonitor::has_leader() const {
   return node_.environment.is_connected(leader) && (serving == nullptr || serving->hears_receiver);
 }
 
-// Whether a majority, with this node, is connected and looks for a leader.
+// Whether a majority, including this node, is connected and is looking for a leader.
 bool PeerMonitor::is_election_possible() const {
   return node_.raft().membership().has_quorum([&](NodeId id) {
     if (id == node_.options.id) return true;

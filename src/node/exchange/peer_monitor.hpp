@@ -12,13 +12,13 @@ class PeerMonitor {
  public:
   explicit PeerMonitor(Context& node) : node_(node), unlinked_since_(node.started) {}
 
-  // The peer has opened a connection, so it may be a new process.
+  // Forgets the peer's earlier reports when it opens a connection, because it may have restarted.
   void introduced(const wire::Hello& hello);
   void heard(NodeId peer, Instant now);
-  // Takes the report's fields for this class and for the replica.
+  // Stores the report's fields in Context::reports, and passes the report to the replica.
   void receive(NodeId peer, const wire::Report& report);
-  // Sends the reports that are due, and updates Context::link. `has_listeners`: clients of this
-  // node wait for what others write. Returns true if the state of a node may have changed.
+  // Sends the reports that are due, and updates Context::link. `has_listeners` means that clients
+  // of this node wait for others' writes. Returns true if any node's state may have changed.
   bool end_turn(Instant now, bool has_listeners);
   Instant next_deadline() const { return due_; }
 
@@ -34,11 +34,11 @@ class PeerMonitor {
   void log_link(frontend::Link link, Instant now) const;
 
   Context& node_;
-  Instant due_;              // of the next regular reports
-  wire::ServingState sent_;  // the last one
+  Instant due_;              // when the next regular reports are due
+  wire::ServingState sent_;  // the state in the last report sent
   bool sent_can_serve_ = false;
   bool has_new_peer_ = false;
-  NodeId leader_;           // at the end of the last turn
+  NodeId leader_;           // the leader at the end of the last turn
   Instant unlinked_since_;  // when this node was last linked to a leader
 };
 

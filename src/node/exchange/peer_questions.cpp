@@ -40,7 +40,7 @@ void PeerQuestions::end_turn(Instant now) {
     kv::Reply reply = done.lacks_answer && done.if_unanswered
                           ? std::move(*done.if_unanswered)
                           : done.combine(std::move(done.replies));
-    // The client may ask its next question within this call.
+    // This may re-enter ask() with the client's next command, so the entry was erased first.
     done.clients->complete(now, {done.key, std::move(reply)});
   }
 }

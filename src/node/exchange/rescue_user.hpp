@@ -6,9 +6,9 @@
 
 namespace holdfast::node {
 
-// Lets in whoever can change this node's settings: it makes the user `rescue` from the setting
-// rescue-password. It does so once for each start and each new password, so nodes with different
-// passwords don't compete, and the user can be deleted before the setting is removed.
+// Creates the ACL user `rescue` from the setting rescue-password, so that whoever can change this
+// node's settings can log in. It does so once per start and per new password, so nodes with
+// different passwords don't compete, and the user can be deleted before the setting is removed.
 class RescueUser {
  public:
   explicit RescueUser(Context& node);

@@ -8,9 +8,9 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::size_t kCountsBytesMax = 256 << 10;  // in one write, besides its last name
-// Some clients use a channel for each request. So after a burst of writes, changes are gathered,
-// and most of them cancel each other.
+constexpr std::size_t kCountsBytesMax = 256 << 10;  // per write; its last name may exceed this
+// After a burst of kBurstWrites, changes are batched into one write per kLastingPace. Some clients
+// subscribe to a new channel for each request, and most such changes cancel out in a batch.
 constexpr int kBurstWrites = 32;
 constexpr Duration kLastingPace = std::chrono::milliseconds(10);
 

@@ -8,17 +8,17 @@
 
 namespace holdfast::node {
 
-// Keeps this node's part of kv::Subscribers equal to the subscriptions of its clients, by writes
-// for which no client waits. On the leader, it also removes the parts of nodes that are gone.
+// Keeps this node's counts in the replicated kv::Subscribers equal to its clients' subscriptions,
+// by background writes. On the leader, it also removes the counts of nodes that are gone.
 //
-// A write sets counts to their present values, so it may be lost or repeated. When all writes have
-// ended and the digests of the two sides still differ, all counts are written again. That covers a
-// failed write, a restart, and a leader that took this node for dead.
+// Writes set absolute counts, so they are idempotent. If none is in flight and the digests of the
+// local and the replicated counts differ, all counts are written again. That covers a failed write,
+// a restart, and a leader that took this node for dead.
 class SubscriberLog {
  public:
   SubscriberLog(Context& node, frontend::Subscriptions& own);
 
-  // Submits the changes so far, so that a script that is submitted next counts them.
+  // Submits the pending changes now, so that a script submitted next sees the new counts.
   void submit_changes();
   void end_turn(Instant now);
   Instant next_deadline() const;
@@ -31,7 +31,7 @@ class SubscriberLog {
   Context& node_;
   frontend::Subscriptions& own_;
   OwnWrites::TopicId topic_;
-  Instant paced_until_;  // when the writes so far would have been made at the lasting pace
+  Instant paced_until_;  // for the rate limit: each write advances it by kLastingPace
 };
 
 }  // namespace holdfast::node

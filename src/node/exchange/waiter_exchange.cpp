@@ -7,7 +7,7 @@ namespace holdfast::node {
 
 namespace {
 
-// While only this node has waiters, nobody needs the news at once. Gathering it saves messages.
+// While only this node has blocked clients, changes are not urgent, and are batched for this long.
 constexpr Duration kQuietTime = std::chrono::milliseconds(10);
 
 // This bit in the type of a key marks an announcement; see wire::Waiters for the format.
@@ -79,7 +79,7 @@ void WaiterExchange::end_turn(Instant now) {
     if (is_gone) waiters_.forget_remote(peer);
     return is_gone;
   });
-  // Peers announce elements only for keys of which they have heard.
+  // A newly awaited key is urgent, because peers announce elements only for keys that they know of.
   const bool is_urgent = waiters_.has_new_key() || (waiters_.has_news() && waiters_.has_remote());
   if (now < quiet_until_ && !is_urgent) return;
   const auto changed = waiters_.take_news();
@@ -87,7 +87,7 @@ void WaiterExchange::end_turn(Instant now) {
   if (!changed.empty()) quiet_until_ = now + kQuietTime;
   std::vector<replica::Outgoing> messages;
   for (const raft::Member& member : node_.raft().membership().members) {
-    // A peer that does not hear this node forgets its places.
+    // A peer that can't hear this node forgets our queue positions, so it needs them all again.
     const wire::ServingState* serving = node_.serving_state_of(member.id);
     if (serving == nullptr || !serving->hears_receiver || !node_.is_up(member.id)) {
       informed_.erase(member.id);

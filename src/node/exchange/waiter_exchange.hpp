@@ -7,10 +7,10 @@
 
 namespace holdfast::node {
 
-// Tells the other members which places this node's waiting clients have, and tells
-// frontend::Waiters about theirs. It also announces the elements that this node's writes add for
-// their clients. Only fairness and speed depend on these messages: the log decides who gets an
-// element.
+// Exchanges the queue positions ("places") of blocked clients with the other members, for
+// frontend::Waiters. It also announces to peers the elements that this node's writes will add to
+// keys on which their clients are blocked. Only fairness and speed depend on these messages: the
+// log decides who gets an element.
 class WaiterExchange {
  public:
   WaiterExchange(Context& node, frontend::Waiters& waiters) : node_(node), waiters_(waiters) {
@@ -19,10 +19,11 @@ class WaiterExchange {
 
   void receive(NodeId from, const wire::Waiters& message);
   void write_submitted(const kv::Call& call) { waiters_.expect(call); }
-  // Sends this node's announcements, and tells frontend::Waiters about those of others. A try must
-  // not overtake its push, so this does nothing while writes wait here to be forwarded or proposed.
+  // Sends this node's announcements, and passes those of peers to frontend::Waiters. It does
+  // nothing while writes wait here to be forwarded or proposed, because a blocked client's pop must
+  // not overtake the announced push.
   void pass_on_announcements();
-  // Messages to the peer may have been lost.
+  // Messages to the peer may have been lost, so it will be sent all queue positions again.
   void link_reset(NodeId peer) { informed_.erase(peer); }
   void end_turn(Instant now);
   Instant next_deadline() const { return waiters_.has_news() ? quiet_until_ : Instant::max(); }
@@ -32,9 +33,9 @@ class WaiterExchange {
 
   Context& node_;
   frontend::Waiters& waiters_;
-  std::set<NodeId> informed_;  // peers that have been sent all places, and need only the changes
-  std::set<NodeId> heard_;     // peers whose places may be known here
-  frontend::Waiters::Announcements received_;  // but not passed on yet
+  std::set<NodeId> informed_;  // peers that were sent all queue positions, and need only changes
+  std::set<NodeId> heard_;     // peers whose queue positions may be stored here
+  frontend::Waiters::Announcements received_;  // not yet passed to waiters_
   Instant quiet_until_;
 };
 

@@ -18,7 +18,7 @@ void read_for_barrier(Context& node, std::uint64_t stream, std::uint64_t barrier
   node.has_work = true;
 }
 
-// The patience with a lost shard counts from its loss, so one that is down delays nobody for long.
+// A lost shard's timeout runs from the time of the loss, so it does not delay each new barrier.
 std::uint64_t Barriers::begin(std::uint64_t client, frontend::ShardSet shards) {
   for (std::size_t number = 1; number <= kShardsMax; ++number) {
     if (!shards[number]) continue;

@@ -9,8 +9,8 @@
 
 namespace holdfast::node {
 
-// A barrier at a shard is a linearizable read, which this client of a stream makes. The stream is
-// frontend::kFirstFarClient for the node's own barriers.
+// A barrier is a linearizable read at a shard, submitted under this reserved client number of a
+// stream. For a barrier at the node's own shard, `stream` is frontend::kFirstFarClient.
 inline constexpr std::uint64_t kBarrierClient = Downstream::kClientsMax - 1;
 void read_for_barrier(Context& node, std::uint64_t stream, std::uint64_t barrier);
 
@@ -27,12 +27,12 @@ class Barriers {
   void note_passed(ShardId shard, std::uint64_t barrier);
   void note_lost(ShardId shard);
   void give_up_overdue(Instant now);
-  // Calls ask() for the barriers that are due. It returns false if the shard can't be asked now.
+  // Calls ask() for each barrier that is due. ask() returns false if the shard can't be asked now.
   void flush(Instant now, const std::function<bool(ShardId, std::uint64_t barrier)>& ask);
 
  private:
   struct Shard {
-    std::set<std::pair<std::uint64_t, std::uint64_t>> waiting;  // barriers, with their clients
+    std::set<std::pair<std::uint64_t, std::uint64_t>> waiting;  // (barrier, client)
     std::uint64_t asked = 0;
     std::uint64_t passed = 0;
     std::uint64_t given_up = 0;

@@ -8,7 +8,7 @@ void Downstream::add(forwarded::Result result) {
   unsent_bytes_ += bytes;
 }
 
-// This host may be behind the node's last one.
+// Skips messages that the peer already has: this node may lag behind the one that served it before.
 void Downstream::add_if_new(forwarded::Published message) {
   if (message.at <= told_.at) return;
   told_.at = message.at;

@@ -8,10 +8,10 @@
 
 namespace holdfast::node {
 
-// The host's end of the stream to one node of another shard.
+// The sending end of the stream of results to a node of another shard that forwards requests here.
 //
-// The id of a far client is that of its stream plus its number at its own node. Results for an
-// ended stream therefore find no receiver.
+// Here, the id of that node's client is the stream's id plus the client's number at its own node.
+// Results for an ended stream therefore find no receiver.
 class Downstream {
  public:
   static constexpr std::uint64_t kClientsMax = std::uint64_t{1} << 40;
@@ -24,7 +24,8 @@ class Downstream {
   void add(forwarded::Result result);
   void add_if_new(forwarded::Published message);
   void note_barrier(std::uint64_t number) { barrier_ = std::max(barrier_, number); }
-  // All messages up to this position were added. The node is told if it waits for a barrier.
+  // Notes that all pub/sub messages up to `at` were added. Queues a forwarded::Progress if a
+  // barrier has passed, or if `is_due` and the position has advanced.
   void note_progress(forwarded::Position at, bool is_due);
 
   void flush(Instant now, Channels& channels, const kv::Forwarders& forwarders);
@@ -40,7 +41,7 @@ class Downstream {
   std::uint64_t stream_;
   forwarded::Progress told_;
   std::uint64_t barrier_ = 0;
-  std::deque<std::pair<forwarded::Result, std::size_t>> unsent_;  // with their bytes
+  std::deque<std::pair<forwarded::Result, std::size_t>> unsent_;  // (result, size in bytes)
   std::size_t unsent_bytes_ = 0;
   std::uint64_t untaken_bytes_ = 0;
   Instant moved_at_;

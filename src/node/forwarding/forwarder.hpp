@@ -50,8 +50,8 @@ class Forwarder final : public frontend::Router {
   void note_own_state();  // must be called before the clients get the replica's results
   void note_report(const ShardReport& report);
   void forget_client(std::uint64_t client);
-  void end_turn(Instant now);  // before the clients are flushed
-  void flush(Instant now);     // after that
+  void end_turn(Instant now);  // to be called before the clients are flushed
+  void flush(Instant now);     // to be called after the clients are flushed
   Instant next_deadline() const;
 
   ShardResults& results() { return results_; }
@@ -80,7 +80,7 @@ class Forwarder final : public frontend::Router {
   std::set<std::pair<Instant, std::uint64_t>> wakes_;
   std::map<ShardId, std::set<std::uint64_t>> unready_;  // see prepare()
   Instant look_at_;
-  bool has_news_ = false;    // for all clients
+  bool has_news_ = false;    // owners_ has changed, so all clients must be woken
   bool has_probed_ = false;  // see must_read_through_log()
 };
 

@@ -12,17 +12,18 @@ namespace holdfast::node {
 namespace {
 
 constexpr Duration kStreamProgressInterval = std::chrono::milliseconds(200);
-// While the replica waits for a stream's node, that node must be heard and must take results.
+// While unsent results pause the replica, a stream is dropped if its peer is silent, or takes no
+// results, for these times.
 constexpr Duration kCongestedSilenceMax = std::chrono::seconds(1);
 constexpr Duration kCongestedPauseMax = MoveOrder::kPatience + std::chrono::seconds(1);
 
-// Whether the host has sent this command itself, to look at the keys of a waiting client.
+// Whether HostedWaits has submitted this command itself, to check the keys of a blocked client.
 bool is_look(std::uint64_t request, const kv::Call& call) {
   return (request & HostedWaits::kRequestBit) != 0 && !call.has(kv::flag::kBlocking);
 }
 
-// The client's node has checked the rights, but it may lack an acknowledged change of the users.
-// This node has them all once it has executed a read. The log checks the writes.
+// Checks a read's ACL permissions again, because the client's node may have missed an acknowledged
+// ACL change, which this node has after executing the read. Writes are checked when applied.
 void withhold_forbidden_read(const kv::Users& users, replica::Completion& completion) {
   if (!users.changed_at() || completion.reply.is_error()) return;
   const auto words = kv::decoded_command(completion.timings.command.view());
@@ -36,8 +37,9 @@ void withhold_forbidden_read(const kv::Users& users, replica::Completion& comple
   }
 }
 
-// Returns nullopt if the request is executed, without its routing. The shard of a request with a
-// real epoch has newer rules than this node has applied so far.
+// Handles a request while this node lacks kv::feature::kForwarding. Returns nullopt if it should be
+// executed, without its routing. A request with a real epoch is refused: it shows that the shard
+// has enabled the feature in an entry that this node has not applied yet.
 std::optional<kv::Reply> answer_without_epochs(const kv::Call& call, std::string_view routing) {
   if (call.words[0] == kv::kOpenForwarding)
     return kv::Reply::array({kv::Reply::integer(kv::kUnloggedEpoch), kv::Reply::integer(0)});
@@ -48,7 +50,7 @@ std::optional<kv::Reply> answer_without_epochs(const kv::Call& call, std::string
 
 }  // namespace
 
-// Messages for a stream that has ended are ignored.
+// Registers a handler that also gets the sender's stream id. Messages of ended streams are ignored.
 template <class M>
 void ForwardingHost::on(auto handler) {
   channels_.on<M>([this, handler](NodeId from, const M& message) {
@@ -119,7 +121,7 @@ void ForwardingHost::receive(std::uint64_t stream, const forwarded::Request& req
   if (!kv::is_executable(call)) return answer(kv::not_in_force(call.words[0]));
 
   if (request.how.is_cached) listeners_.expect_reader(client);
-  // The tries for an earlier push come before this request, which may be one of them.
+  // Let blocked clients pop an earlier push first, because this request may compete for it.
   if (clients_.services().shared.waiters.expects_elements()) clients_.let_waiters_try(node_.now());
   if (request.how.kind == kRead || request.how.kind == kLog) {
     requests_.receive({client, request.id}, request.how, call);
@@ -147,7 +149,7 @@ void ForwardingHost::complete(replica::Completion&& completion) {
   }
 }
 
-// The statistics and the slow log show a forwarded request at both of its nodes.
+// Adds a forwarded request to the statistics and the slow log here, as the client's node also does.
 void ForwardingHost::count(const replica::Completion& completion) {
   const auto [client, request] = completion.key;
   const auto stream = streams_.find(Downstream::id_of(client));
@@ -212,7 +214,8 @@ void ForwardingHost::flush(Instant now) {
   }
 }
 
-// The node loses no reply by an early end, unless it has requests here.
+// Whether the stream should be dropped. A silent peer without pending requests or results is
+// dropped sooner, because it can lose no reply.
 bool ForwardingHost::is_hopeless(Instant now, std::uint64_t id, const Downstream& stream) const {
   const Duration silence = channels_.silence(stream.peer());
   const bool has_unsent = stream.unsent_bytes() > 0;
@@ -242,7 +245,7 @@ void ForwardingHost::forget(NodeId peer) {
     node_.replica.forget_client(client);
 }
 
-// Replies that the other node has not confirmed could be lost at a stop.
+// Unacknowledged replies count as pending work, because a shutdown could lose them.
 bool ForwardingHost::is_idle() const {
   return unsent_bytes() == 0 && std::ranges::none_of(ids_ | std::views::keys, [this](NodeId peer) {
            return channels_.unconfirmed_bytes(peer) > 0 &&

@@ -25,11 +25,11 @@ class ForwardingHost final : public FarClients {
   bool is_idle() const override;
   bool may_publish() override { return results_.may_publish(state().own, state().slots); }
 
-  // These two must be called before the replica's results are delivered, and after all of them.
+  // Call begin_results() before the replica's results are delivered, and end_results() afterwards.
   void begin_results();
   void end_results(Instant now);
   void flush(Instant now);
-  // Whether the replica must make no further results until the other nodes have taken some.
+  // Whether the replica must pause because too many results are waiting to be sent to other nodes.
   bool is_congested() const;
   Instant next_deadline() const { return waits_.next_deadline(); }
 
@@ -52,8 +52,8 @@ class ForwardingHost final : public FarClients {
   Clients& clients_;
   ShardResults& results_;
   Downstreams streams_;
-  std::map<NodeId, std::uint64_t> ids_;  // of the streams
-  std::uint64_t attached_ = 0;           // since the start
+  std::map<NodeId, std::uint64_t> ids_;  // the id of each peer's stream
+  std::uint64_t attached_ = 0;           // the number of Attach messages since startup
   HostedListeners listeners_;
   HostedRequests requests_{streams_, listeners_, clients_.settings(), clients_.services()};
   HostedWaits waits_{node_, streams_, listeners_, clients_.services()};
@@ -61,7 +61,7 @@ class ForwardingHost final : public FarClients {
       clients_.settings(), clients_.services(), {}};  // see count()
   kv::SlotMap begun_, passed_;                        // see forwarded::NewSlots
   Instant progress_due_;
-  std::vector<std::string_view> words_;  // is reused
+  std::vector<std::string_view> words_;  // a scratch buffer
 };
 
 }  // namespace holdfast::node

@@ -33,7 +33,8 @@ HostedListeners::HostedListeners(Context& node, Downstreams& streams,
   if (machine.shards().is_sharded()) backlog_.begin_after(machine.applied_index());
 }
 
-// If the node has had no stream yet, nobody knows which messages are older than its subscriptions.
+// Replays the messages that the peer has missed. On the peer's first stream, a matching message is
+// reported as a gap instead, because it may be older or newer than the subscription.
 void HostedListeners::attach(std::uint64_t stream, const forwarded::Attach& attach) {
   Downstream& downstream = streams_.at(stream);
   for (const auto& subscription : attach.subscriptions) change(stream, subscription);
@@ -113,7 +114,7 @@ void HostedListeners::note(const replica::Notice::Changed& change) {
   frontend::Tracking::Clients told =
       change.key ? tracking_.take_readers(*change.key) : tracking_.clients();
   if (change.key) {
-    // With NOLOOP, the writer keeps the value, and must hear of the next change.
+    // Keep tracking the key for the writer: with NOLOOP, it keeps the value cached.
     const std::uint64_t writer = Downstream::id_of(change.client);
     if (told.contains(writer)) tracking_.remember(writer, *change.key);
     for_each_prefix_of(*change.key, tracking_.prefixes(), [&](const auto& prefix) {

@@ -6,10 +6,10 @@
 
 namespace holdfast::node {
 
-// Sends each stream the messages and invalidations of this shard that its node's clients want. Each
-// goes once to that node, however many clients it has.
+// Sends this shard's pub/sub messages and cache invalidations to the nodes of other shards whose
+// clients want them. Each is sent once per node, however many clients that node has.
 //
-// The far subscribers are among this node's own, so that all nodes of this shard count them.
+// Remote subscribers are added to this node's Subscriptions, so that the whole shard counts them.
 class HostedListeners {
  public:
   HostedListeners(Context& node, Downstreams& streams, frontend::Subscriptions& subscriptions);
@@ -18,7 +18,8 @@ class HostedListeners {
   void detach(std::uint64_t stream);
   void change(std::uint64_t stream, const forwarded::SubscriptionChange& change);
   void change(std::uint64_t stream, const forwarded::Prefixes& prefixes);
-  // The client is going to cache a reply, or has got that reply now.
+  // For a reply that the client will cache, call expect_reader() when the request arrives, and
+  // remember_keys() when it completes.
   void expect_reader(std::uint64_t client) { tracking_.start(Downstream::id_of(client), {}); }
   void remember_keys(const replica::Completion& completion);
   bool has_caches() const { return !tracking_.clients().empty(); }
@@ -26,14 +27,15 @@ class HostedListeners {
   void note(const replica::Notice::Published& message);
   void note(const replica::Notice::Changed& change);
   void note_snapshot() { backlog_.begin_after(node_.replica.machine().applied_index()); }
-  // REQUIRES: all notices of the applied entries were noted.
+  // Returns the position up to which all pub/sub messages have been passed to the streams.
+  // REQUIRES: note() was called for all notices of the applied entries.
   forwarded::Position position() const;
   void end_turn(Instant now);
 
  private:
   struct Listeners {
     std::set<std::uint64_t> subscribers;
-    frontend::TrackingMode mode;  // has the prefixes
+    frontend::TrackingMode mode;  // holds the prefixes of CLIENT TRACKING BCAST
   };
 
   std::set<std::uint64_t> streams_for(const forwarded::Published& message) const;
@@ -42,7 +44,7 @@ class HostedListeners {
   Downstreams& streams_;
   frontend::Subscriptions& subscriptions_;
   std::map<std::uint64_t, Listeners> listeners_;  // by stream
-  frontend::Tracking tracking_;                   // its clients are streams
+  frontend::Tracking tracking_;                   // tracks each stream as if it were one client
   MessageBacklog backlog_;
 };
 

@@ -55,7 +55,8 @@ bool HostedRequests::try_submit(Client& client, replica::RequestKey key,
     const bool is_long_read = !how.may_write && client.log_work.keeps_out(machine, call);
     if (client.under_way > 0 && (is_long_read || client.has_long_read || client.log_work.is_full()))
       return false;
-    // The log refuses the read if it has refused an earlier write of the client.
+    // A long read bypasses the log, unless the log would refuse it, as it does after refusing an
+    // earlier write of the client.
     is_read = client.has_long_read =
         is_long_read && !machine.shards().forwarders.check(
                             kv::Routing::decode(call.routing).value_or(kv::Routing()));

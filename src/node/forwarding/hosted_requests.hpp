@@ -11,38 +11,40 @@ namespace holdfast::node {
 
 forwarded::Answer answer_of(replica::Completion&& completion);
 
-// Submits the requests of far clients to this node's replica, in their order. Their own node has
-// checked them, but only this one can tell which take long; see frontend::LogWork.
+// Submits requests forwarded from other shards to this node's replica, in order. The client's node
+// has validated them, but only this node can tell which are slow; see frontend::LogWork.
 //
-// A reply shares a large value with the store, but the client's node gets a copy. So a pipeline of
-// such reads is answered in portions, and the rest is refused until the client has read those.
+// Here a reply shares a large value with the store, but the client's node needs a copy. So only a
+// portion of a pipeline of such reads is answered. The rest is refused, and is retried when the
+// client has read that portion.
 class HostedRequests {
  public:
   HostedRequests(Downstreams& streams, HostedListeners& listeners,
                  const frontend::Settings& settings, frontend::NodeServices& services)
       : streams_(streams), listeners_(listeners), settings_(settings), services_(services) {}
 
-  // REQUIRES: `call` is the executable call in the request.
+  // REQUIRES: `call` is the parsed how.command, and kv::is_executable(call).
   void receive(replica::RequestKey key, const frontend::FarRequest& how, const kv::Call& call);
   void complete(replica::Completion&& completion);
   bool has_requests(std::uint64_t stream) const { return !clients_of(stream, clients_).empty(); }
-  // Returns the clients that had requests.
+  // Forgets the stream's clients, and returns those that had pending requests.
   std::vector<std::uint64_t> detach(std::uint64_t stream);
 
  private:
   struct Held {
     std::uint64_t id = 0;
     frontend::FarRequest how;
-    std::string command;  // with its routing
+    std::string command;  // encoded, including its kv::Routing
   };
   struct Client {
     std::size_t under_way = 0;
     frontend::LogWork log_work;
-    bool has_long_read = false;    // instead of a request in the log
-    bool only_reads = true;        // outside the log
-    std::size_t shared_bytes = 0;  // of the large values in its replies
+    bool has_long_read = false;    // a request meant for the log runs as a long read instead
+    bool only_reads = true;        // all requests so far are reads that bypass the log
+    std::size_t shared_bytes = 0;  // the total size of the large values in the replies
     std::list<Held> held;
-    std::map<std::uint64_t, frontend::FarRequest> special;  // by id: those with slots or a cache
+    // The requests that have `slots` or `is_cached` set, by id. complete() needs these fields.
+    std::map<std::uint64_t, frontend::FarRequest> special;
   };
 
   bool try_submit(Client& client, replica::RequestKey key, const frontend::FarRequest& how,
@@ -52,7 +54,7 @@ class HostedRequests {
   HostedListeners& listeners_;
   const frontend::Settings& settings_;
   frontend::NodeServices& services_;
-  std::map<std::uint64_t, Client> clients_;  // that have requests
+  std::map<std::uint64_t, Client> clients_;  // only clients with pending requests
 };
 
 }  // namespace holdfast::node

@@ -50,7 +50,8 @@ bool HostedWaits::is_futile(const kv::Call& call, const std::optional<kv::Waitin
          !services_.machine.import_state().is_active();
 }
 
-// The first try is a look if it would find nothing, or would take what others have waited for.
+// Starts with a read-only check (a "look") instead of the command itself, if the command would find
+// nothing, or would take an element that other clients have been waiting for.
 void HostedWaits::begin(std::uint64_t client, Wait& wait, const kv::Call& call) {
   std::vector<std::string> words(call.words.begin(), call.words.end());
   const auto how = services_.machine.waiting_of(call, words);
@@ -91,7 +92,7 @@ void HostedWaits::complete(replica::Completion&& completion) {
   if (reply.is_null() && !completion.encoded && !wait.is_ended)
     return found_nothing(client, wait, std::move(reply));
 
-  // The client's node tries another host, or this one again.
+  // Turn LOADING into a refusal, so that the client's node retries, here or at another node.
   if (reply.is_error(resp::ErrorCode::kLoading))
     reply = kv::Reply::refused({kv::Refusal::Kind::kOutOfOrder});
   if (wait.answer_id == 0) {
@@ -131,7 +132,8 @@ void HostedWaits::found_nothing(std::uint64_t client, Wait& wait, kv::Reply repl
   if (answer.id != 0) send_to(streams_, client, std::move(answer));
 }
 
-// XREAD must see this state, because the next entry of the log may delete what it is to read.
+// A woken XREAD is executed here at once, because the next log entry may delete what it should
+// read. For other commands, the client's node is asked to send an attempt.
 void HostedWaits::wake(std::uint64_t client) {
   Wait& wait = waits_.at(client);
   if (wait.request != 0) return;
@@ -147,7 +149,7 @@ void HostedWaits::await_try(std::uint64_t client, Wait& wait) {
   called_.emplace(*wait.due, client);
 }
 
-// A try that is under way meets the cause by itself.
+// A client with an attempt in flight is left alone: that attempt runs into the same condition.
 void HostedWaits::send_back(std::uint64_t client) {
   const auto found = waits_.find(client);
   if (found == waits_.end() || found->second.answer_id != 0) return;
@@ -189,7 +191,7 @@ void HostedWaits::tell(std::uint64_t client, const Wait& wait, frontend::WakeUp 
           forwarded::Woken{Downstream::number_of(client), wait.number, std::move(wake_up)});
 }
 
-// The next client's turn may have come.
+// Removes the client, and requests another event-loop turn, since the next waiter may now be first.
 void HostedWaits::forget(std::uint64_t client) {
   const auto wait = waits_.extract(client);
   if (!wait) return;

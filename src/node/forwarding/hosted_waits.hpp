@@ -5,11 +5,11 @@
 
 namespace holdfast::node {
 
-// Keeps the places of the far clients that wait in commands such as BLPOP, among those of this
-// node's own clients; see frontend::BlockedCommand.
+// Queues the clients of other shards' nodes that block in commands such as BLPOP, together with
+// this node's own blocked clients; see frontend::BlockedCommand.
 //
-// When it is a client's turn, its node is only told so. A node that stalls therefore takes nothing,
-// and all its clients lose their places until it asks for them again.
+// When it is a client's turn, its node is only notified, and must send a non-blocking attempt (a
+// "try"). So a stalled node takes no elements, and its clients are dequeued until it asks again.
 class HostedWaits {
  public:
   // The completions for this class have this bit in the number of their request.
@@ -22,7 +22,8 @@ class HostedWaits {
   void receive(std::uint64_t client, const forwarded::Request& request, const kv::Call& call);
   void complete(replica::Completion&& completion);
   void wake(std::uint64_t client);
-  void send_back(std::uint64_t client);  // its node must ask for a place again, perhaps elsewhere
+  // Dequeues the client, and tells its node to queue it again, perhaps at another shard.
+  void send_back(std::uint64_t client);
   void end(std::uint64_t client);
   void detach(std::uint64_t stream);
 
@@ -34,15 +35,15 @@ class HostedWaits {
  private:
   struct Wait {
     std::uint64_t number = 0;  // see forwarded::Request
-    std::string command;       // of the last try, with its routing
+    std::string command;       // the last attempt, encoded with its kv::Routing
     frontend::FarRequest how;
-    std::uint64_t request = 0;    // that is under way at the replica; zero if there is none
-    std::uint64_t answer_id = 0;  // zero if that request is the read of a woken XREAD
-    bool is_reader = false;       // as in XREAD, it takes nothing
+    std::uint64_t request = 0;    // the request in flight at the replica; zero if there is none
+    std::uint64_t answer_id = 0;  // for the Answer; zero if `request` is the read of a woken XREAD
+    bool is_reader = false;       // the command removes nothing, like XREAD
     bool is_looking = false;
-    bool may_try = false;             // after the look
-    bool is_ended = false;            // by its node, while it is in the log
-    std::optional<Instant> due = {};  // for the try to which it was called
+    bool may_try = false;             // the command may run after the read-only check (is_looking)
+    bool is_ended = false;            // the client's node cancelled while a write was in flight
+    std::optional<Instant> due = {};  // the deadline for the woken client's next attempt
   };
 
   frontend::Waiters& waiters() const { return services_.shared.waiters; }
@@ -59,7 +60,7 @@ class HostedWaits {
   HostedListeners& listeners_;
   frontend::NodeServices& services_;
   std::map<std::uint64_t, Wait> waits_;                 // by client
-  std::set<std::pair<Instant, std::uint64_t>> called_;  // Wait::due, with the client
+  std::set<std::pair<Instant, std::uint64_t>> called_;  // (Wait::due, client)
   std::uint64_t last_request_ = kRequestBit;
 };
 

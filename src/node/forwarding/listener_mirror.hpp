@@ -6,8 +6,8 @@ namespace holdfast::node {
 
 using Upstreams = std::map<ShardId, Upstream>;
 
-// Tells the hosts at the other shards to which names this node's clients have subscribed, and which
-// prefixes they track. See frontend::Router for the functions.
+// Tells the other shards which channels and patterns this node's clients have subscribed to, and
+// which key prefixes they track. See frontend::Router for the functions.
 class ListenerMirror {
  public:
   using Kind = frontend::Subscriptions::Kind;
@@ -23,7 +23,8 @@ class ListenerMirror {
   void flush();
   bool has_announced() const { return !announced_.empty(); }
 
-  // Returns all of that for a new stream. It has views that are valid until the next change.
+  // Returns all subscriptions and prefixes, for a new stream. The string_views in the result are
+  // valid until the next change.
   forwarded::Attach all();
 
  private:
@@ -34,8 +35,8 @@ class ListenerMirror {
 
   Clients& clients_;
   Upstreams& upstreams_;
-  std::set<std::uint64_t> subscribers_;  // that the hosts may know
-  // The hosts keep these names until the client's command has ended.
+  std::set<std::uint64_t> subscribers_;  // clients that other shards may know as subscribers
+  // The names that each client is about to subscribe to. Other shards keep them until settle().
   std::map<std::uint64_t, std::map<Kind, frontend::Subscriptions::Names>> announced_;
   forwarded::Prefixes prefixes_;
   bool has_new_prefixes_ = false;

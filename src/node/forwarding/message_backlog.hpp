@@ -7,8 +7,8 @@
 
 namespace holdfast::node {
 
-// The last messages of this shard. Each of its nodes keeps them, so a node of another shard can go
-// on without a gap when its host fails.
+// This shard's recent pub/sub messages. Every node of the shard keeps them, so that a node of
+// another shard can resume its stream without a gap when the node that served it fails.
 class MessageBacklog {
  public:
   struct Kept {
@@ -16,10 +16,10 @@ class MessageBacklog {
     Instant added_at;
   };
 
-  // The messages up to this entry are not known.
+  // Empties the backlog, and marks the messages up to the log entry `index` as unavailable.
   void begin_after(Index index);
   const forwarded::Published& add(Instant now, const replica::Notice::Published& message);
-  // Forgets old messages, and those beyond `bytes_max` except the last.
+  // Drops messages that are too old or exceed `bytes_max`. The size limit spares the newest one.
   void trim(Instant now, std::size_t bytes_max);
 
   bool has_all_after(forwarded::Position position) const { return position >= forgotten_; }

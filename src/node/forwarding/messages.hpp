@@ -10,7 +10,7 @@
 // one stream of results, in the order of its log. See docs/internals/forwarding.md.
 namespace holdfast::node::forwarded {
 
-// The position of a message in a shard's log. It is the same at all replicas.
+// The position of a pub/sub message in a shard's log. It is the same at all replicas.
 struct Position {
   Index entry;
   std::uint64_t message = 0;
@@ -20,24 +20,25 @@ struct Position {
   static auto fields(auto& m) { return std::tie(m.entry, m.message); }
 };
 
-// The node sends the following messages to its host.
+// The following messages go from the client's node to the host, which executes its requests.
 
 struct SubscriptionChange {
   static constexpr MessageType kType = MessageType::kSubscriptionChange;
   std::uint64_t client = 0;
   frontend::Subscriptions::Kind kind = {};
   bool adds = false;
-  std::vector<std::string_view> names = {};  // none: the client ends all its subscriptions
+  std::vector<std::string_view> names = {};  // if empty, all of the client's subscriptions end
   static auto fields(auto& m) { return std::tie(m.client, m.kind, m.adds, m.names); }
 };
 
-struct Prefixes {  // of all clients with CLIENT TRACKING BCAST
+// The key prefixes that the node's clients track with CLIENT TRACKING BCAST.
+struct Prefixes {
   static constexpr MessageType kType = MessageType::kPrefixes;
   std::vector<std::string> all = {};
   static auto fields(auto& m) { return std::tie(m.all); }
 };
 
-// Begins a stream. The host forgets the sender's earlier one.
+// Begins a stream of results, which replaces any earlier stream to the sender.
 struct Attach {
   static constexpr MessageType kType = MessageType::kAttach;
   std::uint64_t stream = 0;
@@ -57,9 +58,9 @@ struct Detach {
 
 struct Request {
   static constexpr MessageType kType = MessageType::kForwardedRequest;
-  std::uint64_t id = 0;      // for the Answer
+  std::uint64_t id = 0;      // is echoed in the Answer
   std::uint64_t client = 0;  // zero: the node itself
-  std::uint64_t number = 0;  // among the client's requests, for Woken
+  std::uint64_t number = 0;  // the client's own request number; is echoed in Woken
   frontend::FarRequest how = {};
   std::string_view routing = {};  // see kv::Call
   static auto fields(auto& m) { return std::tie(m.id, m.client, m.number, m.how, m.routing); }
@@ -71,20 +72,21 @@ struct EndWait {
   static auto fields(auto& m) { return std::tie(m.client); }
 };
 
-// Asks for a Progress that follows all writes that are acknowledged by now.
+// Asks for a Progress message that comes after the results of all writes acknowledged so far.
 struct Barrier {
   static constexpr MessageType kType = MessageType::kSync;
   std::uint64_t number = 0;
   static auto fields(auto& m) { return std::tie(m.number); }
 };
 
-struct ResultsTaken {  // by the clients, so the host may send as much again
+// Flow control: the clients have consumed `bytes` of results, so that many more may be sent.
+struct ResultsTaken {
   static constexpr MessageType kType = MessageType::kResultsTaken;
   std::uint64_t bytes = 0;
   static auto fields(auto& m) { return std::tie(m.bytes); }
 };
 
-// The host sends these results.
+// The following results go from the host back to the client's node.
 
 struct Answer {
   std::uint64_t id = 0;
@@ -93,7 +95,7 @@ struct Answer {
   std::vector<std::string> keys_read = {};
   Duration execution = {};
   std::optional<frontend::FarWait> wait = {};
-  replica::RequestKey key = {};  // is not sent, but found by the id
+  replica::RequestKey key = {};  // not sent; the receiver looks it up by `id`
   static auto fields(auto& m) {
     return std::tie(m.id, m.reply, m.encoded, m.keys_read, m.execution, m.wait);
   }
@@ -106,7 +108,7 @@ struct Woken {
   static auto fields(auto& m) { return std::tie(m.client, m.number, m.wake_up); }
 };
 
-// See replica::Notice for these two.
+// Published and Changed correspond to the types of the same names in replica::Notice.
 struct Published {
   Position at = {};
   std::string channel = {};
@@ -124,8 +126,8 @@ struct Changed {
   static auto fields(auto& m) { return std::tie(m.key, m.client); }
 };
 
-// The shard has a new map. It is told before the first result that may depend on it, and again
-// after the last one that may be older.
+// Announces the shard's new slot map. It is sent before the first result that may depend on the
+// map, and again, with `is_passed`, after the last result that may predate the map.
 struct NewSlots {
   kv::SlotMap slots = {};
   bool is_passed = false;
@@ -134,25 +136,25 @@ struct NewSlots {
 
 struct Progress {
   Position at = {};
-  std::uint64_t barrier = 0;  // the last one that has passed
+  std::uint64_t barrier = 0;  // the number of the last Barrier that has passed
   static auto fields(auto& m) { return std::tie(m.at, m.barrier); }
 };
 
-// The node itself puts kStreamEnded behind the last result of a stream.
+// Marks a break in the results. The receiver itself appends kStreamEnded when a stream ends.
 enum class Gap : std::uint8_t { kMessagesMissed, kStreamEnded };
 
 using Result = std::variant<Answer, Woken, Published, Changed, NewSlots, Progress, Gap>;
 
-// Both ends count results by this estimate of their memory.
+// Estimates a result's memory. Both ends use this size for flow control.
 std::size_t bytes_of(const Result& result);
-// A host begins no further result while so many bytes are not taken.
+// No further result is sent while this many bytes are not yet acknowledged by ResultsTaken.
 inline constexpr std::size_t kWindowBytes = 1 << 20;
 
 struct Results {
   static constexpr MessageType kType = MessageType::kResults;
   std::uint64_t stream = 0;
   std::uint64_t refusals = 0;  // see kv::Forwarders
-  std::uint64_t epoch = 0;     // the receiver's; it may have been closed
+  std::uint64_t epoch = 0;     // the receiver's forwarding epoch at this shard, possibly closed
   std::vector<Result> all = {};
   static auto fields(auto& m) { return std::tie(m.stream, m.refusals, m.epoch, m.all); }
 };

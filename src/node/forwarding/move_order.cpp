@@ -7,8 +7,9 @@
 namespace holdfast::node {
 namespace {
 
-// Whether `other` may own a slot of `owner` in an earlier epoch after its map `passed`. If it has
-// not heard of two changes, it may be the owner in between.
+// Whether the shard `other`, whose results are delivered up to the map `passed`, may still send
+// messages for a slot that `slots` gives to `owner`. That is so if `other` owned the slot in
+// `passed`, or if the slot has moved twice since, because `other` may have owned it in between.
 bool may_precede(ShardId other, const kv::SlotMap& passed, ShardId owner,
                  const kv::SlotMap& slots) {
   for (const kv::SlotRange& range : slots.ranges()) {

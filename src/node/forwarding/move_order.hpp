@@ -8,24 +8,24 @@
 
 namespace holdfast::node {
 
-// Keeps the messages about a slot in order when it moves. Those of its new owner wait until this
-// node has delivered the results of the former owners up to the entries that gave the slot away.
+// Keeps a slot's pub/sub messages in order when the slot moves. The new owner's messages wait until
+// this node has delivered the former owners' results up to the entries that gave the slot away.
 class MoveOrder {
  public:
   enum class Verdict : std::uint8_t { kDeliver, kWait, kMissed };
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
-  // A shard counts before its first stream, because a slot can go there and come back meanwhile.
-  // Its messages from before the present map concern no client that subscribes later.
+  // Registers a shard even before it has a stream, because a slot can move there and back
+  // meanwhile. Without subscribers, the shard's messages from before `slots` need not be awaited.
   void expect(ShardId shard, const kv::SlotMap& slots, bool has_subscribers);
-  // All results from before this map of the shard are delivered.
+  // Notes that all of the shard's results from before the slot map `slots` are delivered.
   void note_passed(ShardId shard, const kv::SlotMap& slots);
-  // The patience with this shard counts from now, until its next note_passed().
+  // Notes that the shard's stream has ended. kPatience runs from now, until the next note_passed().
   void note_lost(Instant now, ShardId shard) { shards_[shard].lost_at = now; }
-  // Nothing more will come from this shard. Returns kMissed unless it has passed all its moves.
+  // Removes a shard. Returns kMissed if messages from before one of its moves may be undelivered.
   Verdict forget(ShardId shard, const kv::SlotMap& slots);
-  // Judges a message that the shard has published under this map, or an earlier one. After kMissed,
-  // the subscribers must be disconnected, and the message may be delivered.
+  // Decides about a message that `shard` has published under the map `slots` or an earlier one.
+  // After kMissed, the subscribers must be disconnected, and the message may be delivered.
   Verdict judge(Instant now, ShardId shard, const kv::SlotMap& slots);
 
  private:

@@ -6,7 +6,7 @@
 namespace holdfast::node {
 namespace {
 
-// A host keeps only the lower bits of a client's id. The others are the same for all clients here.
+// Restores the upper bits of a client id, which the other shard drops. All local ids share them.
 void complete_client_id(forwarded::Result& result, std::uint64_t own_client) {
   const auto complete = [&](auto& message) {
     if constexpr (requires { message.client; }) {
@@ -37,8 +37,8 @@ void ShardResults::deliver(Instant now, ShardId shard, Queue& results) {
   broadcast();
 }
 
-// A reply to a subscriber has its place among the messages. So has a transaction that subscribes,
-// and its own messages follow it at once.
+// Replies to a subscriber, or to a transaction that subscribes, are ordered with the pub/sub
+// messages, and so wait like them. The messages that such a transaction publishes never wait.
 bool ShardResults::must_wait(ShardId shard, const forwarded::Result& result) {
   if (const auto* message = std::get_if<forwarded::Published>(&result)) {
     if (clients_.changes_subscriptions(message->client)) return false;
@@ -89,7 +89,7 @@ void ShardResults::pass_on(Instant now, ShardId shard, forwarded::Result& result
             clients_.tell_readers(now, changes_.back());
           },
           [&](forwarded::NewSlots& news) {
-            node_.has_work = true;  // the results of other shards may have waited for this
+            node_.has_work = true;  // other shards' results may be waiting for this map
             if (news.is_passed) return move_order_.note_passed(shard, news.slots);
             slots_[shard] = std::move(news.slots);
           },

@@ -18,7 +18,8 @@ class ShardResults {
   void deliver(Instant now, ShardId shard, Queue& results);
   void begin_turn() { was_congested_ = false; }
   bool can_go_on() const { return was_congested_ && !clients_.is_congested(); }
-  // A subscription must begin at one place in the order of the messages.
+  // Keeps messages in order even while clients are only about to subscribe, because a subscription
+  // must begin at a single point in that order.
   void expect_subscribers(bool are_coming) { expects_subscribers_ = are_coming; }
   void expect(ShardId shard, const kv::SlotMap& slots) {
     move_order_.expect(shard, slots, has_subscribers());
@@ -29,7 +30,8 @@ class ShardResults {
   // Whether a message that a shard has published under this map may be delivered now.
   bool may_publish(ShardId shard, const kv::SlotMap& slots);
 
-  // A barrier at this node's own shard passes when the other results of its turn are delivered.
+  // Notes a barrier at this node's own shard. It passes in end_own_results(), once the other
+  // results of the same event-loop turn are delivered.
   void note_own_barrier(std::uint64_t number) { own_barrier_ = std::max(own_barrier_, number); }
   void end_own_results(const kv::SlotMap& slots);
 
@@ -47,11 +49,11 @@ class ShardResults {
   Clients& clients_;
   Barriers barriers_{node_, clients_};
   MoveOrder move_order_;
-  std::map<ShardId, kv::SlotMap> slots_;           // under which the next results have arisen
+  std::map<ShardId, kv::SlotMap> slots_;  // the slot map that each shard's next results assume
   std::vector<replica::Notice::Changed> changes_;  // for Clients::broadcast()
   std::uint64_t own_barrier_ = 0;
   bool expects_subscribers_ = false;
-  bool was_congested_ = false;  // so some results of this turn were left
+  bool was_congested_ = false;  // congested clients have left results undelivered in this turn
 };
 
 }  // namespace holdfast::node

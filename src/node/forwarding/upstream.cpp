@@ -6,8 +6,8 @@ namespace holdfast::node {
 namespace {
 
 constexpr Duration kAttachPause = std::chrono::milliseconds(50);
-// A former leader gets time for its last answers, unless it is silent or does not follow the new
-// one.
+// The stream to a former leader stays open for its last answers. These timeouts end it if that node
+// is silent, or does not follow the new leader.
 constexpr Duration kFormerLeaderSilenceMax = std::chrono::milliseconds(600);
 constexpr Duration kFormerLeaderPatience = std::chrono::seconds(1);
 
@@ -84,7 +84,8 @@ NodeId Upstream::choose_host(Instant now, const ShardLinks& links, bool is_wante
   return !host_ && contact && now >= due_ && channels_.reaches(contact) ? contact : NodeId();
 }
 
-// A host that executes a long command sends no reports, but is not silent.
+// Whether to end the stream to host_. Liveness is judged by the channel, not by reports, because a
+// node that executes a long command sends no reports but is still heard.
 bool Upstream::must_leave(Instant now, const ShardLinks& links, NodeId contact, bool is_wanted) {
   const Duration silence = channels_.silence(host_);
   const bool is_silent = silence > config::down_after(node_.options);

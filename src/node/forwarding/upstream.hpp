@@ -6,8 +6,8 @@
 
 namespace holdfast::node {
 
-// This node's end of its stream with one other shard. The host is that shard's leader, or any of
-// its nodes while no leader is in reach.
+// This node's end of the stream over which it forwards requests to one other shard. The other end,
+// the "host", is that shard's leader, or any of its nodes while no leader is reachable.
 class Upstream {
  public:
   Upstream(Context& node, Channels& channels, ShardId shard)
@@ -27,13 +27,13 @@ class Upstream {
     return static_cast<bool>(host_);
   }
 
-  // Returns true if one of the results is the success of a write.
+  // Queues the results for delivery. Returns true if one is the reply to a successful write.
   bool receive(NodeId from, forwarded::Results&& results);
-  // The host has ended this stream, or with nullopt any.
+  // Notes that `from` has ended the given stream, or whichever is open if `stream` is nullopt.
   void dropped(NodeId from, std::optional<std::uint64_t> stream);
 
-  // Leaves a host that has failed, or no longer leads. Returns the next one if it is time to
-  // attach.
+  // Detaches from a host that has failed or no longer leads. Returns the node to attach() to now,
+  // or zero.
   NodeId choose_host(Instant now, const ShardLinks& links, bool is_wanted);
   void attach(NodeId host, forwarded::Attach message);
   bool has_left() const { return state_ == State::kLeaving && requests_.is_idle(); }
@@ -54,13 +54,13 @@ class Upstream {
   NodeId host_;
   std::uint64_t stream_ = 0;
   State state_ = State::kClosed;
-  Instant due_;  // of the next attach, or of the end of kLeaving
+  Instant due_;  // the earliest time for the next attach, or the deadline of kLeaving
   forwarded::Position received_;
   std::uint64_t refusals_ = 0;
-  ShardResults::Queue results_;   // that the clients have not got yet
+  ShardResults::Queue results_;   // not yet delivered to the clients
   std::size_t untold_bytes_ = 0;  // see forwarded::ResultsTaken
   UpstreamRequests requests_{results_};
-  std::set<std::uint64_t> waiting_;  // clients for which the host may keep a place
+  std::set<std::uint64_t> waiting_;  // blocked clients that may be queued at the host
 };
 
 }  // namespace holdfast::node

@@ -53,14 +53,15 @@ void UpstreamRequests::opened(Instant now, const kv::Reply& reply) {
   epoch_ = number_at(0);
   has_doubt_ = false;
   const std::uint64_t executed = number_at(1);
-  last_seq_ = std::max(last_seq_, executed);  // an earlier process may have got further
+  // This node may have used higher sequence numbers before a restart.
+  last_seq_ = std::max(last_seq_, executed);
   for (const Sent& sent : std::exchange(in_doubt_, {})) {
     const bool may_be_executed = sent.seq <= executed || sent.epoch == kv::kUnloggedEpoch;
     finish(sent, may_be_executed);
   }
 }
 
-// A read in the log stays among the writes, so that its client learns the outcomes in their order.
+// Reads that go through the log join in_doubt_ too, so that clients get the outcomes in order.
 void UpstreamRequests::stream_ended() {
   for (const Sent& sent : sent_ | std::views::values) {
     if (sent.seq == 0) {

@@ -13,7 +13,7 @@ namespace holdfast::node {
 // When a stream ends, its writes are in doubt:
 //  1. The node opens a new epoch, and sends nothing else until then.
 //  2. The shard ignores the old epoch from then on, and tells which write it has executed last.
-//  3. The later ones are refused, and so sent again. The others have lost their replies: UNKNOWN.
+//  3. Later writes are sent again. The others have lost their replies, and get UNKNOWN.
 // The shard knows nothing of the writes in kv::kUnloggedEpoch, so they all get UNKNOWN.
 class UpstreamRequests {
  public:
@@ -23,24 +23,25 @@ class UpstreamRequests {
   explicit UpstreamRequests(Results& results) : results_(results) {}
 
   bool has_epoch() const { return epoch_ != 0; }
-  // A shard whose disk is full opens no epoch. It serves reads unless a write is in doubt.
+  // Sending needs an open epoch. A shard with a full disk can't open one, but may still serve reads
+  // unless a write's outcome is unknown.
   bool may_send() const { return has_epoch() || (is_disk_full_ && !has_doubt_); }
   bool is_idle() const { return sent_.empty(); }
   // Returns the id for a kv::kOpenForwarding that must be sent now, or zero.
   std::uint64_t take_opening(Instant now);
-  // Returns the request's id. A `source` gets its epoch and its number.
+  // Registers a request and returns its id. Fills in the epoch and sequence number of `source`.
   std::uint64_t add(Instant now, replica::RequestKey key, bool may_write,
                     std::optional<kv::Routing::Source>& source);
 
-  // Returns true if that is the success of a write.
+  // Takes the answer to a request. Returns true if it reports a successful write.
   bool receive(Instant now, forwarded::Answer&& answer);
   void note_epoch(std::uint64_t at_shard) {
     if (at_shard > epoch_) epoch_ = 0;
   }
   void stream_ended();
-  // Answers the writes in doubt that were sent until this time with UNKNOWN.
+  // Answers with UNKNOWN the writes in doubt that were sent at or before `sent_until`.
   void give_up(Instant sent_until);
-  // The shard was replaced or put back, and so knows nothing of earlier writes.
+  // To be called when the shard was replaced or rolled back, and so has forgotten earlier writes.
   void forget_epoch();
 
  private:
@@ -57,11 +58,11 @@ class UpstreamRequests {
 
   Results& results_;
   std::map<std::uint64_t, Sent> sent_;  // by id
-  std::deque<Sent> in_doubt_;           // with the reads between those writes
+  std::deque<Sent> in_doubt_;           // writes of unknown outcome, and logged reads among them
   std::uint64_t last_id_ = 0;
   std::uint64_t last_seq_ = 0;
   std::uint64_t epoch_ = 0;    // zero: none is open
-  std::uint64_t opening_ = 0;  // the id of that request
+  std::uint64_t opening_ = 0;  // the id of the kv::kOpenForwarding in flight, or zero
   Instant opens_at_;
   bool is_disk_full_ = false;
   bool has_doubt_ = false;  // a write of the last epoch has no known outcome

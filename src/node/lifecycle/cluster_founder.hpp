@@ -14,7 +14,7 @@ class ClusterFounder {
         first_nodes_(first_nodes(node.options, start)),
         prng_(start.seed) {}
 
-  // To be called in each turn.
+  // To be called in each event-loop turn.
   void maybe_begin_cluster();
   // When the cluster may begin if no further node connects; Instant::max() if it must wait for one.
   Instant next_deadline() const { return due_; }

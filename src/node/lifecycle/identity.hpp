@@ -9,8 +9,8 @@ namespace holdfast::node {
 struct Rejoin {
   std::vector<Address> members;  // their client addresses, for --join
   bool sets_data_aside = false;  // the data folder must be set aside first
-  // Not zero: the node was removed, and must be added again with this data folder. The folder has
-  // all of the node's votes and entries, so it can stay as it is.
+  // If not zero, the node was removed, and must be added again with the data folder that has this
+  // id. The folder has all of the node's votes and entries, so it can stay as it is.
   std::uint64_t removed_directory = 0;
 };
 
@@ -33,11 +33,11 @@ class Identity {
   void end_if_excluded();
   // Ends the node, and returns true, if its version is too old or its data is lost or damaged.
   bool end_if_unfit();
-  // The peer has asked for a vote. Tells it if it was removed, and can't learn that from the
-  // leader.
+  // To be called when `peer` asks for a vote. Tells the peer if it was removed from the cluster and
+  // can't learn that from the leader.
   void maybe_tell_removal(NodeId peer);
-  // The node is no member any more. It stops, unless --auto-join makes it join again. `hello` is
-  // that of a member whose connection was refused, if there is one.
+  // Stops this node after its removal from the cluster, unless --auto-join makes it join again.
+  // `hello`, if given, is from a member whose connection was refused.
   void end_as_removed(const wire::Hello* hello = nullptr);
   const std::optional<Rejoin>& rejoin() const { return rejoin_; }
 
@@ -59,11 +59,11 @@ class Identity {
   // The hello of a member that does not expect this node's data folder, or of another cluster that
   // this node must join.
   std::optional<wire::Hello> excluded_by_;
-  bool is_outdated_ = false;  // a member works by rules that this node does not know
+  bool is_outdated_ = false;  // a member uses rules for log entries that are too new for this node
   std::optional<Rejoin> rejoin_;
   std::map<NodeId, Instant> asking_since_;  // the non-members that ask for votes
   bool is_told_to_join_ = false;            // the operator was told to use --join
-  bool has_served_ = false;                 // it has followed a leader since its start
+  bool has_served_ = false;                 // this node has followed a leader since its start
 };
 
 }  // namespace holdfast::node

@@ -13,9 +13,9 @@ namespace holdfast::node {
 
 using JoinError = client::LeaderCall::Error;
 
-// The nodes of all shards have the same ids. So a node that asked another shard to add it could
-// take the place of a member there. After this function, `call` keeps to the cluster that it has
-// found.
+// Finds the leader, and fails if it belongs to another shard than --shard. All shards use the same
+// node ids, so joining the wrong one could displace a member there. Afterwards, `call` talks only
+// to the cluster that it has found.
 [[nodiscard]] std::expected<Address, JoinError> find_own_leader(client::LeaderCall& call,
                                                                 const Options& options);
 

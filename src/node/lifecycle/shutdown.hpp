@@ -21,15 +21,15 @@ class Shutdown {
  public:
   Shutdown(Context& node, Clients& clients) : node_(node), clients_(clients) {}
 
-  // Begins to wait, or with step 1. A further call ends the waiting, and during the steps it ends
-  // the node at once. `reason` is for the log.
+  // Begins the shutdown, or first the wait for --stop-keeps-quorum. Another call ends that wait or,
+  // if the shutdown has begun, ends the node at once. `reason` is logged.
   void stop(const std::string& reason);
-  // Whether the node waits, and stop_if_spare() must be called in this turn.
+  // Whether the node waits for --stop-keeps-quorum, and a call of stop_if_spare() is due.
   bool needs_view() const { return is_waiting() && node_.now() >= wait_->check_at; }
   void stop_if_spare(const health::View& view);
-  // Begins at the end of the turn, because a connection is still executing the command SHUTDOWN.
+  // Begins the shutdown at the end of the turn, because a connection is still executing SHUTDOWN.
   void request() { is_requested_ = true; }
-  // Begins with step 3.
+  // Shuts down a node that was removed from the cluster, skipping steps 1 and 2.
   void stop_as_removed();
   // Takes the steps that are due, and ends the node after the last one.
   void end_turn();
@@ -45,13 +45,13 @@ class Shutdown {
   struct Stop {
     enum class Step : std::uint8_t { kTransfer, kMove, kAnswer };
     Step step = Step::kTransfer;
-    Instant deadline;  // of the step
+    Instant deadline;  // for the current step
     bool was_leader = false;
   };
   struct Wait {
     std::string reason;
     Instant check_at;
-    std::vector<NodeId> awaited = {};  // as last logged
+    std::vector<NodeId> awaited = {};  // the nodes named in the last log line about this wait
   };
   void begin(const std::string& reason);
   void begin_answering(Duration time);

@@ -8,18 +8,18 @@
 
 namespace holdfast::node {
 
-// Brings the numbered chunks of one step of a move into the log of the target, in their order. A
-// few are under way at once. After a loss, or a change of the target's leader, those that are not
-// confirmed are sent again.
+// Sends the numbered chunks of one step of a move (a batch of slots) to the target shard's log, in
+// order. Several are in flight at once. After a loss or a change of the target's leader, the
+// unacknowledged chunks are sent again.
 class ChunkStream {
  public:
-  // Gets each confirmed chunk with keys: its size, when it was sent, and the target's reply.
+  // Is called for each acknowledged chunk of keys, with its size, send time and the target's reply.
   using Staged = std::function<void(std::size_t, Instant, const kv::Reply&)>;
 
   ChunkStream(Context& node, const ShardLinks& links, ShardCalls& calls, ShardId to, Index step,
               Staged staged);
 
-  // Gives the chunk its id. It is a kv::BeginMove, StageMove or SealMove.
+  // Numbers the chunk and queues it. `Chunk` is kv::BeginMove, kv::StageMove or kv::SealMove.
   template <class Chunk>
   void add(Chunk chunk) {
     if (unconfirmed_.empty()) progress_at_ = node_.now();
@@ -32,7 +32,8 @@ class ChunkStream {
   std::size_t under_way() const { return unconfirmed_.size(); }
   bool is_confirmed() const { return unconfirmed_.empty(); }
   const std::string& last_reply() const { return last_reply_; }
-  const std::string& failure() const { return failure_; }  // not empty if the step must end
+  // Returns why this step of the move must be aborted, or an empty string.
+  const std::string& failure() const { return failure_; }
 
  private:
   void send(NodeId peer, std::uint64_t number, Instant now);
@@ -45,9 +46,10 @@ class ChunkStream {
   Index step_;
   Staged staged_;
   std::deque<std::vector<std::string>> unconfirmed_;
-  std::uint64_t first_ = 0;  // the number of the first of them
-  std::uint64_t next_ = 0;   // the number of the next one to be sent
-  // Answers count only while this object lives. Errors count only in the attempt with this number.
+  std::uint64_t first_ = 0;  // the number of the first chunk in unconfirmed_
+  std::uint64_t next_ = 0;   // the number of the next chunk to send
+  // Counts retries, so that an error from an earlier attempt causes no further retry. Callbacks
+  // hold a weak_ptr to it, to detect that this object is gone.
   std::shared_ptr<std::uint64_t> attempt_ = std::make_shared<std::uint64_t>(0);
   Instant paused_until_;
   Instant progress_at_;

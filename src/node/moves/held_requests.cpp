@@ -23,7 +23,7 @@ HeldRequests::HeldRequests(Context& node, Clients& clients)
       clients_(clients),
       topic_(node.own_writes.add({.needs = kv::feature::kShards})) {}
 
-// A script without declared keys may use any slot.
+// A script or transaction without declared keys is held too, because it may use any slot.
 bool HeldRequests::take_while_resuming(replica::RequestKey key, const kv::Call& call) {
   kv::SlotGuard guard(state());
   guard.admits(call);
@@ -75,7 +75,7 @@ void HeldRequests::end_turn(Instant now) {
     has_resumed_.reset();
   }
   if (resuming_.empty()) resume();
-  // A client may send its next request within this call.
+  // Reply last, because complete() may re-enter this class with the client's next request.
   for (replica::Completion& answer : answers) clients_.complete(now, std::move(answer));
 }
 

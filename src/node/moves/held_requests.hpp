@@ -11,19 +11,20 @@ namespace holdfast::node {
 // so that no client sees that refusal. When the slot has settled, each gets MOVED or is submitted
 // again.
 //
-// Writes must keep their order. After the first refusal, the log refuses all of this node's
-// requests for that slot (kv::Moves::fences), until kv::ResumeSlots. When that is applied, they
-// have all come back. New ones wait behind them while it is under way.
+// Writes must keep their order. So after the first refusal, the state machine refuses all of this
+// node's logged requests for that slot (kv::Moves::fences) until the node writes kv::ResumeSlots.
+// Once that entry is applied, all refused requests are back here. New writes queue behind them
+// while the entry is in flight.
 class HeldRequests {
  public:
   HeldRequests(Context& node, Clients& clients);
 
-  // Returns true if it keeps the write. Otherwise the caller submits it.
+  // Returns true if the write is held here. Otherwise the caller submits it.
   bool take_write(replica::RequestKey key, const kv::Call& call) {
     return !resuming_.empty() && take_while_resuming(key, call);
   }
-  bool cancel_write(replica::RequestKey key);  // returns false if it is not here
-  // Takes the refusals, and leaves their completions without a client.
+  bool cancel_write(replica::RequestKey key);  // returns false if the write is not held here
+  // Holds the requests refused because of a move, and clears their completions to hide the refusal.
   void take_completions(std::span<replica::Completion> completions);
   void end_turn(Instant now);
   Instant next_deadline() const;
@@ -31,11 +32,11 @@ class HeldRequests {
  private:
   struct Held {
     replica::RequestKey key;
-    std::string command;  // as in the log
+    std::string command;  // encoded as in the log
     std::uint16_t slot = 0;
     bool is_for_log = false;
     Instant deadline;
-    std::optional<kv::Reply> reply = {};  // it is answered instead of submitted
+    std::optional<kv::Reply> reply = {};  // if set, the request gets this reply and is not retried
   };
 
   bool take_while_resuming(replica::RequestKey key, const kv::Call& call);
@@ -48,9 +49,9 @@ class HeldRequests {
   Clients& clients_;
   OwnWrites::TopicId topic_;
   std::deque<Held> refused_;
-  std::deque<Held> queued_;          // are newer than all of refused_, and were never submitted
-  SlotSet resuming_;                 // the slots of the ResumeSlots that is under way
-  std::optional<bool> has_resumed_;  // its outcome
+  std::deque<Held> queued_;          // newer than all of refused_, and not yet submitted
+  SlotSet resuming_;                 // the slots of the kv::ResumeSlots in flight
+  std::optional<bool> has_resumed_;  // whether kv::ResumeSlots succeeded, once it has completed
 };
 
 }  // namespace holdfast::node

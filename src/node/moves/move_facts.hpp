@@ -5,7 +5,7 @@
 
 namespace holdfast::node {
 
-// Adds what a shard has told about its moves to the facts about it, and to those about its store.
+// Adds the move status that shard `id` has reported to the health facts `shard` and `store`.
 void add_move_facts(const kv::ShardState& state, ShardId id, const kv::MoveStatus& moves,
                     health::ShardFacts& shard, health::MoveFacts& store);
 

@@ -13,7 +13,8 @@ namespace {
 // Small keys and elements take up to this much memory for each byte of their records.
 constexpr std::uint64_t kMemoryPerRecordByte = 4;
 
-// A cache has no margin below the size at which it evicts, so this estimate is generous.
+// Estimates a moved key's memory in a cache. It errs on the high side, because a move may fill a
+// cache right up to the size at which eviction starts.
 std::uint64_t cached_memory_of_record(std::uint64_t bytes) {
   constexpr std::uint64_t kKeyBytes = 96, kExtraBytesMax = 1 << 20;
   return kKeyBytes + bytes + std::min(bytes, kExtraBytesMax);
@@ -35,7 +36,7 @@ std::optional<ChunkReceipt> ChunkReceipt::of(const kv::Reply& reply) {
   return ChunkReceipt{static_cast<std::uint64_t>(*requests), Duration(*took_us)};
 }
 
-// The seal needs no room, but must not overtake the keys.
+// kv::SealMove takes no space, but is queued here too, so that it can't overtake chunks of keys.
 MoveGate::MoveGate(Context& node, ShardCalls& calls)
     : node_(node), topic_(node.own_writes.add({.needs = kv::feature::kShards})) {
   for (const std::string_view name : {kv::StageMove::kName, kv::SealMove::kName}) {

@@ -6,21 +6,22 @@
 
 namespace holdfast::node {
 
-// The answer to a chunk with keys that the target has staged. The source sets its pace by it.
+// The target shard's reply to a chunk of moved keys. The source shard uses it to pace the move.
 struct ChunkReceipt {
   std::uint64_t client_requests = 0;  // see kv::StateMachine::client_requests()
-  Duration took = {};                 // at the target
+  Duration took = {};  // the time that the target needed to commit and apply the chunk
 
   kv::Reply reply() const;
   static std::optional<ChunkReceipt> of(const kv::Reply& reply);  // release 0.4.0 sends none
 };
 
-// Lets the chunks of a move into this shard's log, as long as all of its nodes have room for them.
-// Close to a limit they go in one by one, because their memory is known only after they are
-// applied.
+// Admits the chunks of an incoming move to this shard's log while all its nodes have the memory and
+// disk space for them. Near a limit, chunks are admitted one at a time, because a chunk's memory
+// use is known only after it is applied.
 class MoveGate {
  public:
-  static constexpr std::string_view kNoRoom = "it has no room";  // begins a refusal, after ERR
+  // The error for a chunk that does not fit begins with "ERR " and this text.
+  static constexpr std::string_view kNoRoom = "it has no room";
 
   MoveGate(Context& node, ShardCalls& calls);
 
@@ -31,7 +32,8 @@ class MoveGate {
   };
 
   void admit_waiting();
-  // Names the limit that these records would pass, if `doubt` further bytes came before them.
+  // Returns the limit that `records` would exceed, if any. `doubt` is the memory, in bytes, that
+  // the chunks still in flight may take.
   std::optional<std::string> limit_passed_by(std::string_view records, std::uint64_t doubt) const;
   void submit(Chunk chunk, std::size_t record_bytes);
   void refuse_waiting(const kv::Reply& error);

@@ -19,7 +19,7 @@ void MoveMeter::begin_step(SlotSpan span) {
   node_.sending.is_stopped = false;
 }
 
-// Bytes that are sent again and again are no progress.
+// Only the first attempts to copy slots clear the reported problem: resending is not progress.
 void MoveMeter::chunk_confirmed(std::size_t bytes) {
   constexpr std::size_t kCopiesExcused = 2;
   if (step_sent_bytes_ == 0 && ++copies_ <= kCopiesExcused) note_trouble({});
@@ -73,7 +73,7 @@ void MoveMeter::end_turn(Instant now) {
   }
   const std::uint64_t ms = ms_since(measured_since_);
   const std::uint64_t rate =
-      ms == 0 ? 0 : (moved_bytes_ + copied) * 1000 / ms;  // bytes of memory in a second
+      ms == 0 ? 0 : (moved_bytes_ + copied) * 1000 / ms;  // bytes of memory per second
   sending.left_ms = rate == 0 ? 0 : sending.left_bytes * 1000 / rate;
 }
 

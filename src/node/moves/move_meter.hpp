@@ -4,20 +4,20 @@
 
 namespace holdfast::node {
 
-// Keeps Context::sending up to date: how much a leader has still to send, how long that will take,
-// and what keeps it from sending.
+// Keeps Context::sending up to date during a move of slots: how much the leader still has to send,
+// how long that will take, and what keeps it from sending.
 class MoveMeter {
  public:
   explicit MoveMeter(Context& node) : node_(node) {}
 
-  void begin_plan(std::uint64_t id);  // zero: this node does not lead
+  void begin_plan(std::uint64_t id);  // `id` is zero if this node does not lead
   void begin_step(SlotSpan span);
   void chunk_confirmed(std::size_t bytes);
   void step_moved();
-  void step_failed(std::string reason);  // the reason is empty if the next try will differ
+  void step_failed(std::string reason);  // `reason` is empty if there is no problem to report
 
-  void note_trouble(std::string text);  // an empty text ends the trouble
-  void note_stop(std::string text);     // the move can't end without the operator
+  void note_trouble(std::string text);  // reports a problem; an empty text clears it
+  void note_stop(std::string text);     // reports a problem that needs the operator
   void end_turn(Instant now);
 
  private:
@@ -25,10 +25,10 @@ class MoveMeter {
   Instant due_;
   Instant trouble_since_;
   Instant measured_since_;
-  std::uint64_t moved_bytes_ = 0;  // the memory of the steps that have ended since then
-  std::uint64_t step_bytes_ = 0;   // the memory of the present step
+  std::uint64_t moved_bytes_ = 0;  // the memory of the slots moved since measured_since_
+  std::uint64_t step_bytes_ = 0;   // the memory of the slots that are being copied now
   std::uint64_t step_sent_bytes_ = 0;
-  std::size_t copies_ = 0;  // steps that have sent keys since the last one has moved
+  std::size_t copies_ = 0;  // attempts that have sent keys since the last step_moved()
 };
 
 }  // namespace holdfast::node

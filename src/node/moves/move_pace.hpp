@@ -11,13 +11,13 @@ namespace holdfast::node {
 // either shard has clients, the move rests three times as long as it keeps the shards busy.
 class MovePace {
  public:
-  static constexpr std::size_t kChunksMax = 8;  // under way at once
+  static constexpr std::size_t kChunksMax = 8;  // in flight at once
 
   struct Chunk {
     Instant sent_at;
     Duration round_trip;
-    Duration cost;     // the time for which it has kept the shards busy, without its travel
-    bool met_clients;  // since the chunk before it
+    Duration cost;     // how long the chunk kept the shards busy, without network latency
+    bool met_clients;  // either shard has served clients since the previous chunk
   };
 
   bool allows(Instant now, std::size_t under_way) const {
@@ -31,13 +31,14 @@ class MovePace {
     const Duration period = kPeriodPerCost * std::max(chunk.cost, Duration(1));
     rest_until_ = std::min(std::max(rest_until_, chunk.sent_at) + period,
                            chunk.sent_at + chunk.round_trip + kRestMax);
-    // A distant target rests while chunks travel.
+    // With a long round trip, allow more chunks in flight: the target is idle while they travel.
     chunks_ = std::min(static_cast<std::size_t>(chunk.round_trip / period) + 1, kChunksMax);
   }
 
  private:
   static constexpr int kPeriodPerCost = 4;
-  static constexpr int kWaryChunks = 4;  // the clients are gone if so many chunks meet none
+  // Throttling ends after this many consecutive chunks without any client request.
+  static constexpr int kWaryChunks = 4;
   static constexpr Duration kRestMax = std::chrono::seconds(1);
 
   Instant rest_until_;

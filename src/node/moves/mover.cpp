@@ -12,12 +12,13 @@ using std::chrono::milliseconds;
 using StepPhase = kv::Outgoing::Phase;
 
 constexpr std::size_t kMoveRoundsMax = 5;
-// A further round would hardly shorten the pause for so few bytes.
+// With at most this many changed bytes left, another copy round would hardly shorten the freeze.
 constexpr std::size_t kFewMovedBytes = 64 << 10;
 constexpr Duration kMoverPause = milliseconds(100);
 constexpr Duration kFreezeOverrunMax = std::chrono::seconds(1);
 
-// A target takes the steps of several sources in turn, and first removes what an aborted step left.
+// Whether the target is only busy for now: it receives from one source at a time, and must first
+// delete the keys left by an aborted attempt.
 bool asks_to_wait(std::string_view refusal) {
   return refusal == "it is in another step of a move" ||
          refusal == "it still removes older keys of these slots";
@@ -104,7 +105,7 @@ void Mover::begin_copy(Term term, Index id, SlotSpan span, ShardId to) {
   node_.has_work = true;
 }
 
-// The plan's rate holds only for the first copy. Changes must be sent faster than they come.
+// The rate limit applies only to the first copy, since changes must be sent faster than they occur.
 void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
   const std::size_t under_way = step_->stream.under_way();
   const bool is_behind = step_->copier.is_behind();
@@ -121,7 +122,8 @@ void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
       std::chrono::microseconds(bytes * 1'000'000 / moves().plan.bytes_per_second);
 }
 
-// Sending and receiving a chunk take at most as long as staging it. Any further time is distance.
+// A chunk's cost assumes that sending and receiving it take at most as long as applying it at the
+// target. The rest of the round trip counts as network latency.
 void Mover::chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& reply) {
   const Duration round_trip = std::max(node_.now() - sent_at, Duration(1));
   bytes_per_second_ = std::max<std::uint64_t>(
@@ -136,13 +138,15 @@ void Mover::chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& re
                    .met_clients = std::exchange(client_requests_, requests) != requests || !told});
 }
 
-// Rounds give way to the clients, and are not counted, as long as each is half as large as the
-// last.
+// Freezes the slots if few changes are left, or else begins another round of resending changes.
+// While each round at least halves the backlog, rounds stay throttled in favour of clients and
+// don't count towards kMoveRoundsMax.
 void Mover::end_round(const kv::Outgoing& outgoing) {
   const kv::SlotCopier::Backlog backlog = step_->copier.backlog(machine().keyspace(0));
   const bool is_late = 2 * step_->rounds > kMoveRoundsMax;
   if (backlog.bytes <= pause_bytes() && (backlog.bytes <= kFewMovedBytes || is_late)) {
-    step_->rounds = 1;  // a backup may hold the slots, while further changes gather
+    // Reset the count: a backup may block the freeze, and new changes then need more rounds.
+    step_->rounds = 1;
     return write(kv::move_words(kv::FreezeMove{outgoing.step}));
   }
   if (step_->rounds == kMoveRoundsMax) return give_up(outgoing, backlog);
@@ -153,7 +157,8 @@ void Mover::end_round(const kv::Outgoing& outgoing) {
   node_.has_work = true;
 }
 
-// The rest may take a quarter of the pause, which also has five commits.
+// Returns how many bytes may be left to send when the slots are frozen. Sending them may take a
+// quarter of the allowed write pause, which must also cover five commits.
 std::uint64_t Mover::pause_bytes() const {
   constexpr std::uint64_t kBytesPerSecondMin = 10 << 20;
   return std::max(bytes_per_second_, kBytesPerSecondMin) / 1000 * moves().plan.pause_ms / 4;
@@ -184,7 +189,8 @@ void Mover::hand_over(Instant now, const kv::Outgoing& outgoing) {
   write(kv::move_words(kv::ReleaseMove{outgoing.step, *sealed_ms, outgoing.span, outgoing.to}));
 }
 
-// The target learns the new epoch only by the entry that activates the slots.
+// Ends the step once the target serves the slots. Its report shows that by the slots' new epoch,
+// which it learns only from the entry that activates them.
 void Mover::end_if_active(const kv::Outgoing& outgoing) {
   const ShardReport* target = links_.report_of(links_.contact_of(outgoing.to));
   const std::uint16_t slot = outgoing.span.first;
@@ -213,7 +219,8 @@ std::size_t Mover::add_chunk(std::size_t bytes) {
   return records.size();
 }
 
-// If many small keys change, fewer slots at a time have fewer of them.
+// Aborts a step whose keys change too fast. If the keys are small, it is retried with fewer slots,
+// which have fewer changes. Otherwise the abort names the largest key, whose slot stays here.
 void Mover::give_up(const kv::Outgoing& outgoing, const kv::SlotCopier::Backlog& backlog) {
   if (2 * backlog.largest_bytes <= pause_bytes() && chooser_.narrow(outgoing.span))
     return abort(outgoing, {});

@@ -7,9 +7,9 @@
 
 namespace holdfast::node {
 
-// Lets a shard's leader give away the slots that the plan wants elsewhere, one step at a time; see
-// docs/internals/moves.md. Only the leader that has started a step can release it. Any other one
-// aborts it, or ends it if it was released.
+// On a shard's leader, moves away the slots that kv::MovePlan assigns to other shards, one batch (a
+// "step") at a time; see docs/internals/moves.md. Only the leader that started a step may release
+// its slots to the target. A later leader aborts the step, or finishes it if already released.
 class Mover {
  public:
   Mover(Context& node, const ShardLinks& links, ShardCalls& calls);
@@ -23,11 +23,11 @@ class Mover {
     Index id;
     kv::SlotCopier copier;
     ChunkStream stream;
-    std::size_t rounds = 0;         // after the first
+    std::size_t rounds = 0;         // rounds of resending changed keys, after the first copy
     std::uint64_t round_bytes = 0;  // sent in this round
-    bool gives_way = true;          // to the clients
-    Duration reading_took = {};     // for the last chunk
-    Instant next_chunk_at = {};     // by the plan's rate
+    bool gives_way = true;          // the copy is throttled in favour of clients
+    Duration reading_took = {};     // the time needed to read the last chunk
+    Instant next_chunk_at = {};     // enforces the plan's rate limit
     std::optional<Instant> frozen_at = {};
     bool is_sealed = false;
   };
@@ -40,7 +40,7 @@ class Mover {
   void end_round(const kv::Outgoing& outgoing);
   void hand_over(Instant now, const kv::Outgoing& outgoing);
   void end_if_active(const kv::Outgoing& outgoing);
-  // Returns the size of the chunk; zero at the end of the round.
+  // Queues a chunk of about `bytes`. Returns its size, or zero if this round has nothing left.
   std::size_t add_chunk(std::size_t bytes);
   std::uint64_t pause_bytes() const;
   void give_up(const kv::Outgoing& outgoing, const kv::SlotCopier::Backlog& backlog);
@@ -55,12 +55,12 @@ class Mover {
   ShardCalls& calls_;
   OwnWrites::TopicId topic_;
   std::optional<Step> step_;
-  std::pair<Index, Instant> last_freeze_;  // its step and its time
+  std::pair<Index, Instant> last_freeze_;  // which step last froze its slots, and when
   Instant paused_until_;
   MoveMeter meter_{node_};
   StepChooser chooser_{node_, links_, meter_};
   MovePace pace_;
-  std::uint64_t client_requests_ = 0;   // of both shards, at the last chunk
+  std::uint64_t client_requests_ = 0;   // the sum of both shards' counts at the last chunk
   std::uint64_t bytes_per_second_ = 0;  // the highest rate of a single chunk
 };
 

@@ -9,10 +9,11 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::uint64_t kStepBytesMax = 256 << 20;
-// Memory that was just freed, or a limit that was just raised, takes a moment to show in reports.
+// A target must be full for this long before the move is reported as stopped, because freed memory
+// or a raised limit takes a moment to show in its reports.
 constexpr Duration kFullTargetPatience = std::chrono::seconds(2);
-// Reports do not show the room in a cache. So a refused step is tried again after this time, or
-// when the settings may have changed.
+// Reports do not show the free space in a cache. So a refused step is retried after this time, or
+// when the target's settings may have changed.
 constexpr Duration kRefusedStepPause = std::chrono::minutes(1);
 
 }  // namespace
@@ -69,7 +70,7 @@ std::expected<SlotSpan, StepChooser::Obstacle> StepChooser::choose(Instant now, 
   if (status.is_sweeping || status.outgoing_step) return std::unexpected(Obstacle{""});
   target.full_since = full_since;
   const bool is_lasting = now - full_since >= kFullTargetPatience;
-  // The reports now show the lack of room, so they will also show when it ends.
+  // Forget the refusals: the reports now show that the target is full, and will show when it isn't.
   if (is_lasting) target.refusals = 0;
   return std::unexpected(
       Obstacle{fmt::format("shard {} has no room for slot {} with {}: {} leaves {}", to.value(),

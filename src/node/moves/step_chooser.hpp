@@ -5,8 +5,8 @@
 
 namespace holdfast::node {
 
-// Chooses the slots of the next step of a move, so that they fit into the room that the target has
-// reported. If there is no such step, it tells the meter why.
+// Chooses the next batch of slots to move (a "step"), so that it fits into the free capacity that
+// the target shard has reported. If nothing can move, it gives the MoveMeter the reason.
 class StepChooser {
  public:
   struct Choice {
@@ -22,9 +22,10 @@ class StepChooser {
   bool is_plan_done() const { return done_with_ == shards().slots; }
 
   void step_moved(ShardId to) { targets_.erase(to); }
-  // The target has refused a chunk for lack of room. After the second time it gets no further step.
+  // Notes that the target has refused a chunk for lack of space. From the second refusal on, the
+  // next attempt waits for kRefusedStepPause, or until the target's catalog changes.
   void step_refused(ShardId to, std::string reason);
-  // Makes the next steps smaller than this one. Returns false if they have one slot already.
+  // Makes later steps smaller than `span`. Returns false if they are down to one slot already.
   bool narrow(SlotSpan span);
   void widen() { slots_max_ = kSlotsMax; }
 
@@ -40,7 +41,7 @@ class StepChooser {
     std::size_t refusals = 0;
     std::string refusal = {};
     Instant refused_at = {};
-    std::uint64_t tried_catalog = 0;  // the target's version of it when the last step began
+    std::uint64_t tried_catalog = 0;  // the target's catalog version when the last step began
   };
 
   std::expected<SlotSpan, Obstacle> choose(Instant now, SlotSpan wanted, ShardId to);
@@ -51,8 +52,8 @@ class StepChooser {
   const ShardLinks& links_;
   MoveMeter& meter_;
   std::map<ShardId, Target> targets_;
-  std::optional<kv::SlotMap> done_with_;  // the plan asks for nothing while the slots are these
-  std::size_t slots_max_ = kSlotsMax;     // with keys, in one step
+  std::optional<kv::SlotMap> done_with_;  // the slot map under which nothing was left to move
+  std::size_t slots_max_ = kSlotsMax;     // the maximum of non-empty slots in one step
 };
 
 }  // namespace holdfast::node

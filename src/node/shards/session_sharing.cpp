@@ -79,7 +79,8 @@ void SessionSharing::replace(Opening& opening) {
                           });
 }
 
-// Slots that stay between two owners for long count as those of a shard that is down.
+// If moves still interfere at last_try_at, the client gets the session anyway, as it would if the
+// shards concerned were down.
 void SessionSharing::end_turn(Instant now) {
   for (auto next = openings_.begin(); next != openings_.end();) {
     const auto opening = next++;

@@ -9,9 +9,10 @@ namespace holdfast::node {
 
 // Passes a new session on to the other shards that are up, before its client learns the id.
 //
-// The session is valid for all slots if the shards took it under one map, and none had frozen
-// slots: each later seal then carries it. If a move has come in between, the session is replaced by
-// a new one. It is never sent twice, because a late copy could open it again without its replies.
+// The session is valid for all slots if all shards accepted it under the same slot map and none had
+// frozen slots, because every later move carries it along. If a move interfered, a new session
+// replaces it. A session is never sent twice: a late copy could reopen it without its saved
+// replies.
 class SessionSharing {
  public:
   using Done = std::function<void(kv::Reply)>;
@@ -32,7 +33,7 @@ class SessionSharing {
     Instant last_try_at;
     Duration pause = std::chrono::milliseconds(5);
     Instant next_try_at = {};
-    std::size_t calls = 0;  // that are not answered yet
+    std::size_t calls = 0;  // the number of unanswered calls
     bool has_met_move = false;
   };
 

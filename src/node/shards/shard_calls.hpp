@@ -8,26 +8,25 @@
 
 namespace holdfast::node {
 
-// Empty unless the reply is a string.
+// Returns the bytes of a bulk string, or an empty string for any other reply.
 inline std::string bytes_in(const kv::Reply& reply) {
   const auto* bulk = std::get_if<kv::Reply::Bulk>(&reply.value);
   return bulk == nullptr ? "" : std::string(bulk->bytes.view());
 }
 
-// Has a node of another shard execute a command, at most once, and executes such commands for
-// others. A command is a write for that shard's log, or one of these questions:
+// Asks a node of another shard to execute a command at most once, and executes such commands for
+// other shards. A command is either a write for the receiver's log, or one of these queries:
 //
 //   catalog                    replies with the kv::Catalog
-//   scripts flushes [hash …]   replies with sources of loaded scripts that have none of these
-//   hashes
+//   scripts flushes [hash …]   replies with the sources of loaded scripts other than those listed
 class ShardCalls {
  public:
   static constexpr std::string_view kCatalog = "catalog";
   static constexpr std::string_view kScripts = "scripts";
 
   struct Result {
-    kv::Reply reply;                    // UNKNOWN if none has come
-    std::uint64_t catalog_version = 0;  // of that shard, after the command
+    kv::Reply reply;                    // UNKNOWN if no answer arrived
+    std::uint64_t catalog_version = 0;  // the called shard's version after the command
   };
   using Done = std::function<void(Result)>;
   using Answer = std::function<void(const kv::Reply&)>;
@@ -35,7 +34,7 @@ class ShardCalls {
 
   ShardCalls(Context& node, const ShardLinks& links, Questions& questions);
 
-  // Calls `done` after this call, at the latest after `patience`.
+  // Sends the command. `done` is called within the timeout `patience`, but never from this call.
   void call(NodeId peer, kv::Args words, Duration patience, Done done);
   // Writes with this name go to the handler instead of the log. It may answer in a later turn, but
   // the words are valid only during the call.

@@ -11,12 +11,12 @@ namespace holdfast::node {
 
 namespace {
 
-// A shard that can't store a newer catalog, for example on a full disk, serves after this time.
+// The gate opens after this time even if a newer catalog can't be stored, e.g. on a full disk.
 constexpr Duration kTimeToFollowShards = std::chrono::seconds(8);
 constexpr Duration kGatePollTime = std::chrono::milliseconds(50);
 
 // Operators must be able to log in and run `holdfast shard`, which reads with SCRIPT EXISTS.
-// Backups are refused, because they would pass for those of the store.
+// Backups are refused, because they could be mistaken for backups of the live store.
 bool is_served_while_stopped(const frontend::Request& request) {
   return std::visit(
       Overload{[](const frontend::Write& write) {
@@ -72,7 +72,7 @@ bool ShardGate::cancel_write(replica::RequestKey key) {
   return true;
 }
 
-// A shard that has been without a majority has missed changes of the catalog, so it asks again.
+// After a time without a majority, the gate closes again: the shard may have an outdated catalog.
 void ShardGate::end_turn(Instant now) {
   if (!must_ask_ && !node_.options.shard_listen && !state().is_sharded()) return;
   const bool was_stopped = node_.shard_refusal.has_value();
@@ -93,7 +93,7 @@ void ShardGate::end_turn(Instant now) {
          kv::Reply::error(resp::ErrorCode::kClusterDown,
                           {"this shard is starting; the command was not executed"})});
   }
-  // A client may send its next request within this call.
+  // complete() may re-enter this class with the client's next request, so take the list first.
   for (replica::Completion& answer : std::exchange(answers_, {}))
     clients_.complete(now, std::move(answer));
 }
@@ -110,7 +110,7 @@ bool ShardGate::may_open(Instant now) {
   const raft::Core& core = node_.raft();
   const bool leads = core.is_leader() && core.log().term_at(core.commit_index()) == core.term();
   if (!leads || judge_.has_doubt()) return false;
-  // An emptied shard 1 knows nobody to ask, so it gives other machines time to connect.
+  // A shard 1 that lost its data knows no other shards, so it waits for them to connect to it.
   if (!state().is_listed() || state().catalog_version == 0) {
     return node_.options.shard > 1 || node_.options.peer_listen.is_loopback() ||
            now >= node_.started + kTimeForMembersToConnect;
@@ -119,7 +119,7 @@ bool ShardGate::may_open(Instant now) {
          (have_all_answered() || now >= *first_asked_ + stretched(kTimeForMembersToConnect));
 }
 
-// A node that replays its log does not know its shard's newest catalog yet.
+// Only nodes that have replayed their log count, because others may report an outdated catalog.
 bool ShardGate::have_all_answered() const {
   const auto is_ready = [this](NodeId peer) {
     const ShardReport* report = links_.report_of(peer);
@@ -142,7 +142,8 @@ bool ShardGate::lacks_news() const {
   });
 }
 
-// These clients send no request that could be refused, and would wait here for ever.
+// Disconnects subscribers, blocked clients and clients with tracking. They send no request that
+// could be refused, and would wait at a stopped shard for ever.
 void ShardGate::close_listeners() {
   clients_.close_subscribers();
   const auto waits = [](const frontend::ClientState& client, const frontend::ConnectionLoad& load) {

@@ -8,17 +8,18 @@
 
 namespace holdfast::node {
 
-// Holds the requests of this node's clients while a shard that starts asks the others, and refuses
-// them while the shard is stopped. It sets Context::is_asking_shards.
+// Holds the requests of this node's clients while a starting shard checks with the other shards
+// that it is not outdated or replaced, and refuses them while the shard is stopped. It sets
+// Context::is_asking_shards.
 //
-// The leader asks. Every other node serves as soon as any member does.
+// Only the leader makes that check. Every other node serves as soon as any member does.
 class ShardGate {
  public:
   using Submit = std::function<void(replica::RequestKey, const frontend::Request&)>;
 
   ShardGate(Context& node, Clients& clients, const ShardLinks& links);
 
-  // The requests that have waited are given to this function.
+  // Sets the function that submits the held requests when the gate opens.
   void release_to(Submit submit) { submit_ = std::move(submit); }
   // Returns true if the request is held or refused. Otherwise the caller submits it.
   bool take(replica::RequestKey key, const frontend::Request& request) {
@@ -54,8 +55,8 @@ class ShardGate {
   ShardJudge judge_{node_, links_};
   Submit submit_;
   bool must_ask_;
-  std::optional<Instant> first_asked_;  // when this process first had a leader and its state
-  std::optional<Instant> asked_;        // the same since the gate has last closed
+  std::optional<Instant> first_asked_;  // when this process first caught up with a leader
+  std::optional<Instant> asked_;        // like first_asked_, but reset when the gate closes
   std::deque<Held> held_;
   std::vector<replica::Completion> answers_;
 };

@@ -11,7 +11,7 @@ namespace holdfast::node {
 
 namespace {
 
-// A node that is refused connects again within a second and a half.
+// A claim expires unless repeated within this time. A refused node reconnects within 1.5 seconds.
 constexpr Duration kClaimLifetime = std::chrono::milliseconds(2500);
 
 std::string_view explain_stop(kv::StopReason reason) {
@@ -44,7 +44,7 @@ ShardJudge::ShardJudge(Context& node, const ShardLinks& links)
                                       node_.own_writes.submit(topic_, suspicion_->command());
                                   }})) {}
 
-// A node that replays its log may come across a stop that has ended since.
+// Does nothing until the log is replayed, because old entries may show a stop that has since ended.
 void ShardJudge::end_turn() {
   const bool has_replayed = node_.replica.is_ready() || node_.replica.is_current();
   if (!has_replayed || node_.replica.is_receiving_snapshot()) return;
@@ -54,7 +54,8 @@ void ShardJudge::end_turn() {
                           node_.now() < claim_->heard_at + stretched(kClaimLifetime);
   node_.claiming_shard = is_claimed ? claim_->shard : ShardId();
   if (std::exchange(judged_, basis) != basis || suspicion_) suspicion_ = find_suspicion();
-  // Only a leader that may have been deposed must wait for the log's decision.
+  // A suspected rollback must be confirmed through the log, because this node may merely be a
+  // deposed leader. The other reasons stop the shard at once.
   const bool is_proven = suspicion_ && suspicion_->reason != kv::StopReason::kPutBack;
   set_stop(is_proven ? suspicion_->reason : state().recovery.stop);
 }
@@ -82,7 +83,8 @@ bool ShardJudge::is_in_catalog(ShardId shard, std::uint64_t cluster) const {
   return known != nullptr && known->cluster == cluster;
 }
 
-// Such a cluster has the keys of all old shards, so the operator does not expect these to return.
+// Whether this is a single cluster restored from a backup. It then has the keys of all former
+// shards, so the operator does not expect those shards to return.
 bool ShardJudge::was_restored_as_whole() const {
   return !state().has_several() &&
          (replica::is_restored_cluster(node_.raft().membership().cluster) ||
@@ -104,8 +106,8 @@ std::optional<kv::Suspicion> ShardJudge::find_suspicion() {
   return std::nullopt;
 }
 
-// Addresses get reused, so the witness may be of another store. Its catalog counts only if this
-// shard's catalog lists it.
+// Handles a testimony that lists another cluster as this shard. Addresses get reused, so the sender
+// (`witness`) may belong to another store. Its catalog counts only if ours lists the sender.
 kv::Suspicion ShardJudge::weigh_other_cluster(ShardId witness,
                                               const Testimonies::Heard& heard) const {
   if (state().is_listed()) {

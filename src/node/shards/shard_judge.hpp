@@ -5,16 +5,16 @@
 
 namespace holdfast::node {
 
-// Compares the other shards' testimonies with this shard's log and state, and stops the shard if
-// they prove that it was replaced, emptied or put back; see docs/internals/recovery.md. It sets
-// Context::shard_stop and Context::shard_refusal. While a shard of a store that this cluster does
-// not belong to expects another cluster at this address, it also sets Context::claiming_shard.
+// Compares what other shards know about this shard (see Testimony) with its log and state, and
+// stops the shard if that proves it was replaced, emptied or rolled back; see
+// docs/internals/recovery.md. It sets Context::shard_stop and Context::shard_refusal. It also sets
+// Context::claiming_shard while a shard of a foreign store expects another cluster at this address.
 class ShardJudge {
  public:
   ShardJudge(Context& node, const ShardLinks& links);
 
   void end_turn();
-  // Whether the log has yet to decide about a testimony.
+  // Whether the state machine has yet to confirm or dismiss a suspicion that this shard must stop.
   bool has_doubt() const { return suspicion_ || node_.own_writes.under_way(topic_) > 0; }
 
  private:
@@ -39,9 +39,9 @@ class ShardJudge {
   const ShardLinks& links_;
   OwnWrites::TopicId topic_;
   std::optional<kv::Suspicion> suspicion_;
-  // The count of testimonies at the last judgement, and the term in which this node led then.
+  // Testimonies::count() at the last check, and this node's term at that time if it was leader.
   std::pair<std::uint64_t, Term> judged_;
-  std::optional<Claim> claim_;  // the latest
+  std::optional<Claim> claim_;  // the latest foreign shard to expect another cluster here
 };
 
 }  // namespace holdfast::node

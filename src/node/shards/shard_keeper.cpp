@@ -16,8 +16,8 @@ namespace {
 constexpr Duration kKeeperPause = std::chrono::milliseconds(250);
 constexpr Duration kKeeperPatience = std::chrono::seconds(3);
 
-// Whether the source has accepted a loss since the step began, so that its log may end before the
-// step. The two clocks differed by at most a second at the step's beginning.
+// Whether the source shard has accepted a data loss since this step of the move began, so that its
+// log may lack the step. `generation` is a timestamp, and the clocks differed by at most a second.
 bool has_forgotten(const ShardReport& source, const kv::Incoming& step) {
   return step.heard_ms + 1000 < source.standing.generation;
 }
@@ -39,7 +39,7 @@ void ShardKeeper::end_turn(Instant now) {
     const NodeId peer = links_.contact_of(shard);
     const ShardReport* report = links_.report_of(peer);
     if (report == nullptr) continue;
-    // The users must be in place before this shard serves a slot.
+    // Learn slots only after the first catalog, since its ACL users must exist before serving.
     is_in_step_ = (state().catalog_version > 0 && learn_slots(*report)) ||
                   copy_catalog(peer, *report) ||
                   (state().catalog_version > 0 && is_serving() &&
@@ -47,7 +47,7 @@ void ShardKeeper::end_turn(Instant now) {
                     (report->standing.leads && note_members(shard, report->group))));
     if (is_in_step_) return;
   }
-  // A shard that is stopped, or may be in a moment, deletes nothing.
+  // Delete no keys while the shard is stopped, or is still checking whether it must stop.
   is_in_step_ = state().catalog_version > 0 && is_serving() && (drop_aborted_step() || sweep());
 }
 
@@ -55,7 +55,8 @@ Instant ShardKeeper::next_deadline() const {
   return has_news_ && paused_until_ > node_.now() ? paused_until_ : Instant::max();
 }
 
-// Only the source can tell that a step is over. REQUIRES: its report gives no slot to this shard.
+// Drops the keys of an incoming move that was aborted, which only the source's report can show.
+// REQUIRES: that report gives no new slot to this shard.
 bool ShardKeeper::drop_aborted_step() {
   const auto& step = state().moves.incoming;
   if (!step) return false;
@@ -70,8 +71,9 @@ bool ShardKeeper::drop_aborted_step() {
   return true;
 }
 
-// The log keeps a mark for the case that all shards restart. Each such entry moves this shard's own
-// mark, so a few entries are not worth a note. Otherwise an idle store would never come to rest.
+// Logs another shard's commit position, so that it survives a restart of all shards. Small advances
+// are skipped: each such entry advances this shard's own position, so idle shards would otherwise
+// log each other's positions for ever.
 bool ShardKeeper::note_mark(ShardId shard) {
   constexpr std::uint64_t kEntriesMin = 2 * kShardsMax;
   const kv::CommitMark noted = state().recovery.mark_of(shard);
@@ -97,9 +99,10 @@ bool ShardKeeper::sweep() {
 }
 
 bool ShardKeeper::copy_catalog(NodeId peer, const ShardReport& report) {
-  // A home shard that was put back may have given a new version to its old users.
+  // Don't copy from a home shard that is still in its startup check (see ShardGate). If it was
+  // rolled back, its catalog may have a new version but outdated users.
   if (shard_of(peer) == kHomeShard && report.standing.is_asking) return false;
-  // A copy that was made during an upgrade may lack the settings of the new rules.
+  // Copy the same version again if the settings differ: a copy made in an upgrade may lack some.
   const bool lacks_settings = shard_of(peer) == kHomeShard &&
                               kv::has(node_.rules(), kv::feature::kStoreScope) &&
                               report.standing.rules == node_.rules() &&
@@ -134,7 +137,8 @@ bool ShardKeeper::note_members(ShardId shard, const kv::ShardGroup& group) {
   return true;
 }
 
-// Between two flushes, the set of loaded scripts only grows. So all shards end with the union.
+// Copies the peer's loaded scripts that this shard lacks. Between two SCRIPT FLUSH commands the
+// sets only grow, so all shards converge on their union.
 bool ShardKeeper::copy_scripts(NodeId peer, const ShardReport& report) {
   const kv::Scripts& scripts = node_.replica.machine().kept_scripts();
   const std::pair digests(report.standing.loaded_scripts, scripts.digest_of_loaded());

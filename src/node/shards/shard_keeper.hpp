@@ -4,13 +4,13 @@
 
 namespace holdfast::node {
 
-// Lets a shard's leader write to its log what the reports of other shards show it to lack: a newer
-// catalog, slots, loaded scripts, and at the home shard the new members of any shard. It takes each
-// from whichever shard has it, so no other shard needs the home shard to be up. So it
-// activates the slots of a move when the source reports its release, and drops them after an abort.
+// On a shard's leader, writes to the log whatever the other shards' reports show to be missing
+// here: a newer catalog, slot owners, loaded scripts and, at the home shard, any shard's new
+// members. It copies from whichever shard has the data, so the home shard need not be up. It also
+// activates incoming slots when their source reports the release, and drops them after an abort.
 //
-// It does one step at a time, and each may be repeated. So a new leader needs to know nothing of
-// what its predecessor has begun.
+// It makes one idempotent update (a "step") at a time, so a new leader need not know what its
+// predecessor has begun.
 class ShardKeeper {
  public:
   ShardKeeper(Context& node, const ShardLinks& links, ShardCalls& calls);
@@ -20,7 +20,7 @@ class ShardKeeper {
   Instant next_deadline() const;
 
  private:
-  // Each of these returns true if it has begun a step.
+  // Each of these returns true if it has begun an update, which end_step() will finish.
   bool copy_catalog(NodeId peer, const ShardReport& report);
   bool learn_slots(const ShardReport& report);
   bool drop_aborted_step();
@@ -40,8 +40,8 @@ class ShardKeeper {
   bool has_news_ = false;
   bool is_in_step_ = false;
   std::map<ShardId, Instant> marks_due_;
-  Instant paused_until_;  // after a step has failed
-  // For each shard, the digests of its loaded scripts and of this shard's when it had no others.
+  Instant paused_until_;  // the backoff after a failed update
+  // For each shard, the digests of its and our loaded scripts when it last had none that we lack.
   std::map<ShardId, std::pair<std::uint64_t, std::uint64_t>> scripts_compared_;
 };
 

@@ -24,7 +24,7 @@ wire::Hello ShardLinks::hello_to(NodeId peer) const {
   return hello;
 }
 
-// A restored cluster still has the addresses of the old store until it has applied kv::Renumber.
+// The ids differ in a restored cluster, which keeps the old store's addresses until kv::Renumber.
 bool ShardLinks::is_listed() const {
   return state().find_group(state().own)->cluster == node_.raft().membership().cluster;
 }
@@ -44,7 +44,7 @@ std::optional<std::string> ShardLinks::objection_to(const wire::Hello& hello) {
                      peer_name(hello.to));
 }
 
-// The peer may be a new process, whose reports begin again with the number one.
+// Resets the last report's number, because the peer may have restarted and count from 1 again.
 void ShardLinks::introduced(const wire::Hello& hello) {
   FarNode& far = nodes_[hello.from];
   if (std::exchange(clusters_[hello.from], hello.cluster) != hello.cluster) far = {};
@@ -179,7 +179,8 @@ std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
     if (hello == nullptr) continue;
     if (const auto peer = Address::parse(hello->peer_address); peer && !peer->is_wildcard())
       node.peer_address = hello->peer_address;
-    // The clients of other shards may be on other machines, even if all members share one.
+    // Always replace a wildcard host: other shards' clients may be on other machines, even if all
+    // members of this shard share one.
     const auto reachable = [&](const std::string& text) {
       auto address = Address::parse(text);
       if (address && address->is_wildcard())
@@ -193,7 +194,8 @@ std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
 }
 
 void ShardLinks::connect() {
-  // If a shard is out of reach, `holdfast shard add` may have told the catalog of its new members.
+  // Forget a shard's reported members if it was replaced, or if it is unreachable and its catalog
+  // entry has changed: `holdfast shard add` may have recorded new members there.
   std::erase_if(groups_, [this](const auto& reported) {
     const auto before = listed_.find(reported.first);
     const auto now = state().groups.find(reported.first);
@@ -230,7 +232,7 @@ void ShardLinks::end_turn(Instant now) {
   for (const NodeId peer : node_.far_peers | std::views::keys) {
     told_.testimony = testimonies_.about(state(), peer);
     const Payload encoded(told_.encoded());
-    // A replaced node has no working channel, and must still learn why.
+    // A node of a replaced cluster has no channel, so a plain report tells it of the replacement.
     if (channels_.reaches(peer) && accepts(peer)) {
       channels_.announce(peer, ShardReportMessage{encoded.view()});
     } else {
@@ -255,7 +257,7 @@ std::vector<NodeId> ShardLinks::nodes_up(ShardId shard) const {
   return up;
 }
 
-// A leader that hangs still seems to be up when the others have elected its successor.
+// Prefers the highest term, because a hung leader still seems up after its successor is elected.
 NodeId ShardLinks::contact_of(ShardId shard) const {
   NodeId best;
   std::pair<Term, bool> best_rank;
@@ -313,7 +315,8 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
     if (peer == contact || !contact) status.health = report.health;
     if (peer == contact) {
       take(report);
-      // A follower would redirect again, and phpredis 5 crashes at a second MOVED to a new node.
+      // Name the leader even without a link to it. A follower would redirect again, and phpredis 5
+      // crashes at a second MOVED to a new node.
       if (std::ranges::count(status.group.nodes, report.standing.leader, &kv::ShardNode::id) > 0)
         status.contact = report.standing.leader;
       status.disagrees_for = node_.now() - nodes_.at(peer).agreed_at;

@@ -24,12 +24,12 @@ class ShardLinks {
   ShardLinks(Context& node, Channels& channels, std::uint64_t process)
       : node_(node), channels_(channels), process_(process) {}
 
-  // See PeerEvents. REQUIRES: the peer is a far_node().
+  // See PeerEvents. REQUIRES: the peer belongs to another shard.
   wire::Hello hello_to(NodeId peer) const;
   std::optional<std::string> objection_to(const wire::Hello& hello);
   void introduced(const wire::Hello& hello);
   void lost(NodeId peer);
-  // A connection may be older than the catalog's word that another cluster is that shard.
+  // Whether the catalog still lists the peer's cluster, which may be replaced after it connected.
   bool accepts(NodeId peer) const;
   // Returns null if the report is malformed, or older than the last one.
   const ShardReport* receive(NodeId from, std::string_view encoded);
@@ -40,18 +40,20 @@ class ShardLinks {
 
   // The peer's last report. Null if it is not connected, or has been silent for long.
   const ShardReport* report_of(NodeId peer) const;
-  // The peers of which report_of() is not null, in all other shards or in one.
+  // Returns the peers that have a report_of(): those in `shard`, or by default in all other shards.
   std::vector<NodeId> nodes_up(ShardId shard = {}) const;
   // The node that takes requests for this shard: its leader, or during an election another one.
   // Zero if the shard is down or stopped.
   NodeId contact_of(ShardId shard) const;
   frontend::ShardStatus status_of(ShardId shard) const;
   kv::ShardGroup own_group() const;
-  bool is_listed() const;  // this cluster is in the catalog; REQUIRES: it is a shard
-  // Is empty unless this node leads, and has committed an entry of its term.
+  // Whether the catalog lists this cluster. REQUIRES: this cluster is a shard.
+  bool is_listed() const;
+  // This shard's commit position. Empty unless this node leads and has committed in its own term.
   kv::CommitMark own_mark() const;
   const Testimonies& testimonies() const { return testimonies_; }
-  // Changes when the shard's log goes back, because it was replaced or has accepted a loss.
+  // Returns a value that changes when the shard loses log entries, because it was replaced or the
+  // operator has accepted a data loss.
   std::uint64_t history_of(ShardId shard) const;
   std::uint64_t process() const { return process_; }  // see ShardReport
 
@@ -67,7 +69,7 @@ class ShardLinks {
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
   ShardReport::Standing standing() const;
   ShardReport own_report() const;
-  std::vector<kv::ShardNode> own_members(bool voters) const;  // or else the learners
+  std::vector<kv::ShardNode> own_members(bool voters) const;  // false returns the learners
   std::set<NodeId> unready_members() const;
   bool has_news() const;
   bool agrees(const ShardReport& report) const;
@@ -77,9 +79,9 @@ class ShardLinks {
   Channels& channels_;
   const std::uint64_t process_;
   std::map<NodeId, FarNode> nodes_;
-  std::map<ShardId, kv::ShardGroup> groups_;  // as their leaders have reported them last
+  std::map<ShardId, kv::ShardGroup> groups_;  // the members, as each leader last reported them
   kv::ShardGroups listed_;                    // as the catalog had them at the last connect()
-  std::map<NodeId, std::uint64_t> clusters_;  // from the peers' last accepted hellos
+  std::map<NodeId, std::uint64_t> clusters_;  // the cluster id in each peer's last accepted hello
   std::map<std::uint64_t, std::uint64_t>
       generations_;  // the highest that each cluster has reported
   Testimonies testimonies_;

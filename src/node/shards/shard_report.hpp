@@ -10,22 +10,23 @@
 
 namespace holdfast::node {
 
-// What a node tells the nodes of all other shards, twice a second and whenever it has news. The
-// facts about its shard's state are committed, so those of a follower count like the leader's.
+// The status that a node sends to all nodes of other shards, twice a second and after important
+// changes. It describes committed state, so a follower's report is as valid as the leader's.
 struct ShardReport {
-  // A change of these is news.
+  // A change of any of these fields triggers a report at once.
   struct Standing {
     Term term;
     bool leads = false;
-    NodeId leader = {};       // as far as it knows
-    bool is_cut_off = false;  // from its shard's majority
+    NodeId leader = {};       // as far as the sender knows
+    bool is_cut_off = false;  // the sender can't reach its shard's majority
     std::uint64_t catalog_version = 0;
     std::uint64_t script_flushes = 0;
-    std::uint64_t loaded_scripts = 0;  // their digest
-    std::uint32_t rules = 0;           // in force
-    std::uint32_t rules_known = 0;  // by all members of its shard; release 0.5.0 does not send it
-    bool is_ready = true;           // it has replayed its log
-    bool is_asking = false;         // see ShardGate
+    std::uint64_t loaded_scripts = 0;  // a digest of the loaded scripts
+    std::uint32_t rules = 0;           // the version of the rules for log entries in force
+    // The newest version of the rules that all members know. Release 0.5.0 does not send it.
+    std::uint32_t rules_known = 0;
+    bool is_ready = true;    // the sender has replayed its log
+    bool is_asking = false;  // see ShardGate
     kv::StopReason stop = kv::StopReason::kNone;
     std::uint64_t generation = 0;  // see kv::ShardRecovery
     bool operator==(const Standing&) const = default;
@@ -45,10 +46,10 @@ struct ShardReport {
   // See frontend::ShardStatus.
   std::vector<kv::ShardNode> learners = {};  // without their peer addresses
   std::set<NodeId> unready = {};
-  std::uint64_t settings = 0;  // the digest of the replicated ones
+  std::uint64_t settings = 0;  // a digest of the replicated settings
   std::string health = {};     // an encoded health::ShardHealth
-  kv::CommitMark mark = {};    // only from a leader that serves
-  Testimony testimony = {};    // about the receiver
+  kv::CommitMark mark = {};    // the commit position; set only by a serving leader
+  Testimony testimony = {};    // what the sender knows about the receiver's shard
 
   std::string encoded() const;
   // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.

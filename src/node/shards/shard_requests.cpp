@@ -12,10 +12,11 @@ namespace holdfast::node {
 
 namespace {
 
-// A script or a session waits this long for a shard that seems to be up.
+// The timeout for passing a script or a session command on to a shard that seems to be up.
 constexpr Duration kPassingOnTime = std::chrono::seconds(2);
 
-// Adds another shard's reply to SESSION CLOSE or INFO. Most shards may not know the session.
+// Merges a shard's reply to SESSION CLOSE or SESSION INFO into `whole`. Errors are ignored, because
+// most shards may not know the session.
 void add_session_reply(kv::Reply& whole, const kv::Reply& part) {
   if (part.is_error()) return;
   auto* fields = std::get_if<kv::Reply::Map>(&whole.value);
@@ -179,11 +180,11 @@ void ShardRequests::end_turn(Instant now) {
     if (open.completion) done.push_back(std::move(*open.completion));
     at = open_.erase(at);
   }
-  // A client may send its next request within this call.
+  // Reply after the loop, because complete() may re-enter this class with the next request.
   for (replica::Completion& completion : done) clients_.complete(now, std::move(completion));
 }
 
-// A session that is in use must not expire at the shards whose slots it does not use for a while.
+// Refreshes the sessions in use at all other shards, so that they don't expire where they are idle.
 void ShardRequests::keep_sessions_alive(Instant now) {
   constexpr std::uint64_t kTimesInLife = 6;
   if (used_sessions_.empty() || now < sessions_due_) return;

@@ -26,7 +26,7 @@ class ShardRequests {
 
   // Returns true if the write has gone to the home shard. Otherwise the caller submits it here.
   bool take_write(replica::RequestKey key, const kv::Call& call);
-  // Takes the completions that must wait for other shards, and leaves them without a client.
+  // Takes over the completions that must wait for other shards, and clears them in `completions`.
   void take_completions(std::span<replica::Completion> completions);
   void end_turn(Instant now);
   Instant next_deadline() const;
@@ -38,15 +38,15 @@ class ShardRequests {
     std::string argument;  // the script, or the session that is closed
     Instant deadline;
     std::optional<replica::Completion> completion = {};
-    std::uint64_t catalog_version = 0;    // that all shards must have
-    std::size_t calls = 0;                // that are not answered yet
-    std::vector<std::string> words = {};  // of a SESSION command that all shards answer
+    std::uint64_t catalog_version = 0;    // the reply waits until all shards have this version
+    std::size_t calls = 0;                // the number of unanswered calls to other shards
+    std::vector<std::string> words = {};  // the SESSION command, if all shards must answer it
     std::uint64_t own_slots = 0;          // see SessionSharing::share()
   };
 
   void send_home(Key key, const kv::Call& call);
   void pass_on(Key key, Open& open);
-  // Returns the number of calls.
+  // Sends the command to every other shard that is up. Returns the number of calls made.
   std::size_t call_all(const std::vector<std::string>& words,
                        const std::function<void(const kv::Reply&)>& done);
   // Returns a shard that is not known to have this version of the catalog, or zero.
@@ -60,7 +60,7 @@ class ShardRequests {
   ShardCalls& calls_;
   SessionSharing sharing_;
   std::map<Key, Open> open_;
-  std::set<std::uint64_t> used_sessions_;  // since the other shards were told
+  std::set<std::uint64_t> used_sessions_;  // used since the last keep-alive to the other shards
   Instant sessions_due_;
 };
 

@@ -5,7 +5,8 @@ namespace holdfast::node {
 void SpanWatch::note(const kv::Call& call) {
   const bool is_served = call.has(kv::flag::kSplits) && !call.once &&
                          node_.replica.machine().splits_cross_slot_commands();
-  // Served requests must not keep the others from being forgotten.
+  // The counts are reset a day after last_at_. Requests that would be split and served must not
+  // postpone that reset for the requests that would be refused.
   if (seen_.note(call) && (!is_served || seen_.count() == seen_.splittable_count()))
     last_at_ = node_.now();
 }

@@ -5,8 +5,8 @@
 
 namespace holdfast::node {
 
-// Counts the requests that a store with several shards would refuse, while it has only one. The
-// doctor and `holdfast shard add` tell of them. Those that its settings would serve are left out.
+// While the store has one shard, counts the cross-slot requests that it would refuse with several,
+// for `holdfast doctor` and `holdfast shard add`. Requests that it would split are left out.
 class SpanWatch {
  public:
   explicit SpanWatch(Context& node) : node_(node) {}

@@ -21,7 +21,7 @@ StoreRules::StoreRules(Context& node, const ShardLinks& links)
       links_(links),
       may_replay_shards_(node.options.shard_listen && node.raft().log().last_index()) {}
 
-// A restored shard knows no others until it is added to a store, which may need newer rules.
+// A restored shard that is not in a store yet decides alone, because joining may need newer rules.
 std::uint32_t StoreRules::known() const {
   if (may_replay_shards_ && !node_.replica.is_current()) return 0;
   std::uint32_t known = node_.peers.known_rules();
@@ -45,7 +45,7 @@ bool StoreRules::have_all(kv::Feature feature) const {
   return kv::has(node_.rules(), feature) && std::ranges::all_of(state().groups, has_it);
 }
 
-// A node that replays its log may still report older rules than those in force.
+// Ignores a node that is replaying its log, because it may report an outdated version of the rules.
 void StoreRules::note_report(const ShardReport& report) {
   if (!report.standing.is_ready) return;
   std::uint32_t& rules = in_force_[report.group.cluster];
@@ -57,7 +57,7 @@ bool StoreRules::would_relay(std::uint32_t rules_of_older_peer) const {
          (current_since_ && !have_all(kv::feature::kForwarding));
 }
 
-// A member of this shard is accepted until this node knows the state, for which it needs members.
+// Members of this shard are accepted until this node is up to date, as it needs them to catch up.
 std::optional<std::string> StoreRules::objection_to(const wire::Hello& hello) {
   const bool is_judged = state().has_several() && (shard_of(hello.from) || current_since_);
   if (hello.never_relays || !is_judged || !would_relay(hello.rules)) return std::nullopt;

@@ -8,21 +8,21 @@
 
 namespace holdfast::node {
 
-// Makes the shards of a store change their rules for log entries as one; see kv::kRules. A leader
-// raises its shard's rules only when all members of all shards know newer ones.
+// Makes all shards upgrade the version of the rules for log entries together; see kv::kRules. A
+// leader raises its shard's version only when all members of all shards know a newer one.
 //
-// It also keeps out the nodes that would forward through relays: those of release 0.4.0, and those
-// of 0.5.0 while some shard has the rules of 0.4.0. A node that meets one before it has joined the
-// whole store ends, because it is the newcomer. Later it only refuses the connection.
+// It also keeps out nodes that forward requests by the older protocol ("relays"): release 0.4.0,
+// and 0.5.0 while some shard has the rules of 0.4.0. If this node meets such a peer before it has
+// joined the whole store, it exits, because it is the newcomer. Later it only refuses the peer.
 class StoreRules {
  public:
   StoreRules(Context& node, const ShardLinks& links);
 
-  // The newest rules that this shard may put in force. They may be older than those in force.
+  // The highest version of the rules that this shard may enable. It may be below the current one.
   std::uint32_t known() const;
   bool have_all(kv::Feature feature) const;  // see frontend::Router::have_all_shards()
 
-  // REQUIRES: there is no other objection to the hello.
+  // Returns why the peer must be refused, if so. REQUIRES: the hello has passed all other checks.
   std::optional<std::string> objection_to(const wire::Hello& hello);
   void introduced(const wire::Hello& hello);
   void lost(NodeId peer);
@@ -36,9 +36,9 @@ class StoreRules {
 
   Context& node_;
   const ShardLinks& links_;
-  const bool may_replay_shards_;  // the log that this node has found may add shards
-  std::map<std::uint64_t, std::uint32_t> in_force_;  // by the id of a shard's cluster
-  std::map<NodeId, std::uint32_t> older_peers_;      // the rules that they know
+  const bool may_replay_shards_;  // replaying the log found at startup may add shards
+  std::map<std::uint64_t, std::uint32_t> in_force_;  // each shard's rules version, by cluster id
+  std::map<NodeId, std::uint32_t> older_peers_;      // the newest rules version that each knows
   std::optional<Instant> current_since_;
   bool has_joined_ = false;
   bool has_warned_ = false;

@@ -22,7 +22,7 @@ Testimony Testimony::decode(std::string_view bytes) {
   return in.ok() ? testimony : Testimony();
 }
 
-// A term has one leader, and the terms of committed entries never fall.
+// Relies on two Raft invariants: a term has one leader, and terms never decrease along the log.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard) {
   if (heard.term == own.term) return heard.process != own.process;
@@ -49,7 +49,7 @@ kv::CommitMark Testimonies::mark_of(const kv::ShardState& state, ShardId shard) 
   return newest;
 }
 
-// A shard that has left its store does not speak for it.
+// A shard that was removed or replaced gives an empty testimony: it no longer speaks for the store.
 Testimony Testimonies::about(const kv::ShardState& state, NodeId peer) const {
   const auto listed = state.groups.find(shard_of(peer));
   if (listed == state.groups.end() || !state.groups.contains(state.own) ||
@@ -65,7 +65,8 @@ Testimony Testimonies::about(const kv::ShardState& state, NodeId peer) const {
 
 void Testimonies::hear(NodeId peer, const Heard& heard) {
   constexpr std::size_t kWitnessesMax = 1024;
-  if (heard_.size() >= kWitnessesMax) heard_.clear();  // those that still run speak again
+  // Bound the map. Clearing it is safe, because running peers send their testimonies again.
+  if (heard_.size() >= kWitnessesMax) heard_.clear();
   heard_[peer] = heard;
   heard_[peer].number = ++count_;
 }

@@ -14,20 +14,20 @@ namespace holdfast::node {
 // that it refuses, and in its reports. They are committed, but may be outdated.
 struct Testimony {
   std::uint64_t catalog_version = 0;  // zero: the sender knows nothing
-  std::uint64_t cluster = 0;          // which that version lists as the receiver's shard
+  std::uint64_t cluster = 0;          // the receiver's cluster id, per the sender's catalog
   std::uint64_t address = 0;          // the checksum of the receiver's listed peer address
   kv::CommitMark mark = {};
 
   std::string encoded() const;
-  static Testimony decode(std::string_view bytes);  // knows nothing if they are malformed
+  static Testimony decode(std::string_view bytes);  // returns an empty Testimony if malformed
 };
 
-// Whether no log can have both marks. `terms` are the last ones of the log that has `own`.
-// REQUIRES: the marks are of one cluster and generation.
+// Whether the two commit positions can't both be in one Raft log. `terms` are the latest terms of
+// the log that contains `own`. REQUIRES: both have the same cluster and generation.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard);
 
-// Remembers how far the other shards have come, and what their nodes say about this one.
+// Remembers the other shards' commit positions (marks), and what their nodes say about this shard.
 class Testimonies {
  public:
   struct Heard {
@@ -37,13 +37,14 @@ class Testimonies {
   };
 
   void note_mark(const kv::ShardState& state, ShardId shard, const kv::CommitMark& mark);
-  // Returns the newest mark of the cluster that the catalog lists, from memory or from the state.
+  // Returns the newest known commit position of the cluster that the catalog lists as `shard`,
+  // whether it was reported to this process or is in the replicated state.
   kv::CommitMark mark_of(const kv::ShardState& state, ShardId shard) const;
   Testimony about(const kv::ShardState& state, NodeId peer) const;
 
   void hear(NodeId peer, const Heard& heard);
   const std::map<NodeId, Heard>& heard() const { return heard_; }
-  std::uint64_t count() const { return count_; }  // of the calls of hear()
+  std::uint64_t count() const { return count_; }  // how often hear() was called
   bool has_heard(std::uint64_t cluster) const;
 
  private:
