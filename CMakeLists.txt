@@ -25,7 +25,10 @@ holdfast_module(client   DEPENDS base resp tls LINK Threads::Threads)
 holdfast_not_in_client(base/checksum.cpp base/extended.cpp base/rounded.cpp)
 target_compile_definitions(holdfast_base PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 include(cmake/Client.cmake)
+# Other projects can also embed Raft; see src/raft/README.md.
+holdfast_module(raft     DEPENDS base)
 if(HOLDFAST_CLIENT_ONLY)
+  set_target_properties(holdfast_raft PROPERTIES EXCLUDE_FROM_ALL ON)
   return()
 endif()
 
@@ -49,7 +52,6 @@ find_library(HOLDFAST_STEMMER libstemmer.a REQUIRED)
 find_library(HOLDFAST_UTF8PROC libutf8proc.a REQUIRED)
 
 target_link_libraries(holdfast_base PUBLIC "$<BUILD_INTERFACE:PkgConfig::xxhash;PkgConfig::mpfr>")
-holdfast_module(raft     DEPENDS base)
 holdfast_module(collection DEPENDS base)
 holdfast_module(json     DEPENDS base collection LINK Boost::boost Boost::json PkgConfig::re2)
 holdfast_module(search   DEPENDS base resp collection json LINK ${HOLDFAST_STEMMER} ${HOLDFAST_UTF8PROC})

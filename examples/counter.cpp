@@ -32,6 +32,7 @@ class Cluster {
     config.id = id;
     config.voters = kIds;
     config.seed = id.value();
+    config.log_memory_bytes = SIZE_MAX;  // so the core never asks to load entries from the disk
     nodes_[id] = {std::make_unique<raft::Core>(config, nodes_[id].disk, now_),
                   std::move(nodes_[id].disk), 0};
   }

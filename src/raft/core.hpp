@@ -29,7 +29,7 @@ enum class Refusal : std::uint8_t {
 // I/O, no threads and no global state. The caller reports events: messages, time, finished disk
 // writes. Then it calls take_effects(), which returns the messages to send, the batch to write and
 // the entries to apply. This is one turn. All entries of a turn are written as one batch and sent
-// in as few messages as possible.
+// in as few messages as possible. README.md in this folder shows how to embed the core.
 //
 // The caller may send at once whatever it gets. A vote or an acknowledgement that is not on disk
 // yet stays inside the core until persisted() reports its ticket (see Durability). A leader sends
@@ -49,7 +49,7 @@ class Core {
   // older than the snapshot (the node crashed between the two writes) and is dropped.
   Core(Config config, Restored restored, Instant now);
 
-  // Events. REQUIRES: `now` is never earlier than in the call before.
+  // The turn. REQUIRES in all calls: `now` is never earlier than in the call before.
 
   // Time has passed. Does nothing before tick_due().
   void tick(Instant now);
@@ -57,28 +57,53 @@ class Core {
   void receive(Instant now, const Envelope& envelope);
   // All batches up to this ticket are on disk. REQUIRES: take_effects() has returned this ticket.
   void persisted(Instant now, Ticket ticket);
-  // The connection to the peer broke or was opened again: messages on their way may be lost.
-  void link_reset(NodeId peer);
-  // The peer closed all its connections, as the operating system does for a process that dies. If
-  // the peer is our leader, this node asks for pre-votes soon and does not wait for the election
-  // timeout. Nodes that still hear the leader refuse them, so an unstable link elects nobody.
-  void peer_lost(Instant now, NodeId peer);
-  // Part of a large message from this peer has arrived. So the peer is alive, even if its
-  // heartbeats are late because of that message.
-  void peer_is_sending(Instant now, NodeId peer);
-  // This peer is alive in the current term, although it has answered no heartbeat, because one of
-  // the two nodes is busy. That counts for check-quorum, but not for reads or leases.
-  void follower_is_alive(Instant now, NodeId peer);
-  // This node or a follower has been executing a long command until now. That explains why nothing
-  // was committed or written meanwhile, so a leader does not give up its place for it.
-  void excuse_delay(Instant now);
-
+  // The result of one of Effects::loads, which began with entry `first`. The next take_effects()
+  // sends these entries to the peer, or hands them out. `entries` is empty if the disk could not
+  // read them. Returns false if the node must stop, because it has yet to apply these entries.
+  bool entries_loaded(NodeId peer, Position first, std::vector<Entry> entries);
   // Appends a command to the log and returns its index. The command is committed if the entry that
   // is handed out at this index has the term of this call; otherwise it was overwritten.
   // `is_awaited`: other nodes wait for this entry. They are notified as soon as it is committed,
   // which takes an extra message. Otherwise they learn of it with the next message, which is a
   // heartbeat at the latest.
   std::expected<Index, Refusal> propose(Payload payload, bool is_awaited = true);
+  // Starts a linearizable read (Thesis §6.4). Its id comes back in Effects::reads_granted or
+  // reads_refused, or never if a message is lost. REQUIRES: `read_id` is higher than all earlier
+  // ones, including those from before a restart, whose answers may still arrive.
+  void read(std::uint64_t read_id);
+  // Ends the turn and returns what the caller has to do.
+  Effects take_effects(Instant now);
+  // When the next turn is due, even without an event. The time may be in the past.
+  Instant next_deadline() const;
+
+  // Snapshots (Raft §7).
+
+  // The metadata for a snapshot of the state after entry `index`. REQUIRES: the entry is committed,
+  // and not older than the newest snapshot.
+  SnapshotMeta meta_at(Index index) const;
+  // A snapshot of the state after entry `last` is on disk, so older entries may be dropped. Two
+  // parts of them are kept: about Config::log_tail_bytes, and what is needed by peers to which a
+  // snapshot is being sent, as long as the log takes no more than `bytes_for_peers`. If `needed` is
+  // not zero, the entries from there on are kept as if such a peer needed them.
+  // `tail_bytes_max` lowers the first part. REQUIRES: entry `last` has been handed out.
+  void compact(Index last, std::size_t bytes_for_peers = SIZE_MAX, Index needed = {},
+               std::size_t tail_bytes_max = SIZE_MAX);
+  // Leader: the peers that need a snapshot, because the entries they lack were dropped.
+  std::vector<NodeId> peers_behind_log() const;
+  // Leader: a snapshot that ends with entry `last` is being sent to the peer. The log after it is
+  // kept until the peer has caught up, is removed, does not answer, or gets another snapshot.
+  // Zero: no snapshot is being sent any more.
+  void snapshot_sent(NodeId peer, Index last);
+  // A snapshot from another node is on disk. Returns true if the caller must replace its state with
+  // the snapshot, and false if all entries in it were committed here before. The leader gets an
+  // acknowledgement in both cases.
+  bool install(Instant now, const SnapshotMeta& snapshot);
+  // The disk could not read entries that the log has. The caller must make a snapshot and then call
+  // compact(), which drops these entries, so that peers which need them get the snapshot.
+  bool has_unreadable_entries() const { return unreadable_ > log_.base().index; }
+
+  // Membership changes (Raft §6) and leadership transfer.
+
   // Makes `membership` the first entry of a new cluster's log. REQUIRES: this node has no members
   // yet, and no other node begins this cluster.
   void begin_cluster(Instant now, const Membership& membership);
@@ -87,80 +112,27 @@ class Core {
   // change is complete when a membership that is not joint is committed at the returned index or
   // after it. Until then other changes are refused, and so is a target without voters.
   std::expected<Index, Refusal> change_membership(Instant now, const Membership& target);
-  // A snapshot of the state after entry `last` is on disk, so older entries may be dropped. Two
-  // parts of them are kept: about Config::log_tail_bytes, and what is needed by peers to which a
-  // snapshot is being sent, as long as the log takes no more than `bytes_for_peers`. If `needed` is
-  // not zero, the entries from there on are kept as if such a peer needed them.
-  // `tail_bytes_max` lowers the first part. REQUIRES: entry `last` has been handed out.
-  void compact(Index last, std::size_t bytes_for_peers = SIZE_MAX, Index needed = {},
-               std::size_t tail_bytes_max = SIZE_MAX);
-  // Returns false if the leader's snapshot lacks entries that are committed here; see
-  // is_contradicted(). To be called before the snapshot replaces anything on disk.
-  bool accepts(const SnapshotMeta& snapshot);
-  // A snapshot from another node is on disk. Returns true if the caller must replace its state with
-  // the snapshot, and false if all entries in it were committed here before. The leader gets an
-  // acknowledgement in both cases.
-  bool install(Instant now, const SnapshotMeta& snapshot);
-  // The result of one of Effects::loads, which began with entry `first`. The next take_effects()
-  // sends these entries to the peer, or hands them out. `entries` is empty if the disk could not
-  // read them. Returns false if the node must stop, because it has yet to apply these entries.
-  bool entries_loaded(NodeId peer, Position first, std::vector<Entry> entries);
-  // The disk could not read entries that the log has. The caller must make a snapshot and then call
-  // compact(), which drops these entries, so that peers which need them get the snapshot.
-  bool has_unreadable_entries() const { return unreadable_ > log_.base().index; }
-  // Leader: the peers that need a snapshot, because the entries they lack were dropped.
-  std::vector<NodeId> peers_behind_log() const;
-  // Leader: a snapshot that ends with entry `last` is being sent to the peer. The log after it is
-  // kept until the peer has caught up, is removed, does not answer, or gets another snapshot.
-  // Zero: no snapshot is being sent any more.
-  void snapshot_sent(NodeId peer, Index last);
-  // Leader: whether this node has heard from the member within Config::election_timeout_min.
-  bool answers(Instant now, NodeId member) const;
-  // Starts a linearizable read (Thesis §6.4). Its id comes back in Effects::reads_granted or
-  // reads_refused, or never if a message is lost. REQUIRES: `read_id` is higher than all earlier
-  // ones, including those from before a restart, whose answers may still arrive.
-  void read(std::uint64_t read_id);
   // Transfers leadership to `target` (Thesis §3.10), or to the most caught-up voter that answers,
   // if `target` is zero. Proposals are refused until the transfer succeeds or
   // Config::election_timeout_min has passed. Returns false if this node is not the leader, if a
   // transfer is under way already, or if there is no suitable target.
   bool transfer(Instant now, NodeId target = {});
-  // These peers have not applied their logs. A transfer without a target prefers the others.
-  void set_peers_behind(std::set<NodeId> peers) { peers_behind_ = std::move(peers); }
-  // Changes Config::log_memory_bytes.
-  void set_log_memory(std::size_t bytes) { config_.log_memory_bytes = bytes; }
 
-  // With these, the caller can give parts of the leader's lease to followers.
+  // A transport with connections may report these events, which shorten the recovery.
 
-  // Changes Config::lease_reads. The promises that this node has made remain.
-  void set_lease_reads(bool is_on) { config_.lease_reads = is_on; }
-  // Until then, no other leader is elected. In the past unless this node leads and has a lease.
-  Instant lease_end() const;
-  // This node votes for nobody before this time, even if it steps down. REQUIRES: the time is at
-  // most Config::election_timeout_min ahead.
-  void promise(Instant until) { promised_until_ = std::max(promised_until_, until); }
-  // While there is a limit, this leader commits no entry after it, holds no entries back from a
-  // peer, and does not complete a transfer. The limit ends with the leadership.
-  void limit_commits(std::optional<Index> last);
-  // The peer has the entries up to `received`, maybe not on disk. Their requests no longer count
-  // for Config::window_messages, so that its disk does not hold up further entries.
-  void note_receipt(NodeId peer, Index received);
-  // The target of a failed transfer may still be elected at any moment, so its leader has no lease
-  // for the rest of the term. If that is the case, this node campaigns for the next term.
-  void renew_void_lease(Instant now);
+  // The connection to the peer broke or was opened again: messages on their way may be lost.
+  void link_reset(NodeId peer);
+  // The peer closed all its connections, as the operating system does for a process that dies. If
+  // the peer is our leader, this node asks for pre-votes soon and does not wait for the election
+  // timeout. Nodes that still hear the leader refuse them, so an unstable link elects nobody.
+  void peer_lost(Instant now, NodeId peer);
 
-  // Ends the turn and returns what the caller has to do.
-  Effects take_effects(Instant now);
-  // When tick() has something to do next.
-  Instant tick_due() const;
-  // When the next turn is due: at tick_due(), or at once if committed entries are left to hand out.
-  Instant next_deadline() const;
+  // The state.
 
   NodeId id() const { return config_.id; }
   const Config& config() const { return config_; }
   Term term() const { return hard_state_.term; }
   NodeId voted_for() const { return hard_state_.voted_for; }
-  Position votes_from() const { return hard_state_.votes_from; }
   NodeId leader() const;  // of this term; zero: not known
   bool is_leader() const { return std::holds_alternative<Leader>(role_); }
   bool is_candidate() const { return std::holds_alternative<Candidate>(role_); }
@@ -173,25 +145,14 @@ class Core {
   Index membership_index() const { return memberships_.current_index(); }
   // The membership after the entry at `index`. REQUIRES: this entry is not older than the snapshot.
   const Membership& membership_at(Index index) const { return memberships_.at(index); }
-  // The metadata for a snapshot of the state after entry `index`. REQUIRES: the entry is committed,
-  // and not older than the newest snapshot.
-  SnapshotMeta meta_at(Index index) const;
-  // The value of SnapshotMeta::terms, which meta_at() leaves empty. It requires the same.
-  std::vector<TermRun> terms_until(Index index) const;
   // This node was removed from the cluster and may stop. Becomes false if it is added again.
   bool is_removed() const { return removed_; }
   Index commit_index() const { return commit_index_; }
-  // The last entry that this node, or an earlier process on its disk, has known to be committed.
-  Position last_committed() const;
   Index durable_index() const { return durability_.durable_index(); }
-  // While this is false, all messages of this node wait for its disk.
-  bool is_term_durable() const { return durability_.is_durable(durability_.hard_state_ticket()); }
-  Duration write_time() const { return durability_.write_time(); }  // of the disk, on average
   // Follower: the log equals the leader's up to here, maybe not yet on disk.
   Index verified_index() const { return verified_; }
-  // REQUIRES for these two: this node leads.
-  Index stored_index() const;         // a majority has the log up to here on disk
-  Index match_of(NodeId peer) const;  // see matches()
+  // While this is false, all messages of this node wait for its disk.
+  bool is_term_durable() const { return durability_.is_durable(durability_.hard_state_ticket()); }
   // So many entries wait for the disk that no more should be appended: they would fill the memory
   // if the disk hangs. A follower in this state ignores new entries.
   bool is_disk_behind() const {
@@ -199,6 +160,25 @@ class Core {
   }
   // Leader: the last entry that each peer has acknowledged as on disk. Empty on other nodes.
   std::map<NodeId, Index> matches() const;
+  // Leader: whether this node has heard from the member within Config::election_timeout_min.
+  bool answers(Instant now, NodeId member) const;
+  // When tick() has something to do next.
+  Instant tick_due() const;
+  // Set when there is evidence that Raft's safety is broken, such as two leaders in one term. The
+  // core then does nothing more. The caller must stop the node, and a person must look at it.
+  const std::optional<std::string>& fault() const { return fault_; }
+
+  // Raft assumes that no disk is lost or put back to an earlier state. These optional calls
+  // detect such a disk.
+
+  Position votes_from() const { return hard_state_.votes_from; }
+  // The last entry that this node, or an earlier process on its disk, has known to be committed.
+  Position last_committed() const;
+  // The value of SnapshotMeta::terms, which meta_at() leaves empty. It requires the same.
+  std::vector<TermRun> terms_until(Index index) const;
+  // Returns false if the leader's snapshot lacks entries that are committed here; see
+  // is_contradicted(). To be called before the snapshot replaces anything on disk.
+  bool accepts(const SnapshotMeta& snapshot);
   // The leader has an acknowledgement of this node for entries that this node does not have. So its
   // disk was put back to an earlier state, or has lost what it had confirmed. The node must not go
   // on with this log.
@@ -206,9 +186,8 @@ class Core {
   // The leader lacks entries that are committed here, which Raft rules out (§5.4.3). So a node
   // whose disk was put back has helped to elect it. This node can't follow it with this log.
   bool is_contradicted() const { return is_contradicted_; }
-  // Set when there is evidence that Raft's safety is broken, such as two leaders in one term. The
-  // core then does nothing more. The caller must stop the node, and a person must look at it.
-  const std::optional<std::string>& fault() const { return fault_; }
+
+  // These calls are for tests and for the model checker.
 
   void check_invariants() const;
 
@@ -225,6 +204,10 @@ class Core {
   }
 
  private:
+  // These classes hold the optional calls for follower leases and for a busy caller.
+  friend class LeaseControl;
+  friend class Hints;
+
   struct Follower {
     NodeId leader;                        // zero: not known
     std::optional<Instant> leader_heard;  // when its last message arrived
@@ -329,8 +312,9 @@ class Core {
   void broadcast_heartbeat(Instant now);
   void begin_round(Instant now);
   void ask_for_reads(Instant now);
-  void extend_lease(Progress& peer, const HeartbeatResponse& response);
   void send_heartbeat(Instant now, NodeId to, Progress& peer);
+  Index match_of(NodeId peer) const;
+  Index stored_index() const;
   void maybe_advance_commit();
   void maybe_finish_transfer(NodeId peer);
   NodeId best_successor(Instant now) const;
@@ -352,6 +336,8 @@ class Core {
   // reads.cpp
   void on(Instant now, NodeId from, const ReadIndexRequest& request);
   void on(Instant now, NodeId from, const ReadIndexResponse& response);
+  void extend_lease(Progress& peer, const HeartbeatResponse& response);
+  Instant lease_end() const;
   void start_reads(Instant now);
   void maybe_grant_reads();
   void answer_read(const PendingRead& read, bool granted);
@@ -371,14 +357,14 @@ class Core {
   std::variant<Follower, PreCandidate, Candidate, Leader> role_;
   Instant election_deadline_;
   Instant promised_until_;             // lease reads: this node votes for nobody before this time
-  std::optional<Index> commit_limit_;  // see limit_commits()
+  std::optional<Index> commit_limit_;  // see LeaseControl::limit_commits()
   Index verified_;                     // see verified_index()
   Durability durability_;
   bool removed_ = false;
   bool has_forgotten_ = false;
   bool is_contradicted_ = false;
   std::optional<std::string> fault_;
-  std::set<NodeId> peers_behind_;
+  std::set<NodeId> peers_behind_;  // see Hints::set_peers_behind()
   Effects effects_;
 };
 

@@ -174,13 +174,6 @@ void Core::peer_lost(Instant now, NodeId peer) {
   election_deadline_ = std::min(election_deadline_, std::max(soon, promised_until_));
 }
 
-void Core::peer_is_sending(Instant now, NodeId peer) {
-  auto* follower = std::get_if<Follower>(&role_);
-  if (fault_ || !peer || follower == nullptr || leader() != peer) return;
-  follower->leader_heard = now;
-  election_deadline_ = std::max(election_deadline_, now + config_.election_timeout_min);
-}
-
 void Core::on(Instant now, NodeId from, const TimeoutNow&) {
   // Only the leader of this term can transfer leadership, and only to a follower of its own.
   if (leader() != from || is_leader() || !may_campaign()) {

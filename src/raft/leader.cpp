@@ -5,24 +5,21 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "base/patience.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
 
 namespace {
 constexpr std::size_t kRoundsKept = 1024;  // rounds whose answers may still extend the lease
-// A leader whose disk does not answer for this long transfers its leadership.
-constexpr Duration kDiskStalledMax = std::chrono::seconds(5);
-// A leader that has committed nothing for this long steps down.
-constexpr Duration kNothingCommittedMax = std::chrono::seconds(10);
-// The log is not kept for a peer that is silent for this long. It gets a newer snapshot later.
-constexpr Duration kLogKeptInSilence = std::chrono::seconds(5);
 
 std::size_t payload_bytes(std::span<const Entry> entries) {
   std::size_t bytes = 0;
   for (const Entry& entry : entries) bytes += entry.payload.size();
   return bytes;
+}
+
+std::string in_seconds(Duration time) {
+  return std::to_string(time / std::chrono::seconds(1)) + " s";
 }
 
 // How long a peer may be busy with `bytes` that it has received, at 32 MB/s.
@@ -60,7 +57,7 @@ void Core::tick_leader(Instant now) {
   }
   for (auto& [node, peer] : leader.peers) {
     if (answers(now, node)) continue;
-    if (now - peer.last_heard() >= kLogKeptInSilence) peer.snapshot_sent = Index();
+    if (now - peer.last_heard() >= config_.snapshot_silence_max) peer.snapshot_sent = Index();
     peer.loaded.entries.clear();
   }
   if (maybe_step_down_as_stuck(now)) return;
@@ -77,33 +74,23 @@ bool Core::maybe_step_down_as_stuck(Instant now) {
     leader.commit_seen = commit_index_;
     leader.committed_at = now;
   }
-  const bool is_disk_stalled = durability_.stalled_for(now) >= stretched(kDiskStalledMax);
+  const bool is_disk_stalled = durability_.stalled_for(now) >= config_.disk_stall_max;
   if (is_disk_stalled && now >= leader.disk_transfer_at && !leader.transfer && transfer(now)) {
-    leader.disk_transfer_at = now + stretched(kDiskStalledMax);
-    effects_.warnings.emplace_back("the disk has not answered for 5 s: transferring leadership");
+    leader.disk_transfer_at = now + config_.disk_stall_max;
+    effects_.warnings.push_back("the disk has not answered for " +
+                                in_seconds(config_.disk_stall_max) + ": transferring leadership");
   }
   const Duration waited = now - leader.committed_at;
-  if (waited < stretched(kNothingCommittedMax) || leader.peers.empty()) return false;
+  if (waited < config_.commit_stall_max || leader.peers.empty()) return false;
   const auto waiting = log_.from(std::max(commit_index_.next(), log_.first_in_memory()));
-  if (waited < stretched(kNothingCommittedMax) + travel_time(payload_bytes(waiting))) return false;
-  effects_.warnings.emplace_back(
-      "no majority has stored a log entry for 10 s, although the nodes answer heartbeats: this "
-      "leader steps down. Check the disks, and whether large packets reach the other nodes");
+  if (waited < config_.commit_stall_max + travel_time(payload_bytes(waiting))) return false;
+  effects_.warnings.push_back(
+      "no majority has stored a log entry for " + in_seconds(config_.commit_stall_max) +
+      ", although the nodes answer heartbeats: this leader steps down. Check the disks, and "
+      "whether large packets reach the other nodes");
   become_follower(now, term(), NodeId());
   election_deadline_ = now + 4 * config_.election_timeout_max;  // another node should lead next
   return true;
-}
-
-void Core::follower_is_alive(Instant now, NodeId peer) {
-  auto* leader = std::get_if<Leader>(&role_);
-  if (leader && leader->peers.contains(peer)) leader->peers.at(peer).is_alive(now);
-}
-
-void Core::excuse_delay(Instant now) {
-  auto* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr) return;
-  leader->committed_at = now;
-  leader->disk_transfer_at = std::max(leader->disk_transfer_at, now + stretched(kDiskStalledMax));
 }
 
 bool Core::answers(Instant now, NodeId node) const {
@@ -264,20 +251,6 @@ Index Core::stored_index() const {
   const Index own = durability_.durable_index();
   return membership().reached_by_quorum(
       [&](NodeId node) { return node == id() ? own : match_of(node); });
-}
-
-void Core::limit_commits(std::optional<Index> last) {
-  const auto* leader = std::get_if<Leader>(&role_);
-  if (!leader || fault_ || std::exchange(commit_limit_, last) == last) return;
-  maybe_advance_commit();
-  if (leader->transfer) maybe_finish_transfer(leader->transfer->target);
-}
-
-void Core::note_receipt(NodeId peer, Index received) {
-  auto* leader = std::get_if<Leader>(&role_);
-  if (!leader) return;
-  if (const auto found = leader->peers.find(peer); found != leader->peers.end())
-    found->second.note_receipt(received);
 }
 
 void Core::maybe_advance_commit() {

@@ -101,15 +101,6 @@ Instant Core::lease_end() const {
   });
 }
 
-// A candidate that is forced needs no pre-votes, and ignores the promises, which only this node has
-// relied on.
-void Core::renew_void_lease(Instant now) {
-  const auto* leader = std::get_if<Leader>(&role_);
-  if (!leader || fault_ || !leader->lease_is_void || leader->transfer || !may_campaign()) return;
-  trace("begins a new term, because a failed transfer has ended its lease");
-  become_candidate(now, true);
-}
-
 void Core::start_reads(Instant now) {
   auto* leader = std::get_if<Leader>(&role_);
   if (!leader || leader->reads.empty() || leader->reads.back().round) return;

@@ -125,7 +125,7 @@ constexpr Duration travel_time(std::size_t bytes) {
   return Duration(static_cast<Duration::rep>(bytes / kBytesPerMicrosecond));
 }
 
-// The settings of a Core. They do not change while it runs.
+// The settings of a Core. Only `lease_reads` and `log_memory_bytes` can change while it runs.
 struct Config {
   NodeId id;
   std::vector<NodeId> voters;  // the first members; used only if the disk has no membership
@@ -182,6 +182,14 @@ struct Config {
 
   // An earlier process may have made promises, although `lease_reads` is false now.
   bool lease_reads_may_change = false;
+
+  // A leader whose disk has finished no write for this long transfers its leadership.
+  Duration disk_stall_max = std::chrono::seconds(5);
+  // A leader steps down if it has uncommitted entries, and has committed none for this long.
+  Duration commit_stall_max = std::chrono::seconds(10);
+  // A leader keeps the log for a peer that is receiving a snapshot, unless that peer is silent for
+  // this long. The peer then gets a newer snapshot later.
+  Duration snapshot_silence_max = std::chrono::seconds(5);
 };
 
 }  // namespace holdfast::raft

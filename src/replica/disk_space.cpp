@@ -8,6 +8,7 @@
 
 #include "base/patience.hpp"
 #include "kv/request/transaction.hpp"
+#include "raft/hints.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {
@@ -60,7 +61,8 @@ void DiskSpace::step(Instant now, raft::Core& core) {
   const bool were_lost = std::exchange(were_files_lost_, are_files_lost());
   if (are_files_lost() && !were_lost) next_transfer_ = now + kOthersNoticeLoss;
   // No other node could be elected, because that needs a quorum that stores its votes.
-  if (are_files_lost() && !has_quorum_with_room(core.membership())) return core.excuse_delay(now);
+  if (are_files_lost() && !has_quorum_with_room(core.membership()))
+    return raft::Hints(core).excuse_delay(now);
   if (!is_full() || now < next_transfer_) return;
   next_transfer_ = now + config_.resend_interval;
   if (core.is_leader()) transfer_leadership(now, core);

@@ -43,7 +43,7 @@ void LeaseGrants::receive(Instant now, NodeId from, const wire::LeaseRequest& re
     held->second.received = std::max(held->second.received, request.received);
     if (request.returned_at >= held->second.asked_at) leases_.erase(held);
   }
-  core_.note_receipt(from, request.received);
+  control_.note_receipt(from, request.received);
   FollowerPace& pace = paces_.try_emplace(from, core_.config()).first->second;
   pace.note_progress(now, Index(), request.received);
   if (request.asked_at > Duration()) {
@@ -67,9 +67,9 @@ Duration LeaseGrants::grant(Instant now, const Holder& holder, const wire::Lease
   // This node promises not to vote until `end`. After a restart it withholds its vote only for an
   // election timeout, so the lease must not last longer.
   Instant end = now + std::min(shortened(config.election_timeout_min), kGrantMax);
-  end = std::min(end, core_.lease_end());
+  end = std::min(end, control_.lease_end());
   if (end <= now || !may_hold(now, holder.first)) return {};
-  core_.promise(end);
+  control_.promise(now, end);
   Lease& lease = leases_[holder];
   lease = {.asked_at = std::max(lease.asked_at, request.asked_at),
            .end = std::max(lease.end, end),
@@ -104,9 +104,9 @@ void LeaseGrants::step(Instant now) {
   notice_term();
   if (!term_ || (!is_on_ && leases_.empty())) return;
   const bool is_all_committed = core_.commit_index() == core_.log().last_index();
-  const Index stored = is_all_committed ? core_.commit_index() : core_.stored_index();
+  const Index stored = is_all_committed ? core_.commit_index() : control_.stored_index();
   for (auto& [node, pace] : paces_) {
-    pace.note_progress(now, stored, core_.match_of(node));
+    pace.note_progress(now, stored, control_.match_of(node));
     const auto loss = pace.take_loss();
     // Warn only if the node still holds a lease, because otherwise it has delayed no write.
     if (loss && has_lease(node)) output_.warnings.push_back(loss_text(node, *loss));
@@ -118,7 +118,7 @@ void LeaseGrants::step(Instant now) {
         {holder.first, wire::LeaseGrant{.term = term_, .process = holder.second}});
   }
   limit_commits();
-  if (is_on_) core_.renew_void_lease(now);
+  if (is_on_) control_.renew_void_lease(now);
 }
 
 // Caps the commit index at the last entry that all lease holders have received. Entries on a
@@ -126,10 +126,10 @@ void LeaseGrants::step(Instant now) {
 void LeaseGrants::limit_commits() {
   std::optional<Index> limit;
   for (const auto& [holder, lease] : leases_) {
-    const Index received = std::max(lease.received, core_.match_of(holder.first));
+    const Index received = std::max(lease.received, control_.match_of(holder.first));
     limit = std::min(limit.value_or(received), received);
   }
-  core_.limit_commits(limit);
+  control_.limit_commits(limit);
 }
 
 Instant LeaseGrants::next_deadline() const {

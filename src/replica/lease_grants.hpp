@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/core.hpp"
+#include "raft/lease_control.hpp"
 #include "replica/follower_pace.hpp"
 #include "replica/output.hpp"
 
@@ -14,7 +15,7 @@ namespace holdfast::replica {
 class LeaseGrants {
  public:
   // The arguments must outlive this object.
-  LeaseGrants(raft::Core& core, Output& output) : core_(core), output_(output) {}
+  LeaseGrants(raft::Core& core, Output& output) : core_(core), control_(core), output_(output) {}
 
   // While this is off, no lease is granted, and those that exist are recalled.
   void set_on(bool is_on) { is_on_ = is_on; }
@@ -43,7 +44,8 @@ class LeaseGrants {
   Duration grant(Instant now, const Holder& holder, const wire::LeaseRequest& request);
   void limit_commits();
 
-  raft::Core& core_;
+  const raft::Core& core_;
+  raft::LeaseControl control_;
   Output& output_;
   bool is_on_ = false;
   Term term_;  // the term that leases_ and paces_ belong to; zero unless this node leads

@@ -20,7 +20,7 @@ void LocalReads::receive(Instant now, NodeId from, const wire::LeaseRequest& req
 }
 
 void LocalReads::before_effects(Instant now) {
-  core_.set_lease_reads(has_leader_lease_ || is_on());
+  raft::LeaseControl(core_).set_lease_reads(has_leader_lease_ || is_on());
   grants_.set_on(is_on());
   held_.set_on(is_on() && !is_stopping_);
   grants_.step(now);

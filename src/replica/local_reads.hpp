@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "raft/lease_control.hpp"
 #include "replica/cluster_clock.hpp"
 #include "replica/held_lease.hpp"
 #include "replica/lease_grants.hpp"
@@ -51,7 +52,9 @@ class LocalReads {
   std::uint64_t complete_at_ms() const { return complete_in_ == core_.term() ? complete_ms_ : 0; }
 
   const HeldLease& held() const { return held_; }
-  Instant lease_end() const { return core_.is_leader() ? core_.lease_end() : held_.end(); }
+  Instant lease_end() const {
+    return core_.is_leader() ? raft::LeaseControl(core_).lease_end() : held_.end();
+  }
   // Whether this follower has had local reads recently. If so, it should learn of commits at once,
   // because an unapplied write prevents local reads of its keys.
   bool is_in_use(Instant now) const { return now < used_until_; }

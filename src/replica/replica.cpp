@@ -6,6 +6,7 @@
 #include "base/overload.hpp"
 #include "kv/index/indexer.hpp"
 #include "kv/state/eviction.hpp"
+#include "raft/hints.hpp"
 #include "replica/replica_state.hpp"
 #include "resp/errors.hpp"
 
@@ -51,7 +52,7 @@ void Replica::set_memory(const MemoryLimits& limits,
   State& s = *state_;
   const std::uint64_t for_log =
       limits.maxmemory == 0 ? UINT64_MAX : limits.maxmemory / kLogMemoryDivisor;
-  s.core.set_log_memory(std::min(s.config.raft.log_memory_bytes, for_log));
+  raft::Hints(s.core).set_log_memory(std::min(s.config.raft.log_memory_bytes, for_log));
   s.machine.limit_compiled_code(limits.maxmemory);
   s.evictor.limit().set_limits(s.now, limits);
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
@@ -162,7 +163,7 @@ void Replica::peer_lost(Instant now, NodeId peer) {
 
 void Replica::peer_is_sending(Instant now, NodeId peer) {
   state_->now = now;
-  state_->core.peer_is_sending(now, peer);
+  raft::Hints(state_->core).peer_is_sending(now, peer);
 }
 
 void Replica::peer_connected(NodeId peer, std::uint64_t directory) {
@@ -233,7 +234,7 @@ bool Replica::transfer_leadership(Instant now, NodeId target) {
 }
 
 void Replica::set_peer_hints(PeerHints hints) {
-  state_->core.set_peers_behind(std::move(hints.behind));
+  raft::Hints(state_->core).set_peers_behind(std::move(hints.behind));
   state_->proposer.set_peers_listen(hints.have_listeners);
 }
 

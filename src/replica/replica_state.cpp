@@ -7,6 +7,7 @@
 #include "base/check.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/eviction.hpp"
+#include "raft/hints.hpp"
 #include "replica/own_results.hpp"
 #include "resp/errors.hpp"
 
@@ -58,7 +59,7 @@ void Replica::State::extend_deadlines(Instant busy) {
   const Extension extension{.until = busy + config.request_timeout / 2, .most = work_patience()};
   writes.extend(extension);
   reads.extend(extension);
-  core.excuse_delay(busy);
+  raft::Hints(core).excuse_delay(busy);
 }
 
 // The new leader may not have the writes that its predecessor received, so all writes that are not
@@ -275,9 +276,9 @@ void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {
       now - std::exchange(alive_at[peer], now) < config.raft.election_timeout_min;
   const bool is_awaited = alive.leads ? peer == core.leader() : core.is_leader();
   if (is_repeated && is_awaited) extend_deadlines(now);
-  if (!alive.leads) return core.follower_is_alive(now, peer);
+  if (!alive.leads) return raft::Hints(core).follower_is_alive(now, peer);
   if (peer != core.leader()) return;
-  core.peer_is_sending(now, peer);
+  raft::Hints(core).peer_is_sending(now, peer);
   output.messages.push_back({peer, wire::Alive{.term = core.term()}});
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/patience.hpp"
 #include "base/prng.hpp"
 
 namespace holdfast::node {
@@ -24,6 +25,8 @@ replica::Config make_config(const Options& options, std::uint64_t seed,
   config.raft.seed = seed;
   config.raft.lease_reads = options.has_leader_lease();
   config.raft.lease_reads_may_change = true;
+  config.raft.disk_stall_max = stretched(config.raft.disk_stall_max);
+  config.raft.commit_stall_max = stretched(config.raft.commit_stall_max);
   config.stopwatch = [&machine] { return machine.now(); };
   // A nearby majority commits several entries in this time, and clients hardly notice such a delay.
   config.raft.spare_interval = std::chrono::milliseconds(3);
