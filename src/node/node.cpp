@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/check.hpp"
 #include "config/memory_limit.hpp"
 #include "replica/local_reads.hpp"
 
@@ -146,6 +147,9 @@ void Node::process() {
   node_.replica.turn_took(now, node_.now());
   follow_rules();  // the node may know its store by now, and the clients may go on below
   report(output);
+  // A node whose log is known to be wrong must have ended before it sends this output.
+  const raft::Core& core = node_.raft();
+  CHECK(node_.exit || !(core.fault() || core.has_forgotten() || core.is_contradicted()));
   distribute(std::move(output));
   cross_node_.waiters.pass_on_announcements();
   health_.end_turn(now);
@@ -231,10 +235,20 @@ bool Node::write_log() {
   return false;
 }
 
+void Node::log_persisted(Ticket ticket) {
+  CHECK(unwritten_.empty() ? ticket <= last_ticket_ : ticket < unwritten_.front().ticket);
+  node_.replica.persisted(node_.now(), ticket);
+}
+
 void Node::distribute(replica::Output output) {
   if (node_.exit) return;
   if (output.membership) identity_.follow(*output.membership);
-  std::ranges::move(output.persist, std::back_inserter(unwritten_));
+  for (raft::Persist& batch : output.persist) {
+    // A durable ticket vouches for all earlier ones, so no batch may be skipped or reordered.
+    CHECK(batch.ticket == last_ticket_.next());
+    last_ticket_ = batch.ticket;
+    unwritten_.push_back(std::move(batch));
+  }
   if (!output.snapshot_jobs.empty()) node_.environment.run(std::move(output.snapshot_jobs));
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));

@@ -54,7 +54,7 @@ class Node final : public PeerEvents {
   void peer_lost(NodeId peer) override;
 
   // All batches up to this ticket are durable.
-  void log_persisted(Ticket ticket) { node_.replica.persisted(node_.now(), ticket); }
+  void log_persisted(Ticket ticket);
   // The disk became full or has lost files, for this reason, or can be written again. While nothing
   // can be written, the environment retries the write.
   void disk_room_changed(storage::DiskRoom room, const std::string& reason);
@@ -145,6 +145,7 @@ class Node final : public PeerEvents {
   std::optional<Sentinel> sentinel_;
 
   std::vector<raft::Persist> unwritten_;  // the log batches of this turn
+  Ticket last_ticket_;                    // the ticket of the replica's newest batch
   std::optional<Leadership> reported_;    // the last leadership that was logged
   Instant wall_clock_due_;
 };

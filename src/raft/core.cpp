@@ -173,6 +173,7 @@ void Core::set_term(Term term, NodeId voted_for) {
 void Core::persisted(Instant now, Ticket ticket) {
   if (fault_ || durability_.is_durable(ticket)) return;
   std::ranges::move(durability_.persisted(ticket, now), std::back_inserter(effects_.messages));
+  CHECK(durable_index() <= log_.last_index());
   count_votes(now);
   maybe_advance_commit();
 }
@@ -184,6 +185,9 @@ void Core::send(NodeId to, Message message) {
 void Core::send(NodeId to, Message message, Ticket needs) {
   Envelope envelope{id(), to, std::move(message)};
   if (durability_.is_durable(needs)) {
+    // No message may report a term, a vote or an entry that a crash could still undo.
+    const auto* response = std::get_if<AppendResponse>(&envelope.message);
+    CHECK(is_term_durable() && (response == nullptr || response->match <= durable_index()));
     effects_.messages.push_back(std::move(envelope));
   } else {
     durability_.hold(std::move(envelope), needs);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -68,6 +69,7 @@ void Core::on(Instant now, NodeId from, const AppendRequest& request) {
 }
 
 void Core::truncate_from(Index index) {
+  CHECK(index > commit_index_);
   log_.truncate_from(index);
   memberships_.truncate_from(index);
   durability_.log_truncated(index);

@@ -99,6 +99,7 @@ std::expected<Index, Refusal> Core::change_membership(Instant now, const Members
 }
 
 Index Core::append_membership(Instant now, const Membership& membership) {
+  CHECK(commit_index_ >= std::max(membership_index(), std::get<Leader>(role_).term_start));
   trace("the membership becomes " + to_string(membership));
   // A learner that gets another data folder has none of the entries that it has acknowledged.
   std::erase_if(std::get<Leader>(role_).peers, [&](const auto& peer) {

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.hpp"
 #include "raft/core.hpp"
 
 namespace holdfast::raft {
@@ -175,6 +176,7 @@ void Core::maybe_grant_reads() {
 }
 
 void Core::answer_read(const PendingRead& read, bool granted) {
+  CHECK(!granted || read.index >= std::get<Leader>(role_).term_start);
   if (read.from) {
     send(read.from,
          ReadIndexResponse{

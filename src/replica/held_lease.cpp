@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
+
 namespace holdfast::replica {
 
 void HeldLease::notice_term() {
@@ -70,6 +72,7 @@ Instant HeldLease::end() const {
 }
 
 std::uint64_t HeldLease::earliest_ms(Instant now) const {
+  CHECK(now < end() && tenure_.grant.process == process_);
   const auto passed = std::chrono::floor<std::chrono::milliseconds>(now - tenure_.granted_at);
   return tenure_.grant.cluster_ms + static_cast<std::uint64_t>(passed.count());
 }
@@ -77,6 +80,7 @@ std::uint64_t HeldLease::earliest_ms(Instant now) const {
 // The elapsed time is increased by 25 %: the leader's clock may run 10 % faster than this node's,
 // and the leader may correct the cluster time by another 10 %.
 std::uint64_t HeldLease::latest_ms(Instant now) const {
+  CHECK(now < end());
   const Duration passed = (now - Instant(tenure_.grant.asked_at)) * 5 / 4;
   return tenure_.grant.cluster_ms + 1 +
          static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(passed).count());

@@ -6,6 +6,8 @@
 #include <optional>
 #include <ranges>
 
+#include "base/check.hpp"
+
 namespace holdfast::replica {
 
 namespace {
@@ -32,10 +34,12 @@ void LeaseGrants::notice_term() {
   if (std::exchange(term_, term) == term) return;
   leases_.clear();
   paces_.clear();
+  commit_max_.reset();
 }
 
 void LeaseGrants::receive(Instant now, NodeId from, const wire::LeaseRequest& request,
                           std::uint64_t cluster_ms) {
+  CHECK(core_.is_leader());
   notice_term();
   if (request.term != term_ || request.received > core_.log().last_index()) return;
   const Holder holder{from, request.process};
@@ -124,12 +128,23 @@ void LeaseGrants::step(Instant now) {
 // Caps the commit index at the last entry that all lease holders have received. Entries on a
 // follower's disk survive a restart, so they count for every process of that follower.
 void LeaseGrants::limit_commits() {
+  check_invariants();
   std::optional<Index> limit;
   for (const auto& [holder, lease] : leases_) {
     const Index received = std::max(lease.received, control_.match_of(holder.first));
     limit = std::min(limit.value_or(received), received);
   }
+  commit_max_ = limit ? std::optional(std::max(*limit, core_.commit_index())) : std::nullopt;
   control_.limit_commits(limit);
+}
+
+// A holder would answer stale reads if the core committed an entry without it, or helped to elect
+// another leader during its lease. Only an installed snapshot may pass the limit for commits.
+void LeaseGrants::check_invariants() const {
+  CHECK(!commit_max_ || core_.commit_index() <= std::max(*commit_max_, core_.snapshot().index));
+  CHECK(leases_.empty() || !control_.is_lease_void());
+  for (const Lease& lease : leases_ | std::views::values)
+    CHECK(lease.end <= control_.promised_until());
 }
 
 Instant LeaseGrants::next_deadline() const {

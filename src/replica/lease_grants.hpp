@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "raft/core.hpp"
@@ -43,6 +44,7 @@ class LeaseGrants {
   Duration usual_round_trip(Instant now) const;
   Duration grant(Instant now, const Holder& holder, const wire::LeaseRequest& request);
   void limit_commits();
+  void check_invariants() const;
 
   const raft::Core& core_;
   raft::LeaseControl control_;
@@ -51,6 +53,8 @@ class LeaseGrants {
   Term term_;  // the term that leases_ and paces_ belong to; zero unless this node leads
   std::map<Holder, Lease> leases_;
   std::map<NodeId, FollowerPace> paces_;
+  // The highest commit index that the last call of limit_commits() allows; nullopt without leases.
+  std::optional<Index> commit_max_;
 };
 
 }  // namespace holdfast::replica

@@ -227,6 +227,8 @@ bool Proposer::must_raise_rules() const {
 }
 
 void Proposer::propose(Instant now, Payload payload) {
+  // The entry's cluster time is valid only after the replica has noticed this term.
+  CHECK(term_ == core_.term());
   is_awaited_ = !forwarded_.empty();
   const auto index = core_.propose(std::move(payload), is_awaited_ || peers_listen_);
   CHECK(index.has_value());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
 #include "base/overload.hpp"
 #include "kv/index/indexer.hpp"
 #include "kv/state/eviction.hpp"
@@ -330,6 +331,7 @@ Output Replica::take_output(Instant now) {
   if (s.holds_results) {
     s.reads.postpone();
   } else if (s.snapshots.has_keys()) {
+    CHECK(s.machine.applied_index() <= s.core.commit_index());
     s.reads.answer(s.machine, s.interest.changes);
   } else {
     s.reads.refuse_ready(

@@ -221,6 +221,8 @@ void Replica::State::take_effects() {
 }
 
 bool Replica::State::apply(const raft::Committed& next) {
+  CHECK(next.index == machine.applied_index().next() && next.index <= core.commit_index());
+  CHECK(snapshots.has_keys());
   const bool is_command = next.entry.kind == raft::EntryKind::kCommand;
   // The nodes of other shards, also of removed ones, may ask for these messages later. The state
   // decides, because a replay of the log can add the second shard in the middle of a turn.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
+
 namespace holdfast::replica {
 
 namespace {
@@ -162,6 +164,7 @@ bool SnapshotMaker::gives_way(Instant now, const kv::StateMachine& machine) cons
 
 void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
                           std::vector<SnapshotJob>& jobs) {
+  CHECK(!making_);
   making_ = core.meta_at(machine.applied_index());
   if (kv::has(machine.rules(), kv::feature::kSnapshotTerms)) {
     making_->terms = core.terms_until(machine.applied_index());
@@ -176,6 +179,9 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
   state_bytes_at_begin_ = machine.state_bytes();
   number_ = prng_.next();
   for (Waiting& waiting : waiting_) waiting.has_begun = true;
+  // The file will replace the log up to its last entry, so the two must agree.
+  CHECK(core.log().term_at(making_->last.index) == making_->last.term);
+  CHECK(making_->membership == core.membership_at(making_->last.index));
   machine.begin_snapshot();
   jobs.emplace_back(job::BeginSnapshot{*making_, number_, are_files_lost_});
 }

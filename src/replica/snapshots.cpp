@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
 #include "base/overload.hpp"
 #include "resp/errors.hpp"
 
@@ -252,6 +253,8 @@ bool Snapshots::install(Instant now, result::LoadedSnapshot& loaded) {
   // The core then keeps its log and its old snapshot, and hands these entries out as usual.
   is_ahead_of_core_ = !is_newer;
   if (is_newer) newest_ = loaded.id;
+  CHECK(loaded.state.applied_index() == loaded.meta.last.index);
+  CHECK(loaded.state.applied_index() >= machine_.applied_index());
   maker_.abandon(loaded.state.state_bytes(), output_.snapshot_jobs);
   keys_ = Keys::kPresent;
   output_.snapshot_jobs.emplace_back(job::Free{std::exchange(machine_, std::move(loaded.state))});

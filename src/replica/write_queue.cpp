@@ -128,12 +128,16 @@ bool WriteQueue::is_next_shareable() const {
 }
 
 Payload WriteQueue::next_entry(Instant now, std::string entry_header) {
+  CHECK(is_next_shareable());
   Writer writer(entry_header);
   begin_batch(now, {.count = 1, .bytes = waiting_.front().command.size()}, writer);
   return send_next(now).command.share_behind(entry_header);
 }
 
 void WriteQueue::begin_batch(Instant now, Commands commands, Writer& out) {
+  // A write whose client got UNKNOWN must never be sent again.
+  CHECK(given_up_ == 0);
+  CHECK(epoch_ && !renumbering_ && sent_ <= numbered_.size());
   if (!waiting_since_) waiting_since_ = now;
   const Write& first = sent_ < numbered_.size() ? numbered_[sent_] : waiting_.front();
   kv::MemoryBudget memory = memory_;

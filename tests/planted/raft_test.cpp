@@ -184,8 +184,11 @@ INSTANTIATE_TEST_SUITE_P(Raft, Planted, testing::ValuesIn(kHunts), [](const auto
 void expect_found_by(Bug bug, const std::string& name) {
   const std::string dialogue = tests_folder() + "/raft/scripts/" + name;
   EXPECT_EQ(Script::run(dialogue), "");
+  const ChecksThrow checks_throw;
   plant(bug);
-  EXPECT_NE(Script::run(dialogue), "");
+  const std::string broken = Script::run(dialogue);
+  EXPECT_NE(broken, "");
+  testing::Test::RecordProperty("broken", broken);
   plant(Bug::kNone);
 }
 

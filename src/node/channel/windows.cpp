@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
 #include "base/reserve.hpp"
 
 namespace holdfast::node {
@@ -17,6 +18,7 @@ std::size_t known_length(std::string_view bytes) {
 }
 
 void deliver_whole(std::string_view message, const ReceiveWindow::Deliver& deliver) {
+  CHECK(message.size() == known_length(message));
   deliver(MessageHead::of(message).type, message.substr(MessageHead::kBytes));
 }
 
@@ -35,6 +37,7 @@ bool SendWindow::can_send() const {
 }
 
 void SendWindow::fill(wire::ChannelFrame& frame) {
+  CHECK(can_send());
   std::size_t place = sent_;
   if (has_losses()) {
     place = lost_.back();

@@ -1,5 +1,6 @@
 #include "node/forwarding/hosted_requests.hpp"
 
+#include "base/check.hpp"
 #include "frontend/replies/reply_writer.hpp"
 #include "frontend/requests/data_checks.hpp"
 #include "frontend/shards/whole_store.hpp"
@@ -82,6 +83,7 @@ void HostedRequests::complete(replica::Completion&& completion) {
   const auto found = clients_.find(key.client);
   if (found == clients_.end()) return;
   Client& client = found->second;
+  CHECK(client.under_way > 0);
   if (const auto how = client.special.extract(key.request)) {
     if (how.mapped().is_cached) listeners_.remember_keys(completion);
     auto refusal = frontend::refuse_for_slots(services_.machine.shards(), how.mapped().slots);

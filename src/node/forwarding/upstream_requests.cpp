@@ -2,6 +2,7 @@
 
 #include <ranges>
 
+#include "base/check.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -13,6 +14,8 @@ std::uint64_t UpstreamRequests::take_opening(Instant now) {
 
 std::uint64_t UpstreamRequests::add(Instant now, replica::RequestKey key, bool may_write,
                                     std::optional<kv::Routing::Source>& source) {
+  // A write of a new epoch must not overtake older writes whose outcome is still unknown.
+  CHECK(!has_epoch() || in_doubt_.empty());
   Sent sent{.key = key, .at = now, .may_write = may_write};
   if (source) {
     source->epoch = sent.epoch = epoch_;

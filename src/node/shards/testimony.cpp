@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
 #include "base/checksum.hpp"
 
 namespace holdfast::node {
@@ -25,6 +26,7 @@ Testimony Testimony::decode(std::string_view bytes) {
 // Relies on two Raft invariants: a term has one leader, and terms never decrease along the log.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard) {
+  CHECK(heard.cluster == own.cluster && heard.generation == own.generation);
   if (heard.term == own.term) return heard.process != own.process;
   if (heard.term > own.term) return heard.index <= own.index;
   if (heard.index >= own.index) return true;

@@ -196,6 +196,7 @@ IoResult<void> Wal::sync() {
   }
   if (failure_ || room_ == DiskRoom::kLost) return written;
   if (written) queued_.clear();
+  CHECK(!written || written_ == state_.summary());
   const auto reserved = written ? reserve_.make() : written;
   room_ = !written ? DiskRoom::kNone : reserved ? DiskRoom::kEnough : DiskRoom::kReserve;
   shortage_ = reserved ? std::string() : reserved.error().message();
@@ -312,6 +313,7 @@ IoResult<void> Wal::write_queued() {
 // Writes the encoded group at the end of the log, without a sync. Afterwards, the group is empty if
 // it was written, and otherwise unchanged.
 IoResult<void> Wal::write_group_with_zeros() {
+  CHECK(!failure_ && !unsealed_ && fits(group_.size()));
   const auto group_end = end_ + group_.size();
   std::string& text = group_.text();
   const std::size_t text_bytes = text.size();
@@ -435,6 +437,7 @@ IoResult<Wal::Draft> Wal::draft_segment(std::uint64_t bytes_min) {
 
 // Gives the draft its name, and makes it the current segment.
 IoResult<void> Wal::continue_in(const Draft& draft) {
+  CHECK(synced_ == end_ && !unsealed_);
   // Even after an error the draft may have its name, and a start would then ignore further records
   // in the current segment. So that segment keeps space only for its seal.
   file_bytes_ = end_ + kRecordHeadBytes;
@@ -504,6 +507,7 @@ std::size_t Wal::count_unneeded() const {
 // never leaves a gap in the log.
 IoResult<void> Wal::drop_unneeded(std::size_t count_max) {
   for (auto count = std::min(count_unneeded(), count_max); count > 0; --count) {
+    CHECK(segments_.front().sequence < sequence_);
     const auto path = segment_path(segments_.front().sequence);
     if (const auto removed = spares_.retire(path); !removed) {
       // On some file systems, such as btrfs, a removal needs space. The next call tries it again.

@@ -53,6 +53,8 @@ class SnapshotEncoder {
   // REQUIRES: `chunk` is not empty.
   std::string block(std::string_view chunk);
   std::string footer() const;
+  // The position in the file at which the next block must be written; its checksum depends on it.
+  std::uint64_t offset() const { return offset_; }
 
  private:
   std::string header_;

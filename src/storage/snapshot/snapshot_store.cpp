@@ -105,6 +105,8 @@ IoResult<void> SnapshotStore::begin(const raft::SnapshotMeta& meta, std::uint64_
   if (!draft) return std::unexpected(draft.error());
   making_.emplace(SnapshotEncoder({number, meta}), std::move(*draft),
                   Snapshot{.id = {meta.last, number}, .meta = meta});
+  // The log is dropped once this file exists, so the next start must be able to read it.
+  CHECK(decode_snapshot_header(making_->encoder.header()).has_value());
   return write(making_->encoder.header());
 }
 
@@ -115,6 +117,7 @@ IoResult<void> SnapshotStore::add(std::string_view chunk, bool is_urgent) {
 
 IoResult<Snapshot> SnapshotStore::finish() {
   CHECK(making_);
+  CHECK(making_->draft.size() == making_->encoder.offset());
   if (auto done = write(making_->encoder.footer()); !done) return std::unexpected(done.error());
   auto published = publish(making_->draft, std::move(making_->snapshot));
   making_.reset();
@@ -161,6 +164,7 @@ IoResult<std::uint64_t> SnapshotStore::receive(std::uint64_t offset, std::string
   if (!receiving_) return 0;
   SnapshotDraft& draft = receiving_->draft;
   const auto received = draft.size();
+  CHECK(received <= receiving_->id.bytes);
   if (offset > received || bytes.size() <= received - offset) return received;
   bytes.remove_prefix(static_cast<std::size_t>(received - offset));
   bytes = bytes.substr(0, static_cast<std::size_t>(receiving_->id.bytes - received));
@@ -243,6 +247,7 @@ void SnapshotStore::prune(std::size_t kept_max, const SnapshotId& spared) {
 }
 
 std::vector<Snapshot>::iterator SnapshotStore::remove(std::vector<Snapshot>::iterator at) {
+  CHECK(snapshots_.size() > 1);
   return disk_->remove_durably(at->path) ? snapshots_.erase(at) : std::next(at);
 }
 
