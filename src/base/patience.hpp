@@ -5,7 +5,7 @@
 namespace holdfast {
 
 // Tests with real processes set this environment variable in order to pass on a slow machine. It
-// multiplies each built-in timeout after which a node or a tool gives up or reports a stall.
+// holds the factor for those built-in timeouts that go through stretched().
 inline constexpr const char* kPatienceVariable = "HOLDFAST_TEST_PATIENCE";
 
 // Returns a built-in timeout, multiplied by the factor from stretch_patience(). Not for intervals,
