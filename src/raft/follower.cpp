@@ -70,6 +70,8 @@ void Core::on(Instant now, NodeId from, const AppendRequest& request) {
 
 void Core::truncate_from(Index index) {
   CHECK(index > commit_index_);
+  // A leader whose disk was put back may replace entries that it has sent in this same term.
+  verified_ = std::min(verified_, index.prev());
   log_.truncate_from(index);
   memberships_.truncate_from(index);
   durability_.log_truncated(index);

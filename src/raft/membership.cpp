@@ -19,7 +19,8 @@ bool is_well_formed(const Membership& membership) {
   const auto& members = membership.members;
   const auto follows = [](const Member& a, const Member& b) { return a.id >= b.id; };
   if (std::ranges::adjacent_find(members, follows) != members.end()) return false;
-  return members.empty() || (std::ranges::any_of(members, &Member::votes) &&
+  const auto stays_voter = [](const Member& member) { return member.votes && !member.leaves; };
+  return members.empty() || (std::ranges::any_of(members, stays_voter) &&
                              std::ranges::any_of(members, &Member::voted));
 }
 

@@ -33,7 +33,8 @@ std::size_t long_read_bytes(const Completion& completion) {
 std::optional<kv::Reply> ReadQueue::add(Instant now, RequestKey key, const kv::Call& call,
                                         Duration max_stale, ReplyEncoder encode,
                                         std::optional<std::uint64_t> local_ms) {
-  CHECK(!call.once);
+  // This node sends ONCE through the log, but a peer may forward any request as a read.
+  if (call.once) return kv::Reply::error("ERR a request with ONCE must go through the log");
   if (bytes_ >= config_.pending_bytes_max) {
     return kv::Reply::error(resp::ErrorCode::kTryAgain, {"too many reads are waiting"});
   }

@@ -55,6 +55,19 @@ TEST_F(Contradiction, EntryAfterTheCommittedOnes_IsOverwritten) {
   EXPECT_EQ(core.last_committed(), (Position{Index(4), Term(3)}));
 }
 
+// Kills: still counting the truncated entries as verified, so that the read commits past the log.
+TEST_F(Contradiction, LeaderReplacesItsOwnEntries_AReadCommitsOnlyWhatIsLeft) {
+  Core core = restarted({});
+  const auto receive = [&](Message message) {
+    core.receive(Instant(), {NodeId(2), NodeId(1), std::move(message)});
+  };
+  receive(AppendRequest{.term = Term(3), .prev_index = Index(4), .prev_term = Term(2)});
+  send(core, 2, entry(3));
+  core.read(1);
+  receive(ReadIndexResponse{.term = Term(3), .read_id = 1, .granted = true, .index = Index(4)});
+  EXPECT_EQ(core.commit_index(), Index(2));
+}
+
 TEST_F(Contradiction, CommittedEntryMissedTheDisk_OnlyEntriesOfItsTermCount) {
   EXPECT_EQ(restarted({Index(9), Term(2)}).last_committed().index, Index(4));
   EXPECT_EQ(restarted({Index(9), Term(3)}).last_committed().index, Index());

@@ -214,8 +214,10 @@ TEST(MembershipCodec, BrokenInvariants_AreRefused) {
   std::swap(falling.members[0], falling.members[1]);
   Membership nobody = members({1}, {1});
   nobody.members[0].id = NodeId();
-  for (const Membership& membership :
-       {twice, falling, nobody, members({}, {}, {1}), members({}, {1}), members({1}, {})}) {
+  Membership deserted = members({1}, {2});
+  deserted.members[0].leaves = true;
+  for (const Membership& membership : {twice, falling, nobody, deserted, members({}, {}, {1}),
+                                       members({}, {1}), members({1}, {})}) {
     EXPECT_FALSE(decode_membership(encode(membership))) << to_string(membership);
   }
   std::string other_version = encode(full());

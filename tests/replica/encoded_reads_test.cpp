@@ -41,6 +41,14 @@ TEST_F(EncodedReads, HaveTheTypeOfEachProtocol) {
   EXPECT_TRUE(reply_to({"HGETALL", "set"}, kResp3).is_error());
 }
 
+TEST_F(EncodedReads, RequestOfASession_IsRefused) {
+  const kv::Words words{"ONCE", "7", "1", "HKEYS", "hash"};
+  const auto args = kv::views(words);
+  EXPECT_TRUE(
+      queue.add({}, {1, 1}, kv::parse_logged_call(args), {}).value_or(kv::Reply::ok()).is_error());
+  EXPECT_EQ(queue.size(), 0U);
+}
+
 TEST_F(EncodedReads, LeaveLaterCommandsTheirItems) {
   const kv::Reply items = kv::Reply::array({kv::b("f")});
   reply_to({"HKEYS", "hash"}, resp::Protocol::kResp2);

@@ -163,6 +163,13 @@ std::string SnapshotEncoder::block(std::string_view chunk) {
   return out;
 }
 
+IoResult<std::string> SnapshotEncoder::try_block(std::string_view chunk) {
+  if (chunk.size() <= kChunkBytesMax) return block(chunk);
+  return std::unexpected(
+      IoError{IoError::Kind::kOther, "the snapshot", "encode",
+              "one item, such as a session with unacknowledged replies, has more than 2 GiB"});
+}
+
 std::string SnapshotEncoder::footer() const {
   const std::string body = encode_footer(blocks_, bytes_, chain_);
   const auto seed = seed_ + offset_;

@@ -50,8 +50,11 @@ class SnapshotEncoder {
   explicit SnapshotEncoder(const SnapshotHeader& header);
 
   const std::string& header() const { return header_; }
-  // REQUIRES: `chunk` is not empty.
+  // REQUIRES: `chunk` is not empty, and has at most kChunkBytesMax bytes.
   std::string block(std::string_view chunk);
+  // Like block(), but returns an error for a longer chunk. A session is never split into several
+  // chunks, and a high `max-reply-bytes` lets its recorded replies exceed the limit.
+  IoResult<std::string> try_block(std::string_view chunk);
   std::string footer() const;
   // The position in the file at which the next block must be written; its checksum depends on it.
   std::uint64_t offset() const { return offset_; }

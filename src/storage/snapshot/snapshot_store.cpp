@@ -112,7 +112,10 @@ IoResult<void> SnapshotStore::begin(const raft::SnapshotMeta& meta, std::uint64_
 
 IoResult<void> SnapshotStore::add(std::string_view chunk, bool is_urgent) {
   CHECK(making_);
-  return write(making_->encoder.block(chunk), is_urgent);
+  const auto block = making_->encoder.try_block(chunk);
+  if (block) return write(*block, is_urgent);
+  making_.reset();
+  return std::unexpected(block.error());
 }
 
 IoResult<Snapshot> SnapshotStore::finish() {

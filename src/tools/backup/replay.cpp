@@ -104,7 +104,7 @@ void Replay::save(storage::SnapshotDraft& draft, std::uint64_t number) {
   state_.begin_snapshot();
   while (state_.is_taking_snapshot()) {
     const std::string chunk = state_.next_state_chunk(kStateChunkBytes);
-    if (!chunk.empty()) or_throw(draft.append(encoder.block(chunk)));
+    if (!chunk.empty()) or_throw(draft.append(or_throw(encoder.try_block(chunk))));
   }
   or_throw(draft.append(encoder.footer()));
 }

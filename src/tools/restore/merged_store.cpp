@@ -47,7 +47,7 @@ class StateFileWriter {
 
  private:
   void end_chunk() {
-    if (!chunk_.empty()) or_throw(draft_.append(encoder_.block(chunk_)));
+    if (!chunk_.empty()) or_throw(draft_.append(or_throw(encoder_.try_block(chunk_))));
     chunk_.clear();
   }
 

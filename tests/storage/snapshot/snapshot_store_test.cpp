@@ -1,6 +1,7 @@
 #include "storage/snapshot/snapshot_store.hpp"
 
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 
 #include "base/prng.hpp"
 #include "storage/snapshot_fixture.hpp"
@@ -61,6 +62,20 @@ TEST_F(SnapshotStoreTest, StateWithoutChunks_IsASnapshotToo) {
   const auto made = store.finish();
   ASSERT_TRUE(made);
   EXPECT_EQ(*load(disk_, made->path), Chunks());
+}
+
+TEST_F(SnapshotStoreTest, ChunkAboveTheLimit_FailsOnlyThisSnapshot) {
+  constexpr std::size_t kBytes = kChunkBytesMax + 1;
+  void* zeros = mmap(nullptr, kBytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  ASSERT_NE(zeros, MAP_FAILED);
+  auto store = open(disk_);
+  ASSERT_TRUE(store.begin(meta_at(7), 1));
+  const auto added = store.add({static_cast<const char*>(zeros), kBytes});
+  munmap(zeros, kBytes);
+  ASSERT_FALSE(added);
+  EXPECT_TRUE(added.error().message().contains("more than 2 GiB"));
+  EXPECT_FALSE(store.is_making());
+  EXPECT_TRUE(make(store, 100));
 }
 
 TEST_F(SnapshotStoreTest, ChunksOfAllSizes_AreReadBack) {
