@@ -117,6 +117,8 @@ void SnapshotMaker::copy(Instant now, kv::StateMachine& machine, std::uint64_t w
     if (must_wait && !ignores_rate_limit(machine)) return;
     const bool is_urgent = is_far_behind(machine);
     const bool is_slowed = !is_urgent && gives_way(now, machine);
+    // An abandoned copy would return an empty chunk, and so look complete.
+    CHECK(machine.is_taking_snapshot());
     std::string chunk = machine.next_state_chunk(config_.state_chunk_bytes);
     // A small chunk may have taken as long as a full one, because parts of the state were skipped.
     const std::size_t bytes = std::max(chunk.size(), config_.state_chunk_bytes);

@@ -91,15 +91,15 @@ void WriteQueue::cancel(RequestKey key) {
 
 void WriteQueue::refuse_if(const std::function<std::optional<kv::Reply>(kv::Args)>& check) {
   std::vector<std::string_view> args;
-  std::erase_if(waiting_, [&](const Write& write) {
+  for (Write& write : waiting_) {
     Reader in(write.command.view());
     kv::get_command(in, args);
     auto refusal = check(args);
-    if (!refusal) return false;
+    if (!refusal) continue;
     bytes_ -= cost(write);
     finish(write, std::move(*refusal));
-    return true;
-  });
+  }
+  std::erase_if(waiting_, [](const Write& write) { return write.is_answered; });
 }
 
 std::string WriteQueue::next_batch(Instant now, std::size_t room) {
@@ -135,8 +135,6 @@ Payload WriteQueue::next_entry(Instant now, std::string entry_header) {
 }
 
 void WriteQueue::begin_batch(Instant now, Commands commands, Writer& out) {
-  // A write whose client got UNKNOWN must never be sent again.
-  CHECK(given_up_ == 0);
   CHECK(epoch_ && !renumbering_ && sent_ <= numbered_.size());
   if (!waiting_since_) waiting_since_ = now;
   const Write& first = sent_ < numbered_.size() ? numbered_[sent_] : waiting_.front();
@@ -177,6 +175,8 @@ WriteQueue::Write& WriteQueue::send_next(Instant now) {
     waiting_.pop_front();
   }
   Write& write = is_new ? numbered_.back() : numbered_[sent_];
+  // A write must never be sent after its client was told that it has failed, or may have.
+  CHECK(!write.is_answered);
   ++sent_;
   write.sent = now;
   sent_bytes_ += cost(write);
@@ -298,7 +298,8 @@ void WriteQueue::skipped(Index epoch, std::uint64_t next_seq) {
   send_again();
 }
 
-Completion* WriteQueue::finish(const Write& write, kv::Reply&& reply) {
+Completion* WriteQueue::finish(Write& write, kv::Reply&& reply) {
+  write.is_answered = true;
   if (!write.key || write.key->client == 0) return nullptr;
   if (write.is_blocking) blocking_.erase(*write.key);
   constexpr std::size_t kReservedMax = 1024;

@@ -102,6 +102,7 @@ class WriteQueue {
     std::uint64_t arrival = 0;  // rises along numbered_ and then along waiting_
     bool names_user = false;
     bool is_blocking = false;
+    bool is_answered = false;
   };
   static std::size_t cost(const Write& write) {
     return write.command.size() + kRequestOverheadBytes;
@@ -121,7 +122,7 @@ class WriteQueue {
   // Removes the first of numbered_, whose cost() was `bytes`.
   void pop_front(std::size_t bytes);
   // Returns null if no client waits for the reply.
-  Completion* finish(const Write& write, kv::Reply&& reply);
+  Completion* finish(Write& write, kv::Reply&& reply);
 
   NodeId self_;
   std::uint64_t nonce_;
