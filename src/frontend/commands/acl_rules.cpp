@@ -17,8 +17,9 @@ namespace {
 
 using kv::RuleError;
 
-// Also accepts Redis commands that Holdfast lacks, because ACL rules copied from Redis may name
-// them. Such rules have no effect for now. A name with a dot is taken for a module's command.
+// Whether an ACL rule may name this command. That includes Redis commands that Holdfast lacks,
+// because rules copied from Redis may name them; such rules have no effect. A name with a dot is
+// assumed to be a module's command, and is accepted too.
 bool is_known_command(std::string_view name) {
   const std::size_t bar = name.find('|');
   if (find_spec(name) != nullptr || name.substr(0, bar).contains('.')) return true;
@@ -26,7 +27,8 @@ bool is_known_command(std::string_view name) {
   return !find_redis_command(name.substr(0, bar), name.substr(bar + 1)).empty();
 }
 
-// Redis's command table lists no subcommands for DEBUG, so a rule may allow any first argument.
+// Whether the command has subcommands for the purposes of ACL rules. DEBUG counts as having none,
+// as in Redis, so "+debug|x" is a valid rule for any x.
 bool has_subcommands(std::string_view name) {
   if (name == "debug") return false;
   if (const kv::Command* spec = find_spec(name)) return !subcommands(*spec).empty();
@@ -36,7 +38,7 @@ bool has_subcommands(std::string_view name) {
                              [&](std::string_view known) { return known.starts_with(prefix); });
 }
 
-// See kv::CommandNameCheck.
+// Validates the command name in an ACL rule. `allows` is true for "+name", and false for "-name".
 std::optional<RuleError> check_name(bool allows, std::string_view name) {
   if (is_known_command(name)) return std::nullopt;
   const std::size_t bar = name.rfind('|');
@@ -51,13 +53,15 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
 }
 
 // Like check_name(), but also accepts the categories that Redis 8 has added, such as @json, which
-// kv::Selector passes here too. Replicas reject these categories before
-// kv::feature::kCategoriesInAcl, whereas they accept any command name.
+// kv::Selector passes to this callback like command names. Use it only once
+// kv::feature::kCategoriesInAcl is enabled, because until then the replicas reject those
+// categories.
 std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
   return name.starts_with('@') ? std::nullopt : check_name(allows, name);
 }
 
-// A selector such as "(+get ~a)" may come in several arguments: "(+get" and "~a)".
+// Returns one string per ACL rule. A selector such as "(+get ~a)" may arrive as several arguments,
+// "(+get" and "~a)", which are joined again here.
 std::expected<std::vector<std::string>, Reply> join_selectors(kv::Args args) {
   std::vector<std::string> rules;
   std::optional<std::string_view> open;  // the first argument of an incomplete selector
@@ -84,9 +88,10 @@ std::string with_hash(const std::string& rule) {
 
 // Removes rules that ACL LIST of Redis or Valkey prints, and that change nothing here:
 //  - Every user may use all databases, so `alldbs` says nothing new.
-//  - They print "%RW~* ~a" as "~* ~a". The redundant "~a" is dropped only if the rules look like
-//    the output of ACL LIST. Otherwise it stays an error, as in Redis.
-// Returns an error for a rule that limits the databases, because the user would get all of them.
+//  - ACL LIST may print a key pattern after "~*", as in "~* ~a", although ACL SETUSER rejects that.
+//    The redundant "~a" is dropped if the rules look like the output of ACL LIST.
+// Returns an error for a rule that restricts a user to some databases. Holdfast can't enforce such
+// a rule, and dropping it would give the user all databases.
 std::optional<Reply> drop_needless_rules(std::vector<std::string>& rules) {
   const auto has_one_of = [&](std::initializer_list<std::string_view> words) {
     return std::ranges::find_first_of(rules, words) != rules.end();

@@ -6,8 +6,9 @@
 
 #include "frontend/core/local_command.hpp"
 
-// Client libraries check for a Redis module before using its commands, so Holdfast lists its
-// built-in equivalents, each once the version of the rules for log entries allows its commands.
+// Client libraries check that a Redis module is loaded before they use its commands. So Holdfast
+// lists its built-in equivalents, such as JSON, as modules. A module is listed only once the
+// cluster's rules version allows its commands.
 
 namespace holdfast::frontend {
 

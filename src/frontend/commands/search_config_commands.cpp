@@ -18,8 +18,9 @@ struct SearchOption {
   enum class Takes : std::uint8_t {
     kNumber,  // an integer >= `least`
     kChoice,
-    // A limit on results that Holdfast does not enforce. Applications raise it to get complete
-    // results. A value below `least` is rejected, because the application would rely on the limit.
+    // The option limits the size of results in Redis, but Holdfast has no such limit. A value of at
+    // least `least` is accepted, because the application only wants complete results. A lower value
+    // is rejected, because the application would expect results to be cut off.
     kHigherLimit,
     kSameValue,  // only `initial` is accepted, because another value would change results
     kNothing,    // can't be set, because Redis accepts the option only at startup
@@ -130,7 +131,8 @@ Reply do_search_config_get(LocalCall& call) {
   return Reply::streams(std::move(items));
 }
 
-// FT.CONFIG SET option value: this node shows the value until it restarts.
+// FT.CONFIG SET option value. The only effect is that FT.CONFIG GET at this node returns the new
+// value, until the node restarts.
 Reply do_search_config_set(LocalCall& call) {
   const auto* option = std::ranges::find_if(
       kSearchOptions, [&](const SearchOption& row) { return same_word(call.args[2], row.name); });

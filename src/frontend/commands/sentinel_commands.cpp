@@ -1,5 +1,5 @@
-// The commands that only the sentinel port has. It shares a few others with the port for data; see
-// LocalCommand::is_at_sentinel.
+// The commands that exist only at the sentinel port. That port also serves a few commands of the
+// data port, which are marked by LocalCommand::is_at_sentinel.
 
 #include <fmt/format.h>
 
@@ -24,7 +24,8 @@ SentinelView view_for_client(const LocalCall& call) {
   return view_as_sentinel(call.services).seen_at(call.client.local_host());
 }
 
-// Predis reads these fields by their position. All values are text, also in RESP3.
+// Returns the fields with which SENTINEL replies describe any node. Their order must not change,
+// because the client library Predis reads them by position. All values are strings, also in RESP3.
 Fields sentinel_entry(const LocalCall& call, const std::string& name, const Address& address,
                       NodeId id, const std::string& flags) {
   Fields fields;
@@ -95,7 +96,8 @@ Reply no_such_master() {
   return Reply::error("ERR No such master with that name");
 }
 
-// Clients ask the next sentinel when they get IDONTKNOW.
+// Returns an error if the call names an unknown master, or if this node knows no leader. In the
+// second case the error is IDONTKNOW, which makes clients ask the next sentinel.
 std::optional<Reply> refuse_without_master(const LocalCall& call, const SentinelView& view) {
   if (!names_this_cluster(call)) return no_such_master();
   if (view.master() != nullptr) return std::nullopt;
@@ -203,7 +205,8 @@ std::optional<Reply> submit_sentinel_failover(LocalCall& call, std::uint64_t req
   return std::nullopt;
 }
 
-// A node keeps nothing about members that are gone, so there is nothing to reset.
+// SENTINEL RESET only returns the number of matching masters. In Redis it also forgets nodes that
+// are gone, but Holdfast keeps nothing about those.
 Reply do_sentinel_reset(LocalCall& call) {
   const auto pattern = kv::Glob::parse(call.args[2], kv::Case::kExact);
   return Reply::integer(pattern && pattern->matches(call.settings.sentinel_name) ? 1 : 0);

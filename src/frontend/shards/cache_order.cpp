@@ -55,7 +55,8 @@ void CacheOrder::go_on() {
                                  std::vector<std::string_view>(keys.begin(), keys.end()));
 }
 
-// With BCAST, the reply to CLIENT TRACKING is held until the shards know the tracked prefixes.
+// Handles CLIENT TRACKING. With BCAST, the command's reply is held until the other shards know the
+// tracked prefixes, so that the client misses no invalidation after that reply.
 void CacheOrder::tracking_changed() {
   c_.services.router->tracking_changed();
   if (!c_.client.tracking.is_on) read_.reset();
@@ -78,8 +79,9 @@ void CacheOrder::shard_lost(ShardId shard) {
   lost_.set(shard.value());
 }
 
-// A BCAST client's cache is flushed again, because the client may have filled it through other
-// connections while the shard's invalidations were being lost.
+// Notes that a lost shard is reachable again. shard_lost() has already emptied the client's cache,
+// but a BCAST client's cache is emptied once more. That client may have refilled it through other
+// connections while the shard's invalidations could not arrive.
 void CacheOrder::shard_is_back(ShardId shard) {
   if (!lost_[shard.value()]) return;
   lost_.reset(shard.value());

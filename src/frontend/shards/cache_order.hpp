@@ -6,12 +6,13 @@
 
 namespace holdfast::frontend {
 
-// Keeps a client-side cache (CLIENT TRACKING) from lagging behind another shard's reply or message.
+// Ensures that a client with a cache (CLIENT TRACKING) gets the invalidations of earlier writes
+// before any reply or message that may depend on those writes, even across shards.
 //
-// A shard's invalidations are ordered with its own replies, but not with those of other shards. So
-// the output is held until a barrier (see Router) has passed at the other shards whose keys the
-// client may have cached. An invalidation that arrives meanwhile is sent twice: before the held
-// output, which may depend on the change, and after it, because that output may have the old value.
+// A shard orders its invalidations only with its own replies. So a reply of shard A is held until
+// the pending invalidations have arrived from every other shard whose keys the client may have
+// cached (a barrier; see Router). An invalidation that arrives meanwhile is sent twice: before the
+// held reply, which may depend on the change, and after it, because it may contain the old value.
 class CacheOrder {
  public:
   explicit CacheOrder(ConnectionContext& context);
@@ -20,8 +21,10 @@ class CacheOrder {
   void note_own_keys();
   // A reply or a message of these shards is about to be added to the output.
   void note_output(ShardSet from, bool is_cached);
-  // These two bracket a request that is split into parts. A key may change before the last part is
-  // answered, so if any invalidation arrives in between, a read's keys are invalidated again.
+  // To be called at the start and the end of a request that is split across shards, such as MGET. A
+  // key that one part has read may change before the merged reply is sent, and the client would
+  // then cache the old value. So if any invalidation arrives between the two calls, the keys that
+  // were read are invalidated after the reply.
   void begin_parts(std::uint64_t request);
   void end_parts(const replica::Completion& completion);
   void tracking_changed();
@@ -40,7 +43,7 @@ class CacheOrder {
   ConnectionContext& c_;
   ShardSet read_;  // the client has cached replies of these shards
   ShardSet lost_;
-  ShardSet needed_;   // shards at which the output that is not held yet needs a barrier
+  ShardSet needed_;   // shards at which a barrier must pass before new output is sent
   ShardSet awaited_;  // shards whose barrier the held output is waiting for
   std::uint64_t barrier_ = 0;
   std::uint64_t invalidations_ = 0;

@@ -27,8 +27,8 @@ bool is_try(const Dispatch& dispatch) {
          dispatch.how.kind != FarRequest::Kind::kLog;
 }
 
-// Whether the reply says that the shard lacks a script. A read carries no kv::Routing, so it gets
-// the usual NOSCRIPT error instead of a kv::Refusal.
+// Whether the reply says that the shard lacks the script of an EVALSHA. A request that goes through
+// the log reports this by a kv::Refusal, and a read by the ordinary NOSCRIPT error.
 bool lacks_script(const Dispatch& dispatch, const kv::Reply& reply) {
   if (!dispatch.has_scripts || !reply.is_error()) return false;
   if (dispatch.how.kind == FarRequest::Kind::kRead)
@@ -157,7 +157,8 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
                                 : std::nullopt) {
     finish(id, {{}, std::move(*refusal)});
   } else if (const ShardId down = find_unready(dispatch)) {
-    // The timeout runs per shard, so that pipelined requests don't each wait for a dead shard.
+    // The timeout counts from the first request that found this shard down. Otherwise each request
+    // of a pipeline would wait for a full timeout of its own.
     std::optional<Instant>& down_since = lines_[down].down_since;
     down_since = down_since.value_or(dispatch.since);
     if (c_.now - *down_since < timeout) {
@@ -274,8 +275,9 @@ bool Dispatcher::receive(replica::Completion& completion) {
   return true;
 }
 
-// Whether this read has overtaken an earlier request for its slot that waits for a retry. If so,
-// the read is retried too, because the earlier request could otherwise see a newer value.
+// Whether this read was executed while an earlier request for the same slot still waits for its
+// retry. If so, the read must be repeated after that request. Otherwise the client could get a
+// newer value in the first reply than in the second.
 bool Dispatcher::is_early_read(const Dispatch& dispatch) const {
   if (dispatch.how.kind != FarRequest::Kind::kRead || !dispatch.route.slot ||
       dispatch.command.empty())
@@ -298,13 +300,15 @@ void Dispatcher::note_refusal(Dispatch& dispatch, replica::Completion& completio
     }
     dispatch.how.kind = FarRequest::Kind::kLog;
   }
-  // MOVED reveals the slot of a script that declares no keys. For databases other than 0, MOVED
-  // names an arbitrary slot of the home shard, so kHomeSlot is used instead.
+  // A script that declares no keys has no slot yet, so its retry uses the slot named by MOVED. If
+  // MOVED points to the home shard, the retry uses kHomeSlot, which never moves: for a database
+  // other than 0, the slot in MOVED is an arbitrary one.
   const auto moved = kv::moved_slot(completion.reply);
   if (moved && dispatch.route.slot.value_or(kHomeSlot) == kHomeSlot)
     dispatch.route.slot = moved->owner == kHomeShard ? kHomeSlot : moved->slot;
   unsent_.insert(dispatch.id);
-  // Only the oldest request's refusals count, because they may cause those of later requests.
+  // Back off after repeated refusals. They are counted only for the oldest request, because a later
+  // request may be refused merely to keep it behind the oldest.
   if (dispatch.id == open_.begin()->first && ++dispatch.refusals > 2) pause(dispatch.since);
 }
 
@@ -317,7 +321,8 @@ void Dispatcher::note_executed(const Dispatch& dispatch, const kv::Reply& reply)
   note_overtaking(dispatch.id.request, *slot, dispatch.how.may_write);
 }
 
-// is_overtaken is set on a request's first unsent part, so that none of its further parts is sent.
+// Marks the earlier, unsent requests that conflict with `request` as overtaken. For a split
+// request, the flag goes on its first unsent part, so that try_send() fails all remaining parts.
 void Dispatcher::note_overtaking(std::uint64_t request, std::uint16_t slot, bool may_write) {
   for (auto at = unsent_.begin(); at != unsent_.end() && at->request < request; ++at) {
     const Dispatch& earlier = open_.at(*at);

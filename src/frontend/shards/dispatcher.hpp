@@ -28,7 +28,7 @@ struct Dispatch {
   FarRequest how = {};       // how.command is unused; see `command`
   std::string command = {};  // empty if the request went straight to this node's replica
   Instant since = {};
-  ShardId shard = {};   // the latest destination; fixed if FarRequest::slots is set
+  ShardId shard = {};   // where it was last sent; never changes if how.slots is set
   ShardSet needs = {};  // shards that must also be up before the request is sent
   std::uint64_t flush_id = 0;
   bool has_scripts = false;  // names scripts by hash, so a shard that lacks one refuses it
@@ -44,8 +44,9 @@ struct Dispatch {
 // These rules keep the order that Route::Ordering demands:
 //   - All requests in flight were routed by the same slot map, so those for a slot share one path.
 //   - After a refusal, nothing is sent until all requests are answered. The refused ones go first.
-//   - A kAfterWrites request waits for the writes in flight at other shards. Its own shard refuses
-//     it if an earlier write may have been refused there; see kv::Routing::refusals_max.
+//   - A kAfterWrites request waits for the writes in flight at other shards. It need not wait for
+//     those at the shard that it goes to: if that shard refuses one of them, it refuses this
+//     request too; see kv::Routing::refusals_max.
 class Dispatcher {
  public:
   struct Done {
@@ -63,7 +64,8 @@ class Dispatcher {
   // Whether the request is ordered after a write that got UNKNOWN, and that another shard may still
   // execute.
   bool follows_doubt(const Route& route) const;
-  // Whether max-pending-bytes allows another request for `shard`. Each shard has a share of it.
+  // Whether another request may be forwarded to `shard`. Once max-pending-bytes is reached, that is
+  // allowed only for shards that use less than an equal share of this limit.
   bool has_room(ShardId shard) const;
 
   // Tracks a request that the caller submits to this node's replica itself. Returns the value for
@@ -75,7 +77,8 @@ class Dispatcher {
   void wake() { retry_at_ = {}; }
   // Backs off: sends nothing for a delay that grows with the time elapsed after `since`.
   void pause(Instant since);
-  // Forgets the request, and returns true, unless it is a write that was sent.
+  // Cancels the request and returns true. A write that is already in flight can't be cancelled, so
+  // the result is false for it.
   bool withdraw(Dispatch::Id id);
 
   // Takes a shard's answer. Returns false, leaving `completion` intact, if the request is unknown.
@@ -94,7 +97,7 @@ class Dispatcher {
   struct Line {
     std::size_t requests = 0;
     std::size_t writes = 0;
-    std::uint64_t refusals = 0;  // the shard's refusal count when the first request was sent
+    std::uint64_t refusals = 0;  // Router::refusals() when the first of the requests was sent
     bool is_ordered = false;     // later requests must not overtake the ones in flight
     std::optional<Instant> down_since;
   };

@@ -31,7 +31,8 @@ bool Gathering::begin(Dispatch whole, const kv::Call& call) {
   return true;
 }
 
-// The first part waits until all shards involved are up, which makes partial writes rare.
+// Builds the parts of a request, one per slot or per shard. The first part lists all involved
+// shards in `needs`, so nothing is sent until all are up. That makes partial writes rare.
 std::vector<Dispatch> Gathering::parts_of(Open& open) const {
   std::vector<Dispatch> parts;
   const auto add_part = [&](ShardId shard, std::string command) -> Dispatch& {
@@ -75,8 +76,9 @@ std::optional<Gathering::Whole> Gathering::add(Dispatcher::Done part) {
   return whole;
 }
 
-// Takes one shard's reply, and returns the final reply once there is one. A refusal counts as a
-// possible write, because a shard whose slots have changed may refuse a command after executing it.
+// Takes one shard's reply to a command on all keys, and returns the merged reply once it is
+// complete. Even a refusal sets may_have_written, because a shard checks its slots again after
+// executing the command, and replies with a refusal if they have changed.
 std::optional<kv::Reply> Gathering::add_of_shard(Open& open, const Dispatch& part,
                                                  kv::Reply reply) {
   auto& whole = std::get<WholeStoreRequest>(open.request);

@@ -29,13 +29,15 @@ bool hands_work_over(const kv::Command& row) {
   if (row.has(kRunsScript | kTransaction)) return true;
   if (!row.is_write()) return false;
   if (row.has(kPubsub | kMovesValue) || row.names_database_from != nullptr) return true;
-  // Subcommands count because XGROUP SETID, though it adds nothing, makes entries readable again.
+  // A write can wake a blocked client if it adds data, which kDenyOom indicates. Subcommands are
+  // included for XGROUP SETID, which adds nothing but makes entries readable again.
   return (row.has(kDenyOom) || row.is_subcommand()) && (kv::categories_of(row) & kAwaitable) != 0;
 }
 
-// These requests get no slot, and so start at this node: a request that every shard would reject, a
-// change of the catalog (which the node passes to the home shard), and a script without keys, whose
-// slot is known only when it runs.
+// Returns the route of one command. A route without a slot sends the command to this node's own
+// shard first. That is the case for a command that every shard would reject, for a change of the
+// catalog (which is passed on to the home shard later), and for a script without keys, whose slot
+// is known only when it runs.
 Route route_of(const ConnectionContext& c, const kv::Call& call) {
   using enum Route::Ordering;
   if (!is_routed(c, call) || !call.is_valid()) return {};
@@ -50,13 +52,15 @@ Route route_of(const ConnectionContext& c, const kv::Call& call) {
   if (const auto slot = guard.any_slot())
     return {slot,
             BlockedCommand::may_wait(call) ? kAlone : ordering_if(hands_work_over(*call.row), c)};
-  // A keyless ONCE request goes to the home shard, so a retry at any node finds its recorded reply.
+  // A ONCE request (executed exactly once) without keys always goes to the home shard. So a retry
+  // finds the recorded reply there, even if the client sends it to another node.
   if (call.once || (is_script && call.database != 0)) return {kHomeSlot, kAlone};
   return {.ordering = is_script ? kAlone : kAfterWrites};
 }
 
-// Routes by the first command that has a slot. The search stops at a local command, because that
-// may be SELECT, which changes where later commands belong.
+// Routes a transaction by its first command that has a slot. The search stops at any command that
+// the connection executes itself (it has no `row`), because that may be SELECT, and a key's shard
+// depends on its database.
 Route route_of(const ConnectionContext& c, const Transaction& transaction) {
   for (const Transaction::Queued& queued : transaction.commands()) {
     if (queued.row == nullptr) break;

@@ -22,7 +22,8 @@ class ScriptSearch {
   // result is empty if there is no need to ask, or if a shard is unreachable.
   std::vector<std::string_view> question() const;
   void note_asked(std::uint64_t request);
-  // Remembers the sources. Returns false if the completion belongs to another request.
+  // Takes the reply to question(), and caches the script sources in it. Returns false if the
+  // completion belongs to another request.
   bool take_answer(const replica::Completion& completion);
   // Whether all shards have answered for this transaction, so that any script that the node still
   // lacks exists nowhere.

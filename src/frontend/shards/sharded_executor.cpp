@@ -36,8 +36,8 @@ bool note_scripts(const ConnectionContext& c, const kv::Call& call) {
   return kv::names_script_by_hash(call);
 }
 
-// Amends a SCRIPT EXISTS reply with the scripts whose source this node has, because EVALSHA works
-// for them at any shard.
+// Changes a SCRIPT EXISTS reply to 1 for each script whose source this node has cached. EVALSHA
+// works for such a script, because the node sends the source to any shard that lacks it.
 void add_known_scripts(const ConnectionContext& c, replica::Completion& completion) {
   auto* found = std::get_if<kv::Reply::Array>(&completion.reply.value);
   const auto words = kv::decoded_command(completion.timings.command.view());
@@ -56,8 +56,9 @@ void show_known_script(const ConnectionContext& c, replica::Completion& completi
 
 }  // namespace
 
-// A blocked command is left out of inherited_: it is the connection's last request, and handles a
-// move of its slot by itself.
+// Takes over the connection's unanswered requests in inherited_, to reroute them if their slots
+// move. A blocked command such as BLPOP is left out: it follows a moved slot by itself, and no
+// later request can overtake it.
 ShardedExecutor::ShardedExecutor(ConnectionContext& context, BlockedCommand& blocked)
     : Executor(context), blocked_(blocked), inherited_(c_.out.replies.unanswered_requests()) {
   if (blocked.exists()) inherited_.erase(blocked.request());
@@ -71,8 +72,9 @@ bool ShardedExecutor::admits(const ClientCall& call) {
   const bool is_exec = call.is(LocalCommand::Kind::kExec) || call.is_exec_in_once();
   route_.reset();
   if (is_exec || !call.is_on_data()) {
-    // A change of tracking waits until all output is sent, because CacheOrder inserts invalidations
-    // before the unsent output, which must therefore consist of whole RESP3 replies.
+    // A command that changes CLIENT TRACKING waits until all earlier output is sent. CacheOrder
+    // inserts invalidations in front of the unsent output, which is safe only if that output
+    // consists of whole RESP3 replies.
     if (call.local->changes_tracking) return c_.out.replies.empty() && c_.out.untaken() == 0;
     if (is_exec && is_routed(c_) && awaits_scripts()) return false;
     if (!subscriptions_.admits(call)) return false;
@@ -80,8 +82,8 @@ bool ShardedExecutor::admits(const ClientCall& call) {
   }
   if (!is_routed(c_)) {
     if (!is_routed(c_, call)) return dispatcher_.empty();
-    // Wait for the earlier requests, because the dispatcher does not know them and can't order
-    // them.
+    // This command (a search) goes to all shards, although the client's other requests are not
+    // routed. The dispatcher can't order it after those, so wait until they are answered.
     if (!c_.out.replies.empty()) return false;
   }
   route_ = is_exec ? route_of(c_, c_.client.transaction) : route_of(c_, call);
@@ -111,7 +113,8 @@ bool ShardedExecutor::is_released() const {
   return inherited_.empty() && !merging_ && !dispatcher_.has_done() && dispatcher_.may_add(*route_);
 }
 
-// The memory check is skipped for a forwarded request, because the executing shard does its own.
+// Returns an error if the command must not be executed. This node's memory limit is not checked for
+// a forwarded request, because the executing shard checks its own.
 std::optional<kv::Reply> ShardedExecutor::refuse(const ClientCall& call) const {
   const Route route = route_.value_or(Route());
   const bool is_split = route.parts == Route::Parts::kBySlot;
@@ -129,7 +132,8 @@ Dispatch ShardedExecutor::dispatch_of(std::uint64_t request, const kv::Call& cal
                  .max_stale = c_.max_stale(),
                  .is_no_touch = c_.client.is_no_touch,
                  .is_cached = replies.cached_keys_of(request) != nullptr};
-  // A step of a paged search is not encoded for the client, because this node consumes its reply.
+  // Let the shard encode a long reply in the client's protocol, except for an internal request of a
+  // paged search, whose reply this node has to process itself.
   if (c_.long_read_encoder() != nullptr && call.search_form.paging.empty())
     how.long_read_protocol = replies.protocol_of(request);
   return {.id = {request},
@@ -166,7 +170,8 @@ bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write
   }
 
   kv::Call logged = as_logged(call);
-  // Use database 0, the only one that all shards have. FLUSHALL and the like act the same in any.
+  // A command for all shards runs in database 0, because only the home shard has the other
+  // databases. For commands such as FLUSHALL, the selected database makes no difference.
   if (route.parts == Route::Parts::kByShard) {
     logged.database = 0;
     logged.search_form.is_part = kv::reads_indexes(*call.row);
@@ -305,8 +310,10 @@ void ShardedExecutor::end_turn() {
     dispatcher_.end_pipeline();
 }
 
-// If the slot has come to this node's shard, the attempt is delayed. The router may learn of the
-// move before the local replica does, and the request would bounce between them in a busy loop.
+// Sends one non-blocking attempt of a command such as BLPOP to the shard that owns its slot.
+//
+// If that is now this node's own shard, the attempt is delayed a little. The local replica may not
+// know of the move yet, and would hand the request straight back, which would be a busy loop.
 void ShardedExecutor::forward_try(std::uint64_t request, const kv::Call& call,
                                   FarRequest::Kind kind, std::uint64_t place) {
   const bool may_write = kind != FarRequest::Kind::kWait && call.outer()->is_write();
@@ -330,8 +337,8 @@ bool ShardedExecutor::withdraw(std::uint64_t request) {
   return dispatcher_.withdraw({request});
 }
 
-// When a blocked client's slot has moved, the client queues at the new owner at once, to stay ahead
-// of this node's later clients.
+// Resumes sending, and checks whether the slot of a blocked command has moved. If so, the client
+// queues at the new owner at once, so that clients that block later don't get ahead of it.
 void ShardedExecutor::wake() {
   dispatcher_.wake();
   if (!blocked_.has_found_nothing() || !route_) return;

@@ -6,7 +6,8 @@
 
 namespace holdfast::frontend {
 
-// The arity of MSET does not ensure that each key has its value.
+// Checks that each key has all its arguments, and then runs the command's own check. The arity
+// check alone would accept "MSET a 1 b".
 std::optional<kv::Reply> SplitRequest::find_error(const kv::Call& call) {
   const kv::Command& row = *call.row;
   if ((call.args.size() - 1) % static_cast<std::size_t>(row.keys.step) != 0)

@@ -47,7 +47,9 @@ void SubscriptionStart::go_on() {
   c_.services.router->settle_subscriptions(c_.client.id);
 }
 
-// While the subscribing command is held, messages are safe: they belong to earlier subscriptions.
+// Whether a pub/sub message from this shard may be delivered. If the client subscribed while the
+// shard was unreachable, the message may predate the subscription, so the client is disconnected.
+// That can't happen while SUBSCRIBE is still held, because only older subscriptions match then.
 bool SubscriptionStart::admits_message(ShardId from) {
   if (!unconfirmed_[from.value()] || is_waiting()) return true;
   c_.services.audit.report_closed_client(

@@ -25,7 +25,8 @@ class WholeStoreRequest {
   bool add(ShardId from, kv::Reply part);
   // Returns the merged reply, which has a kv::Refusal if the whole command must be retried.
   kv::Reply outcome(const ConnectionContext& c, std::uint64_t request);
-  // To be called after outcome(). If a job is returned, it must be executed to get the reply.
+  // To be called after outcome(). If merging the replies is too slow for the event loop, this
+  // returns a job that must be executed to get the real reply.
   kv::DetachedRead take_long_merge() { return std::exchange(long_merge_, {}); }
 
  private:
@@ -43,8 +44,9 @@ class WholeStoreRequest {
   bool is_refused_ = false;
 };
 
-// Returns an error if this shard's slots don't match the digest `slots`, or if some are lost. Slot
-// epochs only rise, so a digest that matches before and after a request also matched in between.
+// Returns an error if this shard's slots don't match the digest `slots`, or if the keys of some
+// slots are lost. It suffices to check before and after a request: a slot that leaves and returns
+// in between gets a higher epoch, which changes the digest.
 std::optional<kv::Reply> refuse_for_slots(const kv::ShardState& shards, std::uint64_t slots);
 
 // Replaces the reply with an error if a command on all keys began before this node knew of a second

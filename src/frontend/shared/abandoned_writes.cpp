@@ -30,7 +30,8 @@ void AbandonedWrites::end_doubt() {
   for (const Write write : std::exchange(in_doubt_, {})) remove(write);
 }
 
-// Returns the newest write that has the stage and slot of `limit`, and a close <= `limit.close`.
+// Returns the write of the most recently closed connection, up to the close number `limit.close`,
+// that has the same stage and slot as `limit`. Returns end() if there is none.
 AbandonedWrites::Writes::iterator AbandonedWrites::find_newest(Write limit) {
   auto found = writes_.upper_bound(limit);
   if (found == writes_.begin()) return writes_.end();
@@ -39,8 +40,8 @@ AbandonedWrites::Writes::iterator AbandonedWrites::find_newest(Write limit) {
   return matches ? found : writes_.end();
 }
 
-// A client waits for the newest conflicting write, which usually finishes last. So even behind many
-// closed connections, a client is usually woken only once.
+// Of all abandoned writes for these slots, the client waits for the newest, which usually finishes
+// last. So the client is usually woken only once, and not once per closed connection.
 bool AbandonedWrites::wait(std::uint64_t client, Stage stage, std::span<const std::uint16_t> slots,
                            std::uint64_t until) {
   if (slots.empty()) return false;

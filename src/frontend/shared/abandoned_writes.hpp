@@ -13,8 +13,9 @@ namespace holdfast::frontend {
 // Stands for the slots of a command that may use any key, such as FLUSHALL.
 inline constexpr std::uint16_t kAnySlot = UINT16_MAX;
 
-// The writes that closed connections have left behind at this node, and the clients that wait for
-// them; see CloseOrder. Closes are numbered in the order in which the node has noticed them.
+// Tracks the unfinished writes of closed connections, and the clients whose requests must wait so
+// as not to overtake them; see CloseOrder. Each closed connection gets a number (`close`), in the
+// order in which the node has noticed the closes.
 class AbandonedWrites {
  public:
   enum class Stage : std::uint8_t {
@@ -35,16 +36,17 @@ class AbandonedWrites {
   // Each add() needs one remove(). `client` is the one that has sent the write.
   void add(Write write, std::uint64_t client);
   void remove(Write write);
-  // Defers the removal of a write that got UNKNOWN until end_doubt(), which is called when the node
-  // has opened its next epoch and the write can no longer be executed.
+  // Like remove(), for a write that got UNKNOWN and so may still be executed. The write stays until
+  // end_doubt(), which is called once the log rejects this node's older writes (a new epoch).
   void remove_after_doubt(Write write) { in_doubt_.push_back(write); }
   void end_doubt();
   void note_progress(Instant now) { progress_at_ = now; }
   // Returns when an abandoned write was last executed.
   Instant progress_at() const { return progress_at_; }
 
-  // Returns true if `client` must wait because a close numbered at most `until` has left a write in
-  // `stage` for one of `slots`. take_woken() returns the client once that write is removed.
+  // Returns true if `client` must wait for an abandoned write that is in `stage` and uses one of
+  // `slots`. Only connections with a close number up to `until` count. take_woken() returns the
+  // client once that write is removed.
   bool wait(std::uint64_t client, Stage stage, std::span<const std::uint16_t> slots,
             std::uint64_t until);
   void wake_at(std::uint64_t client, Instant deadline) { deadlines_.emplace(deadline, client); }

@@ -32,7 +32,7 @@ class Cursors {
     kv::Reply rows;       // a bulk string; see search::Paging::Kind::kOpenCursor
     std::uint64_t count = 0;
     Duration idle_max = {};
-    std::size_t offset = 0;  // of the next page in `rows`, in bytes
+    std::size_t offset = 0;  // where the next page begins in `rows`, in bytes
     Instant deadline = {};
 
     std::string_view row_bytes() const;

@@ -9,8 +9,9 @@
 
 namespace holdfast::frontend {
 
-// The number of elements that in-flight writes will add to a key, guessed from their arguments
-// alone. A wrong guess only costs time, because the log decides which client gets an element.
+// The number of elements that in-flight writes will add to a key, guessed from their arguments. It
+// lets blocked clients send their pops early. A wrong guess only costs time, because the order in
+// the log decides which client gets an element.
 struct ExpectedElements {
   std::uint64_t likely = 0;    // from commands such as LPUSH
   std::uint64_t possible = 0;  // in addition to `likely`, e.g. from a script that names the key
@@ -31,7 +32,7 @@ struct Addition {
 
 // Whether the command adds as many elements as it names, as LPUSH does.
 bool is_push(const kv::Command& row);
-// Whether for_each_addition() visits the key at this position of a command.
+// Whether the command may add elements to the key that is its argument number `at`.
 bool is_addition(const kv::Command& row, std::size_t at);
 // Calls `visit` for each list, sorted set or stream to which the write may add elements.
 void for_each_addition(const kv::Call& call, const std::function<void(const Addition&)>& visit);
