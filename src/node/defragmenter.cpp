@@ -11,8 +11,9 @@ constexpr Duration kStepPauseMin = std::chrono::milliseconds(1);
 constexpr Duration kLastingWasteTime = std::chrono::minutes(5);
 constexpr std::uint64_t kBlocksInStep = 1000;  // these take about half a millisecond
 
-// Defragmentation pauses while slots move away: each batch of slots leaves new holes in all slabs,
-// and more keys are about to leave. A shard that also receives keys needs the memory, and goes on.
+// Whether this shard is moving slots away and receives none. Defragmentation pauses then, because
+// the keys that leave next would fragment the heap again. It does not pause on a shard that also
+// receives keys, which needs the memory for them.
 bool is_giving_keys_away(const kv::StateMachine& machine) {
   const auto& moves = machine.shards().moves;
   return moves.outgoing && moves.outgoing->phase == kv::Outgoing::Phase::kCopying &&
@@ -41,7 +42,7 @@ void Defragmenter::end_turn(Instant now) {
   next_at_ = now + kHeapLookPause;
   is_walking_ = node_.options.defragments && (is_walking_ || is_worthwhile(now));
   const kv::StateMachine& machine = node_.replica.machine();
-  // Nothing may move during a snapshot, which holds pointers into the tables.
+  // Don't relocate allocations during a snapshot, which holds pointers into the tables.
   if (is_walking_ && !machine.is_taking_snapshot() && !is_giving_keys_away(machine)) step();
   std::optional<Instant>& since = node_.activities.defragmenting_since;
   if (since && !is_walking_) node_.activities.defragmenting_time += now - *since;

@@ -10,8 +10,9 @@ namespace holdfast::node {
 // data in short steps and moves allocations out of sparse pages; see collection::Compaction. This
 // takes at most a quarter of the node's time.
 //
-// It also frees the members left by large removals from sorted sets (the sweep). Writes may be
-// refused until then, so the sweep has priority, may take half the time, and can't be turned off.
+// It also runs the sweep, which frees the members that large removals from sorted sets have left
+// allocated. Writes may be refused for lack of that memory, so the sweep has priority, may take
+// half of the node's time, and can't be turned off.
 class Defragmenter {
  public:
   explicit Defragmenter(Context& node) : node_(node) {}
@@ -30,7 +31,8 @@ class Defragmenter {
   bool is_walking_ = false;
   std::uint64_t seen_ = 0;  // blocks visited in this walk
   std::uint64_t moved_ = 0;
-  // Wasted bytes that the last walk could not reclaim. They are ignored until lasting_until_.
+  // Wasted bytes that the last walk through the data could not reclaim. Until lasting_until_, they
+  // don't count towards the threshold that starts another walk.
   std::uint64_t lasting_waste_ = 0;
   Instant lasting_until_;
 };

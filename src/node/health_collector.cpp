@@ -212,7 +212,8 @@ health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status
                          .rules_known = status.rules_known,
                          .has_lease = status.has_lease,
                          .lease_lost_ms = whole_ms(lease_.lost_for(now))};
-  // A follower's commit index can't exceed its own log, so measure its lag against the peers too.
+  // A lagging follower's commit index is capped by its own log, and would hide the lag. So use the
+  // highest index that any peer has applied, if that is higher.
   Index committed = std::max(status.commit_index, status.applied_index);
   for (const raft::Member& member : status.membership.members) {
     if (!node_.is_up(member.id)) raft.unheard.push_back(member.id);
@@ -259,7 +260,8 @@ health::ObstacleFacts HealthCollector::obstacle_facts(Instant now) {
   if (node_.shard_refusal)
     obstacles.shard_refusal = std::get<kv::Reply::Error>(node_.shard_refusal->value).text;
   if (const kv::ImportState& import = node_.replica.machine().import_state(); import.is_active()) {
-    // Time without a majority does not count as the import's silence, since it can't write then.
+    // Restart the import's idle timer when it makes progress. Also restart it while this node is
+    // not caught up with a leader, because the import may then be unable to write.
     if (import_step_.first != import.stepped_ms || !catch_up_.is_caught_up())
       import_step_ = {import.stepped_ms, now};
     obstacles.import_source = import.source;
@@ -282,7 +284,8 @@ health::Settings HealthCollector::shared_settings() const {
   // Look at the default user, because ACL SETUSER may have replaced the configured password.
   if (node_.replica.is_current()) {
     const auto user = frontend::find_user(kv::kDefaultUser, settings_, services_);
-    // A password that the node has merely inherited from its shard counts as "not set".
+    // A node without a configured password may use the one that its shard has recorded. That is
+    // still reported as "not set".
     const bool is_given = !node_.options.password.empty() ||
                           node_.replica.machine().users().find(kv::kDefaultUser) != nullptr;
     values["password"] = is_set(is_given && user && !user->needs_no_password());
@@ -293,7 +296,8 @@ health::Settings HealthCollector::shared_settings() const {
     values[std::string(row.name)] =
         row.secret == config::Secret::kNo ? text : is_set(!text.empty());
   }
-  // `read-mode local` is not reported: it applies to the whole cluster, so nodes can't differ.
+  // These values serve to find nodes whose settings differ. `read-mode local` is cluster-wide and
+  // can't differ, so only the choice between the other two modes is reported.
   values[std::string(kv::kReadModeSetting)] = options.has_leader_lease() ? "lease" : "read-index";
   return values;
 }
@@ -331,8 +335,9 @@ health::PortFacts HealthCollector::port_facts() const {
           .shard = own.shard_address ? own.shard_address->to_string() : ""};
 }
 
-// Returns how far this node's wall clock is ahead of the members' median. Of two middle values, the
-// larger difference is used, so that if two nodes disagree, both report it.
+// Returns how far this node's wall clock is ahead of the median of the members' clocks. With an
+// even number of clocks, the median is the middle one that is further from this node's. So if there
+// are only two nodes and they disagree, both report it.
 std::int64_t HealthCollector::clock_ahead_ms(Instant now) const {
   std::vector<std::int64_t> aheads{0};
   for (const raft::Member& member : node_.raft().membership().members) {

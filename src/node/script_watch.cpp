@@ -13,7 +13,8 @@ namespace {
 
 constexpr Duration kScriptWatchPause = std::chrono::seconds(1);
 
-// Scripts that run as reads are throttled by the monotonic clock, which advances without a leader.
+// Returns the time for throttling scripts that run as reads. They use the monotonic clock because,
+// unlike the cluster time, it advances even while there is no leader.
 std::uint64_t monotonic_ms(Instant time) {
   return static_cast<std::uint64_t>((time - Instant()) / std::chrono::milliseconds(1));
 }
@@ -25,13 +26,15 @@ ScriptWatch::ScriptWatch(Context& node)
 
 void ScriptWatch::before_requests(Instant now) {
   node_.replica.machine().throttle_of_reads().advance(monotonic_ms(now));
-  // Loading a snapshot resets the guard's count, so logged_stops_ may have to go down too.
+  // Loading a snapshot resets the count of stopped scripts. Lower logged_stops_ with it, or the
+  // next stops would seem to be logged already.
   stops_before_ = guard().full_stops();
   logged_stops_ = std::min(logged_stops_, stops_before_);
 }
 
-// An event-loop turn ends after a long script, so the time since `begin` is taken as the time to
-// run the script and roll it back.
+// If a script was stopped at its work limit in this turn, records how long it took to run and to
+// roll back. The whole time since `begin` is attributed to the script. That is close enough,
+// because a turn ends right after a long script.
 void ScriptWatch::measure_requests(Instant begin) {
   const std::uint64_t stops = guard().full_stops();
   if (stops <= stops_before_) return;

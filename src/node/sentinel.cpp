@@ -11,9 +11,9 @@ constexpr std::size_t kSentinelWordBytesMax = 4 << 10;
 constexpr std::size_t kSentinelCommandBytesMax = 64 << 10;
 constexpr std::int64_t kSentinelClientsBytesMax = 16 << 20;
 
-// ioredis closes a client for good if +switch-master arrives while it asks a sentinel for the
-// master. After a leader's death, its query is pending at exactly that moment. So events for
-// ioredis are delayed by this time. If it reconnects meanwhile, it does not get them.
+// After a leader's death, events for ioredis clients are delayed by this time. ioredis closes a
+// client for good if +switch-master arrives while it is asking a sentinel for the master, which it
+// does right after the master dies. A client that reconnects meanwhile never gets the events.
 constexpr Duration kIoredisReconnectTime = std::chrono::seconds(2);
 
 frontend::Settings sentinel_settings(const Options& options) {
@@ -52,7 +52,7 @@ void Sentinel::submit(replica::RequestKey key, const frontend::Request& request)
   questions_.ask(clients_, key, *question);
 }
 
-// An election is over within moments, so only its result is published.
+// Publishes nothing during an election. Elections are short, so clients only learn the result.
 void Sentinel::publish_changes(Instant now) {
   if (node_.link == frontend::Link::kElecting) return;
   frontend::SentinelView view = frontend::view_as_sentinel(services_);

@@ -73,8 +73,9 @@ void Shards::end_turn(Instant now, bool clients_are_behind) {
   requests_.end_turn(now);
 }
 
-// Flushes all client-side caches if a slot has left this shard. A turn's results may include
-// replies from before and after the move, so this is called both before and after delivering them.
+// Invalidates all client-side caches if a slot has left this shard. This is called before a turn's
+// replies are delivered, since some may be newer than the move. It is called again afterwards,
+// since others may be older, and would put keys of that slot back into a cache.
 void Shards::maybe_empty_caches() {
   const kv::ShardState& state = node_.replica.machine().shards();
   if (state.slots == slots_) return;
@@ -86,9 +87,10 @@ void Shards::maybe_empty_caches() {
   host_.note({.what = replica::Notice::Changed()});
 }
 
-// Reacts to changes of this shard's slots. A slot that was given away causes no more events here,
-// so client-side caches are flushed at once, and waiting clients are redirected once the new owner
-// serves the slot.
+// Reacts to changes of this shard's slots. This shard sees no further writes to a slot that it has
+// given away, so it could neither invalidate its keys nor wake clients blocked on them. So
+// client-side caches are emptied at once, and blocked clients are redirected as soon as the new
+// owner serves the slot.
 void Shards::follow_own_slots(Instant now) {
   const kv::ShardState& state = node_.replica.machine().shards();
   const kv::Moves& moves = state.moves;

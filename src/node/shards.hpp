@@ -28,7 +28,8 @@ class Shards {
   void lost(NodeId peer) { links_.lost(peer); }
 
   // Returns true if this class takes over the write. Otherwise the caller submits it. A node with a
-  // shard port always checks, because the store may have gained shards that it doesn't know of yet.
+  // shard port examines the write even if the store seems unsharded, because shards may have been
+  // added in entries that it has not applied yet.
   bool take_write(replica::RequestKey key, const kv::Call& call) {
     if (!node_.options.shard_listen && !is_sharded()) return false;
     note_read(call);

@@ -13,9 +13,10 @@ namespace {
 
 // The event loop runs at least once per report interval, so a longer gap means a stalled process.
 constexpr Duration kTurnGapMax = wire::kReportInterval;
-// A session outlasts a connection that is opened again within this time.
+// A session survives a broken connection if the peer is connected again within this time.
 constexpr Duration kReconnectPatience = std::chrono::seconds(1);
-// A session is reset if more than this is queued for a peer that is silent beyond request-timeout.
+// A session is reset if its peer has been silent for request-timeout and more than this many bytes
+// are queued for it.
 constexpr std::size_t kBytesForSilentPeerMax = 4 * kWindowBytes;
 
 }  // namespace
@@ -53,7 +54,8 @@ void Channels::add_handler(MessageType type, Handler handler) {
   handlers_[type] = std::move(handler);
 }
 
-// Only sessions with other shards use keep-alives. Members of a cluster hear each other's reports.
+// Returns the session with the peer, and creates it if necessary. Only sessions with other shards
+// send keep-alives, because within a cluster the regular reports show that a peer is alive.
 ChannelSession& Channels::session_with(NodeId peer) {
   if (const auto found = sessions_.find(peer); found != sessions_.end()) return found->second;
   const Instant time = running_time();
@@ -126,8 +128,8 @@ void Channels::deliver(NodeId from, MessageType type, std::string_view fields) {
   reset(from);
 }
 
-// Whether the session should be reset. Besides silence, this checks for missing acknowledgements,
-// because the link may fail in only one direction.
+// Whether the session should be reset because the peer is disconnected, is silent, or acknowledges
+// nothing. The last case detects a link that works only from the peer to this node.
 bool Channels::is_hopeless(NodeId peer, const ChannelSession& session, Instant time) {
   Peer& known = peers_[peer];
   if (known.has_channels && node_.environment.is_connected(peer)) known.usable_at = time;
@@ -169,7 +171,8 @@ void Channels::flush(Instant now) {
     next = std::min(next, session.has_ended() ? time : session.next_deadline());
   }
   due_ = sessions_.empty() ? Instant::max() : next + stalled_;
-  // Drop frames for peers without channels: an older release would close the connection.
+  // Drop the frames for peers whose release has no channels, because such a peer closes the
+  // connection when it gets an unknown frame.
   std::erase_if(frames_, [this](const replica::Outgoing& frame) { return !reaches(frame.to); });
   if (!frames_.empty()) node_.environment.send(std::exchange(frames_, {}));
 }

@@ -82,7 +82,8 @@ class Channels {
     Instant usable_at;  // when its session last had a connection, or began
   };
 
-  // All times but `flushed_at_` and `due_` are on this clock, which stops while the process stalls.
+  // Returns the time on a clock that stops while this process is stalled, so that a stall here
+  // causes no timeouts for peers. All Instants in this class use it, except flushed_at_ and due_.
   Instant running_time() const;
   void add_handler(MessageType type, Handler handler);
   ChannelSession& session_with(NodeId peer);

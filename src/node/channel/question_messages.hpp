@@ -23,7 +23,7 @@ struct AnswerMessage {
 
   std::uint64_t number = 0;  // the QuestionMessage::number that this answers
   kv::Reply reply;
-  std::uint64_t catalog_version = 0;  // the answering node's version after the command
+  std::uint64_t catalog_version = 0;  // at the answering node, after it has executed the command
 
   static auto fields(auto& m) { return std::tie(m.number, m.reply, m.catalog_version); }
 };

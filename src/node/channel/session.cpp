@@ -6,8 +6,9 @@ namespace holdfast::node {
 
 namespace {
 
-// For kLossMemory after a loss, an end with unacknowledged data probes every kProbeInterval. At
-// other times keep-alives serve as probes, so a healthy link needs no extra frames.
+// A probe is a frame that asks the peer for an acknowledgement. After a frame was lost, a sender
+// with unacknowledged data probes every kProbeInterval, until kLossMemory has passed. At other
+// times the keep-alives serve as probes, so a healthy link needs no extra frames.
 constexpr Duration kProbeInterval = std::chrono::milliseconds(25);
 constexpr Duration kLossMemory = std::chrono::seconds(5);
 constexpr std::size_t kUntoldBytesMax = 64 << 10;
@@ -66,7 +67,8 @@ std::optional<wire::ChannelFrame> ChannelSession::take_frame(Instant now) {
   if (is_open_ && out_.can_send()) {
     out_.fill(frame);
   } else {
-    // A frame that is itself an answer requests none, or the ends would answer each other for ever.
+    // Don't ask for an answer in a frame that is itself an answer. Otherwise the two ends would
+    // answer each other for ever.
     frame.wants_answer = !is_open_ || (needs_answer() && !owes_frame_);
   }
   if (!std::exchange(is_waiting_, needs_answer())) progress_at_ = now;

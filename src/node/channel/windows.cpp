@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::size_t kEarlyBits = 64;  // the width of the bitmap wire::ChannelFrame::early
 
-// Returns the length of the message that `bytes` begins, or the header's if that is incomplete.
+// Returns the total length of the message at the start of `bytes`. If not even its header is
+// complete, returns the length of a header.
 std::size_t known_length(std::string_view bytes) {
   if (bytes.size() < MessageHead::kBytes) return MessageHead::kBytes;
   return MessageHead::of(bytes).message_bytes;

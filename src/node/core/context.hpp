@@ -42,9 +42,10 @@ struct Context {
   std::uint64_t unix_ms() const { return environment.unix_time_us() / 1000; }
   const raft::Core& raft() const { return replica.core(); }
   std::uint32_t rules() const { return replica.machine().rules(); }
-  // A node that listens on all interfaces and advertises no address reports a wildcard host. This
-  // returns `address` with a wildcard replaced by the host at which peers reach `node`, unless all
-  // members are on one machine. Returns nullopt if no host is known.
+  // Returns `address` with a wildcard host, such as 0.0.0.0, replaced by the host at which peers
+  // reach `node`, or nullopt if that host is unknown. A node reports a wildcard if it listens on
+  // all interfaces and advertises no address. If all members are on one machine, the wildcard is
+  // kept.
   std::optional<Address> reachable(NodeId node, std::optional<Address> address) const;
   std::optional<Address> client_address(NodeId node) const {
     return reachable(node, peers.client_address(node));
@@ -67,7 +68,7 @@ struct Context {
   Instant submission_time(std::optional<Instant> known = {}) {
     return submitted_at = std::max(submitted_at, known ? *known : now());
   }
-  // No request of this node's clients takes longer, even behind long commands.
+  // The longest time that a client's request can take, including its wait behind long commands.
   Duration work_time_max() const {
     return replica.work_patience() + 2 * options.replica.request_timeout;
   }
@@ -103,7 +104,7 @@ struct Context {
   bool has_work = false;                   // work is pending, so another turn must follow
   bool is_far_behind = false;              // see HealthCollector
   bool accepts_clients = true;             // see Shutdown
-  bool is_asking_shards = false;           // requests wait; see ShardGate
+  bool is_asking_shards = false;           // client requests are held; see ShardGate
   std::optional<kv::Reply> shard_refusal;  // the reply to requests while the shard is stopped
   kv::StopReason shard_stop = kv::StopReason::kNone;  // see ShardJudge
   ShardId claiming_shard;                             // see ShardJudge

@@ -7,8 +7,8 @@ namespace holdfast::node {
 
 // Tracks when the cluster last served a complete backup, and how far the log is archived. Any node
 // may serve backups and archivers, so each adopts the newest times from its peers' health reports.
-// The times are kept in each data folder and not replicated, because archiving would otherwise add
-// entries to the very log that it follows.
+// Each node saves the times in its data folder. They are not written to the Raft log, because each
+// such entry would have to be archived in turn.
 class BackupWatch {
  public:
   explicit BackupWatch(Context& node) : node_(node) {}

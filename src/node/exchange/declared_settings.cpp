@@ -22,8 +22,9 @@ std::string id_list(const std::set<NodeId>& ids) {
 
 }  // namespace
 
-// Settings that turn eviction on are left out of to_configure_: without declarations, this node
-// can't know whether the other members agree.
+// Fills to_configure_ with the settings to write as by CONFIG SET, in case the cluster's rules are
+// too old for declarations. Settings that turn eviction on are left out, because in such a cluster
+// this node can't know whether the other members agree to evicting keys.
 DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users)
     : node_(node),
       topic_(node.own_writes.add({.needs = kv::feature::kCaches,
@@ -65,8 +66,8 @@ std::set<NodeId> DeclaredSettings::members() const {
 
 void DeclaredSettings::write_missing() {
   const kv::StateMachine& machine = node_.replica.machine();
-  // The first declaration comes before the requests of this node's clients, and before the node has
-  // applied its log.
+  // Declare in the very first turn, without waiting until the log is applied, so that the
+  // declaration is ordered before all requests of this node's clients.
   if (std::exchange(is_first_turn_, false)) {
     const bool with_password =
         !node_.options.password.empty() && (log_changes_users_ || machine.users().changed_at());
@@ -77,7 +78,8 @@ void DeclaredSettings::write_missing() {
   const kv::Declarations& declared = machine.declarations();
   const bool is_awaited =
       declared.members().contains(node_.options.id) && !declared.has_declared(node_.options.id);
-  // On becoming a shard, declare the password at once, because the node may restart without it.
+  // A sharded cluster also records the configured password. So check the declaration as soon as the
+  // cluster becomes sharded, before this node can be restarted without that setting.
   const bool is_sharded = machine.shards().is_sharded();
   may_be_outdated_ |= std::exchange(was_sharded_, is_sharded) != is_sharded;
   if (!std::exchange(may_be_outdated_, false) && !owes_start_ && !is_awaited) return;
@@ -136,7 +138,8 @@ void DeclaredSettings::end_turn(Instant now) {
     node_.log(LogLevel::kWarning, "{}. {}", drift.text, drift.advice);
     known_.push_back(drift);
   }
-  if (!is_current || must_declare(node_)) return;  // find_drift() has skipped some checks
+  // In these cases find_drift() has skipped some checks, so its result must not replace known_.
+  if (!is_current || must_declare(node_)) return;
   known_ = std::move(found);
   logs_all_ = false;
 }

@@ -11,11 +11,12 @@
 namespace holdfast::node {
 
 // Writes ("declares") this node's values for cluster-wide settings to the Raft log, where
-// kv::Declarations decides which apply. It also warns where they differ from the cluster's values:
-// about all differences after a start or reload, and later only about new problems.
+// kv::Declarations decides which apply. It also logs warnings if this node's values differ from
+// those in effect. After a start or reload it logs every difference, and later only new differences
+// that are problems.
 class DeclaredSettings {
  public:
-  // `log_changes_users`: see replica::InitialState.
+  // `log_changes_users` says that the log found at startup may contain changes to ACL users.
   DeclaredSettings(Context& node, bool log_changes_users);
 
   void options_reloaded();
@@ -35,7 +36,9 @@ class DeclaredSettings {
   bool owes_start_;  // the settings that the node started with are not declared yet
   // The settings to write as by CONFIG SET, while the cluster lacks kv::feature::kDeclaredSettings.
   std::set<std::string> to_configure_;
-  bool may_be_outdated_ = true;  // compare with the recorded declaration again; not done each turn
+  // Tells write_missing() to compare this node's settings with its recorded declaration. The flag
+  // avoids making that comparison in every turn.
+  bool may_be_outdated_ = true;
   bool was_sharded_ = false;
   Instant comparison_due_;
   std::vector<health::Drift> known_;  // the differences found by the last comparison

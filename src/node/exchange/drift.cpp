@@ -122,8 +122,9 @@ std::optional<Drift> rescue_drift(const Context& node) {
                "rescue."};
 }
 
-// The membership may change without the settings being updated. A difference is a problem only if
-// the cluster is smaller than configured, since it then survives fewer failures than expected.
+// Compares the actual members with those in the node's settings. A difference is normal after a
+// membership change. It counts as a problem only if the cluster is smaller than configured, because
+// it then survives fewer failures than the operator expects.
 std::optional<Drift> member_drift(const Options& options, const raft::Membership& membership) {
   if (!membership.contains(options.id)) return std::nullopt;
   const char* advice =
@@ -212,7 +213,8 @@ std::vector<Drift> find_drift(const Context& node) {
 std::vector<Drift> advise_for(const std::set<frontend::Library>& libraries, const Context& node) {
   const Options& options = node.options;
   const bool has_stack_exchange = libraries.contains(frontend::Library::kStackExchange);
-  // With shards, cluster mode saves these libraries the forwarding.
+  // Cluster mode is needless only with a single shard. With several, it lets the libraries send
+  // each request straight to the right shard.
   const bool is_needless_cluster =
       !options.is_standalone && !node.replica.machine().shards().has_several();
   std::vector<Drift> found;

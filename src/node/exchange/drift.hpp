@@ -10,8 +10,8 @@
 
 namespace holdfast::node {
 
-// A node that finds no leader still compares the configured members with the stored membership
-// after this time, by which it has read its own log.
+// If a node has found no leader this long after its start, it compares its configured members with
+// its stored membership anyway. The delay gives it time to read its own log.
 inline constexpr Duration kTimeToFindLeader = std::chrono::seconds(5);
 
 // Returns the node's values for cluster-wide settings, as written to the log. It omits settings

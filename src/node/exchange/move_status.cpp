@@ -11,7 +11,7 @@ namespace holdfast::node {
 
 namespace {
 
-// A disk holds up to two snapshots, and the log since the older one.
+// The disk space needed per byte of data, for two snapshots and the log since the older one.
 constexpr std::uint64_t kDiskBytesPerDataByte = 4;
 
 std::uint64_t bytes_beyond(std::uint64_t bytes, std::uint64_t used) {
@@ -45,7 +45,8 @@ std::uint64_t room_on_disk(const Context& node) {
                   bytes_beyond(host.disk.free_bytes, spare));
 }
 
-// Hidden keys (in slots that are arriving or have left) don't count: they are never evicted.
+// Returns the memory that maxmemory-policy could free. This excludes hidden keys (those of slots
+// that are still arriving or have left), because they are never evicted.
 std::uint64_t evictable_memory(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   if (node.options.maxmemory == 0 || !machine.eviction().settings().has_policy()) return 0;
@@ -53,8 +54,9 @@ std::uint64_t evictable_memory(const Context& node) {
                   bytes_beyond(machine.memory(), kv::hidden_memory(machine.keyspace(0))));
 }
 
-// Returns this node's free capacity without eviction, and with it. A tenth of each memory limit is
-// reserved for clients' writes. See replica::DataLimit for what the limits apply to.
+// Returns two values for this node's free capacity: the first if no keys are evicted, the second if
+// they may be. A tenth of each memory limit is reserved for clients' writes. See replica::DataLimit
+// for what the limits apply to.
 std::array<MemberRoom, 2> own_rooms(const Context& node) {
   using Limit = kv::Room::Limit;
   const kv::StateMachine& machine = node.replica.machine();

@@ -88,7 +88,8 @@ void PeerMonitor::check_silence(Instant now) {
   // Skip the check if this node was busy or suspended, because messages may be waiting to be read.
   if (now - due_ > kReportInterval) return;
   for (auto& [peer, known] : node_.reports) {
-    // An older version only answers heartbeats, so only the leader can tell that it is silent.
+    // A peer of an older release sends no reports, and only answers heartbeats. So its silence
+    // means something only if this node is the leader.
     const bool should_speak = node_.knows_reports(peer) || node_.raft().is_leader();
     known.is_silent = should_speak && now - known.heard_at > down_after(node_.options);
   }
@@ -125,8 +126,8 @@ void PeerMonitor::give_hints() {
   node_.replica.set_peer_hints(std::move(hints));
 }
 
-// The leader counts only if it also hears this node. A follower whose own messages are lost still
-// gets heartbeats, but no entries.
+// Whether this node leads, or has a link to the leader that works in both directions. Heartbeats
+// alone don't prove that: a follower whose own messages are lost still gets them, but no entries.
 bool PeerMonitor::has_leader() const {
   const NodeId leader = node_.raft().leader();
   if (!leader || leader == node_.options.id) return static_cast<bool>(leader);

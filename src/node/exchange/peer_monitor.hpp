@@ -4,10 +4,10 @@
 
 namespace holdfast::node {
 
-// Sends this node's wire::Report to the other members. From theirs it finds out which members are
-// up, and whether this node is linked to a leader; Raft tells only the leader about the others. The
-// results are in Context::reports and Context::link. They are hints for clients and operators, on
-// which no guarantee depends.
+// Exchanges wire::Reports with the other members, to find out which of them are up and whether this
+// node is linked to a leader. Raft's messages don't suffice for that, because followers don't hear
+// from each other. The results are in Context::reports and Context::link. They are only hints for
+// clients and operators, and no guarantee depends on them.
 class PeerMonitor {
  public:
   explicit PeerMonitor(Context& node) : node_(node), unlinked_since_(node.started) {}
@@ -17,8 +17,9 @@ class PeerMonitor {
   void heard(NodeId peer, Instant now);
   // Stores the report's fields in Context::reports, and passes the report to the replica.
   void receive(NodeId peer, const wire::Report& report);
-  // Sends the reports that are due, and updates Context::link. `has_listeners` means that clients
-  // of this node wait for others' writes. Returns true if any node's state may have changed.
+  // Sends the reports that are due, and updates Context::link. `has_listeners` means that this node
+  // has clients, such as subscribers, that wait for other clients' writes. Returns true if any
+  // node's state may have changed.
   bool end_turn(Instant now, bool has_listeners);
   Instant next_deadline() const { return due_; }
 

@@ -7,8 +7,9 @@
 namespace holdfast::node {
 
 // Creates the ACL user `rescue` from the setting rescue-password, so that whoever can change this
-// node's settings can log in. It does so once per start and per new password, so nodes with
-// different passwords don't compete, and the user can be deleted before the setting is removed.
+// node's settings can log in. The user is written only at startup and when the password changes.
+// Otherwise nodes with different passwords would keep overwriting each other's, and a deleted user
+// would come back at once.
 class RescueUser {
  public:
   explicit RescueUser(Context& node);

@@ -8,9 +8,11 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::size_t kCountsBytesMax = 256 << 10;  // per write; its last name may exceed this
-// After a burst of kBurstWrites, changes are batched into one write per kLastingPace. Some clients
-// subscribe to a new channel for each request, and most such changes cancel out in a batch.
+// A soft limit on the size of one write of subscriber counts.
+constexpr std::size_t kCountsBytesMax = 256 << 10;
+// After a burst of kBurstWrites writes, changes are batched into one write per kLastingPace. This
+// helps with clients that subscribe to a new channel for each request, because a subscription that
+// begins and ends within one batch needs no write.
 constexpr int kBurstWrites = 32;
 constexpr Duration kLastingPace = std::chrono::milliseconds(10);
 

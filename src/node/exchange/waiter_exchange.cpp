@@ -10,7 +10,8 @@ namespace {
 // While only this node has blocked clients, changes are not urgent, and are batched for this long.
 constexpr Duration kQuietTime = std::chrono::milliseconds(10);
 
-// This bit in the type of a key marks an announcement; see wire::Waiters for the format.
+// This bit in a record's type byte means that the record announces elements about to be pushed.
+// Without it, the record lists blocked clients. See wire::Waiters for the format.
 constexpr std::uint8_t kAnnouncement = 0x80;
 
 void put_awaited(const kv::Awaited& awaited, std::uint8_t mark, Writer& out) {
@@ -79,7 +80,8 @@ void WaiterExchange::end_turn(Instant now) {
     if (is_gone) waiters_.forget_remote(peer);
     return is_gone;
   });
-  // A newly awaited key is urgent, because peers announce elements only for keys that they know of.
+  // Report at once when a client blocks on a new key, because peers announce their pushes only for
+  // keys on which they know that a client is blocked.
   const bool is_urgent = waiters_.has_new_key() || (waiters_.has_news() && waiters_.has_remote());
   if (now < quiet_until_ && !is_urgent) return;
   const auto changed = waiters_.take_news();

@@ -19,9 +19,10 @@ class WaiterExchange {
 
   void receive(NodeId from, const wire::Waiters& message);
   void write_submitted(const kv::Call& call) { waiters_.expect(call); }
-  // Sends this node's announcements, and passes those of peers to frontend::Waiters. It does
-  // nothing while writes wait here to be forwarded or proposed, because a blocked client's pop must
-  // not overtake the announced push.
+  // Sends this node's announcements of coming pushes, and passes those of peers to
+  // frontend::Waiters. An announcement makes a blocked client send its pop, which must reach the
+  // log after the push. So this does nothing while writes still wait here to be forwarded or
+  // proposed.
   void pass_on_announcements();
   // Messages to the peer may have been lost, so it will be sent all queue positions again.
   void link_reset(NodeId peer) { informed_.erase(peer); }

@@ -9,14 +9,18 @@
 
 namespace holdfast::node {
 
-// A barrier is a linearizable read at a shard, submitted under this reserved client number of a
-// stream. For a barrier at the node's own shard, `stream` is frontend::kFirstFarClient.
+// A barrier is a linearizable read, whose completion shows that all earlier writes of the shard are
+// applied. It is submitted with the client id `stream` + kBarrierClient, where `stream` is the id
+// of the asking node's Downstream, or frontend::kFirstFarClient if this node itself asks.
 inline constexpr std::uint64_t kBarrierClient = Downstream::kClientsMax - 1;
 void read_for_barrier(Context& node, std::uint64_t stream, std::uint64_t barrier);
 
-// The barriers for which this node's clients wait; see frontend::Router::begin_barrier(). All that
-// begin in one turn have the same number. A shard is lost when its stream ends or a barrier takes
-// too long, and is back when a later barrier has passed.
+// Tracks the barriers for which this node's clients wait. A barrier passes when the messages and
+// invalidations of a shard's earlier writes have arrived; see frontend::Router::begin_barrier().
+// Barriers that begin in the same turn share a number.
+//
+// A shard counts as lost when its stream of results ends or a barrier times out, and as back when a
+// later barrier passes.
 class Barriers {
  public:
   Barriers(Context& node, Clients& clients) : node_(node), clients_(clients) {}

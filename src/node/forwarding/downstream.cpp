@@ -8,7 +8,8 @@ void Downstream::add(forwarded::Result result) {
   unsent_bytes_ += bytes;
 }
 
-// Skips messages that the peer already has: this node may lag behind the one that served it before.
+// Queues a pub/sub message unless the peer already has it. That can happen after the peer has
+// switched to this node from a host that had applied more of the log.
 void Downstream::add_if_new(forwarded::Published message) {
   if (message.at <= told_.at) return;
   told_.at = message.at;

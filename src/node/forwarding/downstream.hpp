@@ -10,8 +10,8 @@ namespace holdfast::node {
 
 // The sending end of the stream of results to a node of another shard that forwards requests here.
 //
-// Here, the id of that node's client is the stream's id plus the client's number at its own node.
-// Results for an ended stream therefore find no receiver.
+// On this node, each client of that peer has the id (stream id + the client's number at the peer).
+// A new stream gets a new id, so late results for an ended stream match no client and are dropped.
 class Downstream {
  public:
   static constexpr std::uint64_t kClientsMax = std::uint64_t{1} << 40;

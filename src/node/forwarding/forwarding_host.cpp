@@ -12,8 +12,9 @@ namespace holdfast::node {
 namespace {
 
 constexpr Duration kStreamProgressInterval = std::chrono::milliseconds(200);
-// While unsent results pause the replica, a stream is dropped if its peer is silent, or takes no
-// results, for these times.
+// Too many unsent results pause the replica. So that one peer can't stall the shard, its stream is
+// then dropped if it is silent for kCongestedSilenceMax, or takes no results for
+// kCongestedPauseMax.
 constexpr Duration kCongestedSilenceMax = std::chrono::seconds(1);
 constexpr Duration kCongestedPauseMax = MoveOrder::kPatience + std::chrono::seconds(1);
 
@@ -22,8 +23,9 @@ bool is_look(std::uint64_t request, const kv::Call& call) {
   return (request & HostedWaits::kRequestBit) != 0 && !call.has(kv::flag::kBlocking);
 }
 
-// Checks a read's ACL permissions again, because the client's node may have missed an acknowledged
-// ACL change, which this node has after executing the read. Writes are checked when applied.
+// Replaces a read's reply with an error if the user lacks the ACL permission. The client's node has
+// checked that already, but may have missed a recent ACL change, whereas this node is up to date
+// after the read. Writes need no such check, because they are checked when they are applied.
 void withhold_forbidden_read(const kv::Users& users, replica::Completion& completion) {
   if (!users.changed_at() || completion.reply.is_error()) return;
   const auto words = kv::decoded_command(completion.timings.command.view());
@@ -37,9 +39,10 @@ void withhold_forbidden_read(const kv::Users& users, replica::Completion& comple
   }
 }
 
-// Handles a request while this node lacks kv::feature::kForwarding. Returns nullopt if it should be
-// executed, without its routing. A request with a real epoch is refused: it shows that the shard
-// has enabled the feature in an entry that this node has not applied yet.
+// Handles a forwarded request while the rules are too old for forwarding epochs
+// (kv::feature::kForwarding). Returns the reply, or nullopt if the request should be executed
+// without its kv::Routing. A request that does carry an epoch from the log is refused, to be
+// retried: the shard must have enabled the feature in an entry that this node has yet to apply.
 std::optional<kv::Reply> answer_without_epochs(const kv::Call& call, std::string_view routing) {
   if (call.words[0] == kv::kOpenForwarding)
     return kv::Reply::array({kv::Reply::integer(kv::kUnloggedEpoch), kv::Reply::integer(0)});
@@ -121,7 +124,8 @@ void ForwardingHost::receive(std::uint64_t stream, const forwarded::Request& req
   if (!kv::is_executable(call)) return answer(kv::not_in_force(call.words[0]));
 
   if (request.how.is_cached) listeners_.expect_reader(client);
-  // Let blocked clients pop an earlier push first, because this request may compete for it.
+  // If a push is in flight, let the blocked clients submit their pops first. Otherwise this request
+  // could take the element that they have been waiting for.
   if (clients_.services().shared.waiters.expects_elements()) clients_.let_waiters_try(node_.now());
   if (request.how.kind == kRead || request.how.kind == kLog) {
     requests_.receive({client, request.id}, request.how, call);
@@ -214,8 +218,9 @@ void ForwardingHost::flush(Instant now) {
   }
 }
 
-// Whether the stream should be dropped. A silent peer without pending requests or results is
-// dropped sooner, because it can lose no reply.
+// Whether the stream should be dropped because its peer is silent or takes no results. A silent
+// peer gets the whole request-timeout only if it has pending requests or results, whose replies
+// would be lost with the stream.
 bool ForwardingHost::is_hopeless(Instant now, std::uint64_t id, const Downstream& stream) const {
   const Duration silence = channels_.silence(stream.peer());
   const bool has_unsent = stream.unsent_bytes() > 0;
@@ -245,7 +250,8 @@ void ForwardingHost::forget(NodeId peer) {
     node_.replica.forget_client(client);
 }
 
-// Unacknowledged replies count as pending work, because a shutdown could lose them.
+// Whether all results are sent, and acknowledged by the peers that are still alive. Until then, a
+// shutdown could lose replies.
 bool ForwardingHost::is_idle() const {
   return unsent_bytes() == 0 && std::ranges::none_of(ids_ | std::views::keys, [this](NodeId peer) {
            return channels_.unconfirmed_bytes(peer) > 0 &&

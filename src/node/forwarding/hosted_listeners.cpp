@@ -33,8 +33,10 @@ HostedListeners::HostedListeners(Context& node, Downstreams& streams,
   if (machine.shards().is_sharded()) backlog_.begin_after(machine.applied_index());
 }
 
-// Replays the messages that the peer has missed. On the peer's first stream, a matching message is
-// reported as a gap instead, because it may be older or newer than the subscription.
+// Registers the subscriptions of a new stream, and replays the messages that the peer has missed
+// since its previous stream. If it had no previous stream, there is no telling whether a stored
+// message was published before or after the subscription. A matching message is then reported as
+// missed, which disconnects the subscribers.
 void HostedListeners::attach(std::uint64_t stream, const forwarded::Attach& attach) {
   Downstream& downstream = streams_.at(stream);
   for (const auto& subscription : attach.subscriptions) change(stream, subscription);
@@ -114,7 +116,8 @@ void HostedListeners::note(const replica::Notice::Changed& change) {
   frontend::Tracking::Clients told =
       change.key ? tracking_.take_readers(*change.key) : tracking_.clients();
   if (change.key) {
-    // Keep tracking the key for the writer: with NOLOOP, it keeps the value cached.
+    // Keep tracking the key for the node whose client wrote it. With NOLOOP, that client gets no
+    // invalidation for its own write, so it still has the key in its cache.
     const std::uint64_t writer = Downstream::id_of(change.client);
     if (told.contains(writer)) tracking_.remember(writer, *change.key);
     for_each_prefix_of(*change.key, tracking_.prefixes(), [&](const auto& prefix) {

@@ -11,12 +11,13 @@ namespace holdfast::node {
 
 forwarded::Answer answer_of(replica::Completion&& completion);
 
-// Submits requests forwarded from other shards to this node's replica, in order. The client's node
-// has validated them, but only this node can tell which are slow; see frontend::LogWork.
+// Submits requests forwarded from other shards to this node's replica, in order. It also limits the
+// slow requests that one client has in the log (see frontend::LogWork). The client's node can't do
+// that, because the cost depends on the data.
 //
-// Here a reply shares a large value with the store, but the client's node needs a copy. So only a
-// portion of a pipeline of such reads is answered. The rest is refused, and is retried when the
-// client has read that portion.
+// A pipeline that reads many large values could exhaust the memory of the client's node, which
+// needs a copy of each. So after kSharedPortionBytes of such values, further ones are refused. The
+// client's node retries those reads when the client has consumed the earlier replies.
 class HostedRequests {
  public:
   HostedRequests(Downstreams& streams, HostedListeners& listeners,
@@ -39,7 +40,7 @@ class HostedRequests {
   struct Client {
     std::size_t under_way = 0;
     frontend::LogWork log_work;
-    bool has_long_read = false;    // a request meant for the log runs as a long read instead
+    bool has_long_read = false;    // a slow read is in flight that was kept out of the log
     bool only_reads = true;        // all requests so far are reads that bypass the log
     std::size_t shared_bytes = 0;  // the total size of the large values in the replies
     std::list<Held> held;

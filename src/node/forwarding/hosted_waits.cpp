@@ -50,8 +50,9 @@ bool HostedWaits::is_futile(const kv::Call& call, const std::optional<kv::Waitin
          !services_.machine.import_state().is_active();
 }
 
-// Starts with a read-only check (a "look") instead of the command itself, if the command would find
-// nothing, or would take an element that other clients have been waiting for.
+// Submits the first attempt of a blocking command. If the command would find nothing, or would take
+// an element ahead of clients that already wait, only a read-only EXISTS (a "look") is submitted,
+// which needs no log entry.
 void HostedWaits::begin(std::uint64_t client, Wait& wait, const kv::Call& call) {
   std::vector<std::string> words(call.words.begin(), call.words.end());
   const auto how = services_.machine.waiting_of(call, words);
@@ -132,8 +133,8 @@ void HostedWaits::found_nothing(std::uint64_t client, Wait& wait, kv::Reply repl
   if (answer.id != 0) send_to(streams_, client, std::move(answer));
 }
 
-// A woken XREAD is executed here at once, because the next log entry may delete what it should
-// read. For other commands, the client's node is asked to send an attempt.
+// Handles a blocked client whose key has new data. XREAD is executed here at once, because the next
+// log entry may delete that data. For other commands, the client's node is asked to retry them.
 void HostedWaits::wake(std::uint64_t client) {
   Wait& wait = waits_.at(client);
   if (wait.request != 0) return;
@@ -149,7 +150,8 @@ void HostedWaits::await_try(std::uint64_t client, Wait& wait) {
   called_.emplace(*wait.due, client);
 }
 
-// A client with an attempt in flight is left alone: that attempt runs into the same condition.
+// Does nothing for a client whose command is being executed right now. That command's own reply
+// will tell the client's node of the problem, for example that the slot has moved.
 void HostedWaits::send_back(std::uint64_t client) {
   const auto found = waits_.find(client);
   if (found == waits_.end() || found->second.answer_id != 0) return;

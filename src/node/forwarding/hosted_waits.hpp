@@ -5,11 +5,12 @@
 
 namespace holdfast::node {
 
-// Queues the clients of other shards' nodes that block in commands such as BLPOP, together with
-// this node's own blocked clients; see frontend::BlockedCommand.
+// Queues far clients that block in commands such as BLPOP, in the same queues as this node's own
+// blocked clients; see frontend::BlockedCommand.
 //
-// When it is a client's turn, its node is only notified, and must send a non-blocking attempt (a
-// "try"). So a stalled node takes no elements, and its clients are dequeued until it asks again.
+// When an element is available for a far client, this class does not pop it. It notifies the
+// client's node, which must send a non-blocking attempt (a "try"). So no element is lost to a
+// stalled node. If no try arrives in time, that node's clients are dequeued until it asks again.
 class HostedWaits {
  public:
   // The completions for this class have this bit in the number of their request.
@@ -37,9 +38,11 @@ class HostedWaits {
     std::uint64_t number = 0;  // see forwarded::Request
     std::string command;       // the last attempt, encoded with its kv::Routing
     frontend::FarRequest how;
-    std::uint64_t request = 0;    // the request in flight at the replica; zero if there is none
-    std::uint64_t answer_id = 0;  // for the Answer; zero if `request` is the read of a woken XREAD
-    bool is_reader = false;       // the command removes nothing, like XREAD
+    std::uint64_t request = 0;  // the request in flight at the replica; zero if there is none
+    // The id for the forwarded::Answer to `request`. It is zero if no Answer is expected, because
+    // this node has itself submitted the request for a woken XREAD.
+    std::uint64_t answer_id = 0;
+    bool is_reader = false;  // the command removes nothing, like XREAD
     bool is_looking = false;
     bool may_try = false;             // the command may run after the read-only check (is_looking)
     bool is_ended = false;            // the client's node cancelled while a write was in flight

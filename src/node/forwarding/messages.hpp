@@ -42,7 +42,8 @@ struct Prefixes {
 struct Attach {
   static constexpr MessageType kType = MessageType::kAttach;
   std::uint64_t stream = 0;
-  Position received = {};  // the node has all messages up to here; zero if it has had no stream
+  // The sender has all pub/sub messages up to this position. It is zero for the first stream.
+  Position received = {};
   std::vector<SubscriptionChange> subscriptions = {};
   Prefixes prefixes = {};
   static auto fields(auto& m) {
@@ -59,7 +60,7 @@ struct Detach {
 struct Request {
   static constexpr MessageType kType = MessageType::kForwardedRequest;
   std::uint64_t id = 0;      // is echoed in the Answer
-  std::uint64_t client = 0;  // zero: the node itself
+  std::uint64_t client = 0;  // zero for a request that the sending node makes for itself
   std::uint64_t number = 0;  // the client's own request number; is echoed in Woken
   frontend::FarRequest how = {};
   std::string_view routing = {};  // see kv::Call
@@ -79,7 +80,8 @@ struct Barrier {
   static auto fields(auto& m) { return std::tie(m.number); }
 };
 
-// Flow control: the clients have consumed `bytes` of results, so that many more may be sent.
+// Flow control: tells the host that the clients have consumed `bytes` of results, which allows it
+// to send the same amount again.
 struct ResultsTaken {
   static constexpr MessageType kType = MessageType::kResultsTaken;
   std::uint64_t bytes = 0;
@@ -126,8 +128,9 @@ struct Changed {
   static auto fields(auto& m) { return std::tie(m.key, m.client); }
 };
 
-// Announces the shard's new slot map. It is sent before the first result that may depend on the
-// map, and again, with `is_passed`, after the last result that may predate the map.
+// Announces the shard's new slot map. Each map is announced twice: before the first result that may
+// have been produced under it, and then, with `is_passed` set, after the last result that may have
+// been produced under an older map.
 struct NewSlots {
   kv::SlotMap slots = {};
   bool is_passed = false;
@@ -154,7 +157,7 @@ struct Results {
   static constexpr MessageType kType = MessageType::kResults;
   std::uint64_t stream = 0;
   std::uint64_t refusals = 0;  // see kv::Forwarders
-  std::uint64_t epoch = 0;     // the receiver's forwarding epoch at this shard, possibly closed
+  std::uint64_t epoch = 0;     // kv::Forwarders::epoch_of() for the receiving node
   std::vector<Result> all = {};
   static auto fields(auto& m) { return std::tie(m.stream, m.refusals, m.epoch, m.all); }
 };

@@ -7,9 +7,10 @@
 namespace holdfast::node {
 namespace {
 
-// Whether the shard `other`, whose results are delivered up to the map `passed`, may still send
-// messages for a slot that `slots` gives to `owner`. That is so if `other` owned the slot in
-// `passed`, or if the slot has moved twice since, because `other` may have owned it in between.
+// Whether shard `other` may still send older pub/sub messages for a slot that now belongs to
+// `owner`. `slots` is the current slot map, and `passed` is the map that `other` had at its last
+// delivered result. The answer is yes if `other` owned such a slot in `passed`. It is also yes if
+// the slot has moved at least twice since, because `other` may have owned it in between.
 bool may_precede(ShardId other, const kv::SlotMap& passed, ShardId owner,
                  const kv::SlotMap& slots) {
   for (const kv::SlotRange& range : slots.ranges()) {

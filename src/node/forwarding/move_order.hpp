@@ -15,17 +15,20 @@ class MoveOrder {
   enum class Verdict : std::uint8_t { kDeliver, kWait, kMissed };
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
-  // Registers a shard even before it has a stream, because a slot can move there and back
-  // meanwhile. Without subscribers, the shard's messages from before `slots` need not be awaited.
+  // Registers a shard whose messages may have to be awaited. This must not wait until the shard has
+  // a stream, because a slot could move there and away again before that. While it has had no
+  // stream and this node has no subscribers, its messages from before `slots` count as delivered.
   void expect(ShardId shard, const kv::SlotMap& slots, bool has_subscribers);
   // Notes that all of the shard's results from before the slot map `slots` are delivered.
   void note_passed(ShardId shard, const kv::SlotMap& slots);
-  // Notes that the shard's stream has ended. kPatience runs from now, until the next note_passed().
+  // Notes that the shard's stream has ended. Other shards' messages wait for it until at most
+  // kPatience from now, unless note_passed() shows that it is back.
   void note_lost(Instant now, ShardId shard) { shards_[shard].lost_at = now; }
   // Removes a shard. Returns kMissed if messages from before one of its moves may be undelivered.
   Verdict forget(ShardId shard, const kv::SlotMap& slots);
-  // Decides about a message that `shard` has published under the map `slots` or an earlier one.
-  // After kMissed, the subscribers must be disconnected, and the message may be delivered.
+  // Decides whether a message may be delivered that `shard` has published under the slot map
+  // `slots` or an earlier one. kMissed means that the wait for a former owner's messages has timed
+  // out. The caller must then disconnect the current subscribers, and need not hold the message.
   Verdict judge(Instant now, ShardId shard, const kv::SlotMap& slots);
 
  private:

@@ -6,7 +6,8 @@
 namespace holdfast::node {
 namespace {
 
-// Restores the upper bits of a client id, which the other shard drops. All local ids share them.
+// Restores the upper bits of the client id in `result`, which the other shard has dropped. They are
+// the same for all clients of this node, so they are copied from `own_client`, which may be any.
 void complete_client_id(forwarded::Result& result, std::uint64_t own_client) {
   const auto complete = [&](auto& message) {
     if constexpr (requires { message.client; }) {
@@ -37,8 +38,11 @@ void ShardResults::deliver(Instant now, ShardId shard, Queue& results) {
   broadcast();
 }
 
-// Replies to a subscriber, or to a transaction that subscribes, are ordered with the pub/sub
-// messages, and so wait like them. The messages that such a transaction publishes never wait.
+// Whether a result must be held back, because the clients are congested or because older pub/sub
+// messages from a slot's former owner must come first. The second reason applies to messages, and
+// to replies for subscribers, which must stay in order with the messages.
+//
+// A message is never held if it was published by a transaction that also changes subscriptions.
 bool ShardResults::must_wait(ShardId shard, const forwarded::Result& result) {
   if (const auto* message = std::get_if<forwarded::Published>(&result)) {
     if (clients_.changes_subscriptions(message->client)) return false;

@@ -18,8 +18,9 @@ class ShardResults {
   void deliver(Instant now, ShardId shard, Queue& results);
   void begin_turn() { was_congested_ = false; }
   bool can_go_on() const { return was_congested_ && !clients_.is_congested(); }
-  // Keeps messages in order even while clients are only about to subscribe, because a subscription
-  // must begin at a single point in that order.
+  // Says whether clients are about to subscribe. Messages are ordered across slot moves only while
+  // there are subscribers, and these clients must already count. Otherwise a new subscriber could
+  // get one message and miss a later one.
   void expect_subscribers(bool are_coming) { expects_subscribers_ = are_coming; }
   void expect(ShardId shard, const kv::SlotMap& slots) {
     move_order_.expect(shard, slots, has_subscribers());
@@ -30,8 +31,8 @@ class ShardResults {
   // Whether a message that a shard has published under this map may be delivered now.
   bool may_publish(ShardId shard, const kv::SlotMap& slots);
 
-  // Notes a barrier at this node's own shard. It passes in end_own_results(), once the other
-  // results of the same event-loop turn are delivered.
+  // Notes that the read for a barrier (see Barriers) has completed at this node's own shard. The
+  // barrier passes only in end_own_results(), after the other results of this turn are delivered.
   void note_own_barrier(std::uint64_t number) { own_barrier_ = std::max(own_barrier_, number); }
   void end_own_results(const kv::SlotMap& slots);
 
@@ -49,7 +50,7 @@ class ShardResults {
   Clients& clients_;
   Barriers barriers_{node_, clients_};
   MoveOrder move_order_;
-  std::map<ShardId, kv::SlotMap> slots_;  // the slot map that each shard's next results assume
+  std::map<ShardId, kv::SlotMap> slots_;  // the slot map that each shard has announced last
   std::vector<replica::Notice::Changed> changes_;  // for Clients::broadcast()
   std::uint64_t own_barrier_ = 0;
   bool expects_subscribers_ = false;

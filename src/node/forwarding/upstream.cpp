@@ -6,8 +6,9 @@ namespace holdfast::node {
 namespace {
 
 constexpr Duration kAttachPause = std::chrono::milliseconds(50);
-// The stream to a former leader stays open for its last answers. These timeouts end it if that node
-// is silent, or does not follow the new leader.
+// After a leader change, the stream to the former leader stays open for outstanding answers. It is
+// closed early if that node is silent for the first of these times, or still does not know the new
+// leader after the second.
 constexpr Duration kFormerLeaderSilenceMax = std::chrono::milliseconds(600);
 constexpr Duration kFormerLeaderPatience = std::chrono::seconds(1);
 
@@ -84,8 +85,9 @@ NodeId Upstream::choose_host(Instant now, const ShardLinks& links, bool is_wante
   return !host_ && contact && now >= due_ && channels_.reaches(contact) ? contact : NodeId();
 }
 
-// Whether to end the stream to host_. Liveness is judged by the channel, not by reports, because a
-// node that executes a long command sends no reports but is still heard.
+// Whether to end the stream to host_, for example because it is silent or another node now leads.
+// Silence is measured on the channel and not by ShardReports, because a node that is busy with a
+// long command sends no reports, but still sends keep-alives.
 bool Upstream::must_leave(Instant now, const ShardLinks& links, NodeId contact, bool is_wanted) {
   const Duration silence = channels_.silence(host_);
   const bool is_silent = silence > config::down_after(node_.options);

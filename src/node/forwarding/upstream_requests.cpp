@@ -64,7 +64,9 @@ void UpstreamRequests::opened(Instant now, const kv::Reply& reply) {
   }
 }
 
-// Reads that go through the log join in_doubt_ too, so that clients get the outcomes in order.
+// Handles the requests that the stream has left unanswered. Plain reads can be retried at once.
+// Writes wait in in_doubt_ until it is known whether they were executed. Reads that go through the
+// log wait there too, so that they stay in order with the writes.
 void UpstreamRequests::stream_ended() {
   for (const Sent& sent : sent_ | std::views::values) {
     if (sent.seq == 0) {

@@ -7,14 +7,14 @@
 
 namespace holdfast::node {
 
-// The requests that this node has sent to one shard and that are not answered yet, with the epoch
-// of its writes there; see kv::Forwarders.
+// Tracks the unanswered requests that this node has sent to one shard. Each write carries a
+// sequence number and an epoch, by which the shard can reject late writes; see kv::Forwarders.
 //
-// When a stream ends, its writes are in doubt:
+// When a stream ends, it is unknown which of its writes were executed. This is resolved as follows:
 //  1. The node opens a new epoch, and sends nothing else until then.
 //  2. The shard ignores the old epoch from then on, and tells which write it has executed last.
 //  3. Later writes are sent again. The others have lost their replies, and get UNKNOWN.
-// The shard knows nothing of the writes in kv::kUnloggedEpoch, so they all get UNKNOWN.
+// Under older rules, the shard records no epochs (kv::kUnloggedEpoch), so all writes get UNKNOWN.
 class UpstreamRequests {
  public:
   using Results = std::deque<forwarded::Result>;
@@ -23,8 +23,9 @@ class UpstreamRequests {
   explicit UpstreamRequests(Results& results) : results_(results) {}
 
   bool has_epoch() const { return epoch_ != 0; }
-  // Sending needs an open epoch. A shard with a full disk can't open one, but may still serve reads
-  // unless a write's outcome is unknown.
+  // Whether requests may be sent, which normally needs an open epoch. Opening one is a write, and
+  // fails if the shard's disk is full. So that reads still work then, requests are sent without an
+  // epoch, provided that no earlier write has an unknown outcome.
   bool may_send() const { return has_epoch() || (is_disk_full_ && !has_doubt_); }
   bool is_idle() const { return sent_.empty(); }
   // Returns the id for a kv::kOpenForwarding that must be sent now, or zero.
@@ -41,7 +42,9 @@ class UpstreamRequests {
   void stream_ended();
   // Answers with UNKNOWN the writes in doubt that were sent at or before `sent_until`.
   void give_up(Instant sent_until);
-  // To be called when the shard was replaced or rolled back, and so has forgotten earlier writes.
+  // To be called when the shard has lost log entries, and with them its record of this node's
+  // writes. That happens if a new cluster takes its place, or its disks are reset to an older
+  // state.
   void forget_epoch();
 
  private:
@@ -58,7 +61,7 @@ class UpstreamRequests {
 
   Results& results_;
   std::map<std::uint64_t, Sent> sent_;  // by id
-  std::deque<Sent> in_doubt_;           // writes of unknown outcome, and logged reads among them
+  std::deque<Sent> in_doubt_;           // requests for the log whose outcome is unknown
   std::uint64_t last_id_ = 0;
   std::uint64_t last_seq_ = 0;
   std::uint64_t epoch_ = 0;    // zero: none is open

@@ -5,7 +5,8 @@
 
 namespace holdfast::node {
 
-// Begins a new cluster as soon as Bootstrap finds that safe, unless another node does.
+// Founds a new cluster as soon as the class Bootstrap decides that this is safe. Does nothing if
+// another node founds the cluster first.
 class ClusterFounder {
  public:
   ClusterFounder(Context& node, Identity& identity, const Start& start)
@@ -16,7 +17,8 @@ class ClusterFounder {
 
   // To be called in each event-loop turn.
   void maybe_begin_cluster();
-  // When the cluster may begin if no further node connects; Instant::max() if it must wait for one.
+  // Returns when the cluster may be founded with just the nodes that are connected now, or
+  // Instant::max() if more nodes must connect first.
   Instant next_deadline() const { return due_; }
 
  private:

@@ -37,7 +37,8 @@ class Identity {
   // can't learn that from the leader.
   void maybe_tell_removal(NodeId peer);
   // Stops this node after its removal from the cluster, unless --auto-join makes it join again.
-  // `hello`, if given, is from a member whose connection was refused.
+  // `hello`, if given, is from a member whose connection was refused. It supplies one more address
+  // at which to join.
   void end_as_removed(const wire::Hello* hello = nullptr);
   const std::optional<Rejoin>& rejoin() const { return rejoin_; }
 
@@ -56,8 +57,8 @@ class Identity {
   Shutdown& shutdown_;
   const std::uint64_t directory_;
   const bool has_data_set_aside_;
-  // The hello of a member that does not expect this node's data folder, or of another cluster that
-  // this node must join.
+  // The hello that proved that this node can't stay in its cluster. Either the sender knows this
+  // node with a different data folder, or it belongs to another cluster that this node must join.
   std::optional<wire::Hello> excluded_by_;
   bool is_outdated_ = false;  // a member uses rules for log entries that are too new for this node
   std::optional<Rejoin> rejoin_;

@@ -36,8 +36,9 @@ class Joiner final : public ClusterToJoin {
  public:
   using Log = std::function<void(LogLevel, const std::string&)>;
 
-  // Each call fails if `access` is an error. `has_met_member` says that a member has told this node
-  // to join again. REQUIRES: `environment` and `options` outlive this object.
+  // If `access` holds an error, joining fails with that error. `has_met_member` says that a member
+  // has told this node to join again, so that find() need not look for the cluster.
+  // REQUIRES: `environment` and `options` outlive this object.
   Joiner(client::Environment& environment, const Options& options,
          std::expected<client::Access, std::string> access, Log log, bool has_met_member)
       : environment_(environment),

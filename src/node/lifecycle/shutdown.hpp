@@ -21,15 +21,17 @@ class Shutdown {
  public:
   Shutdown(Context& node, Clients& clients) : node_(node), clients_(clients) {}
 
-  // Begins the shutdown, or first the wait for --stop-keeps-quorum. Another call ends that wait or,
-  // if the shutdown has begun, ends the node at once. `reason` is logged.
+  // Begins the shutdown, and logs `reason`. With --stop-keeps-quorum, the node first waits until
+  // the quorum no longer needs it. A call during that wait skips the rest of it, and a call during
+  // the shutdown ends the node at once.
   void stop(const std::string& reason);
   // Whether the node waits for --stop-keeps-quorum, and a call of stop_if_spare() is due.
   bool needs_view() const { return is_waiting() && node_.now() >= wait_->check_at; }
   void stop_if_spare(const health::View& view);
   // Begins the shutdown at the end of the turn, because a connection is still executing SHUTDOWN.
   void request() { is_requested_ = true; }
-  // Shuts down a node that was removed from the cluster, skipping steps 1 and 2.
+  // Shuts down a node that was removed from the cluster. It only answers the requests that it has
+  // read, without transferring leadership or asking clients to reconnect.
   void stop_as_removed();
   // Takes the steps that are due, and ends the node after the last one.
   void end_turn();

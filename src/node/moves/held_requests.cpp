@@ -23,7 +23,9 @@ HeldRequests::HeldRequests(Context& node, Clients& clients)
       clients_(clients),
       topic_(node.own_writes.add({.needs = kv::feature::kShards})) {}
 
-// A script or transaction without declared keys is held too, because it may use any slot.
+// Holds a new write, and returns true, if it could otherwise overtake a held request for its slot
+// or from its client. A script or transaction without declared keys is always held, because it may
+// use any slot.
 bool HeldRequests::take_while_resuming(replica::RequestKey key, const kv::Call& call) {
   kv::SlotGuard guard(state());
   guard.admits(call);

@@ -11,10 +11,10 @@ namespace holdfast::node {
 // so that no client sees that refusal. When the slot has settled, each gets MOVED or is submitted
 // again.
 //
-// Writes must keep their order. So after the first refusal, the state machine refuses all of this
-// node's logged requests for that slot (kv::Moves::fences) until the node writes kv::ResumeSlots.
-// Once that entry is applied, all refused requests are back here. New writes queue behind them
-// while the entry is in flight.
+// A later write must not overtake a refused one. So after the first refusal, the state machine
+// refuses all of this node's logged requests for that slot (kv::Moves::fences), until the node
+// writes kv::ResumeSlots. When that entry is applied, all earlier requests have been refused, and
+// can be resubmitted in order. Writes that arrive while it is in flight are queued behind them.
 class HeldRequests {
  public:
   HeldRequests(Context& node, Clients& clients);

@@ -10,11 +10,12 @@ namespace holdfast::node {
 
 namespace {
 
-// Small keys and elements take up to this much memory for each byte of their records.
+// The memory that one byte of a chunk may take once it is applied. Small keys are the worst case.
 constexpr std::uint64_t kMemoryPerRecordByte = 4;
 
-// Estimates a moved key's memory in a cache. It errs on the high side, because a move may fill a
-// cache right up to the size at which eviction starts.
+// Estimates the memory that a moved key will take in a cache, from its encoded size. The estimate
+// is deliberately high: chunks are admitted right up to the cache's eviction threshold, so an
+// underestimate would make the move evict keys.
 std::uint64_t cached_memory_of_record(std::uint64_t bytes) {
   constexpr std::uint64_t kKeyBytes = 96, kExtraBytesMax = 1 << 20;
   return kKeyBytes + bytes + std::min(bytes, kExtraBytesMax);
@@ -36,7 +37,8 @@ std::optional<ChunkReceipt> ChunkReceipt::of(const kv::Reply& reply) {
   return ChunkReceipt{static_cast<std::uint64_t>(*requests), Duration(*took_us)};
 }
 
-// kv::SealMove takes no space, but is queued here too, so that it can't overtake chunks of keys.
+// Queues the incoming chunks of keys (kv::StageMove) for the check of free space. The final
+// message, kv::SealMove, needs no space, but uses the same queue so that it can't overtake them.
 MoveGate::MoveGate(Context& node, ShardCalls& calls)
     : node_(node), topic_(node.own_writes.add({.needs = kv::feature::kShards})) {
   for (const std::string_view name : {kv::StageMove::kName, kv::SealMove::kName}) {

@@ -19,7 +19,9 @@ void MoveMeter::begin_step(SlotSpan span) {
   node_.sending.is_stopped = false;
 }
 
-// Only the first attempts to copy slots clear the reported problem: resending is not progress.
+// Counts a chunk that the target has acknowledged. The first chunk of a copy attempt also clears
+// the reported problem, but only for kCopiesExcused attempts in a row. Otherwise a move that keeps
+// failing and starting over would look healthy.
 void MoveMeter::chunk_confirmed(std::size_t bytes) {
   constexpr std::size_t kCopiesExcused = 2;
   if (step_sent_bytes_ == 0 && ++copies_ <= kCopiesExcused) note_trouble({});

@@ -12,13 +12,14 @@ using std::chrono::milliseconds;
 using StepPhase = kv::Outgoing::Phase;
 
 constexpr std::size_t kMoveRoundsMax = 5;
-// With at most this many changed bytes left, another copy round would hardly shorten the freeze.
+// If at most this many bytes of changed keys are left to send, the slots are frozen (their writes
+// pause). Another round of copying would hardly shorten that pause.
 constexpr std::size_t kFewMovedBytes = 64 << 10;
 constexpr Duration kMoverPause = milliseconds(100);
 constexpr Duration kFreezeOverrunMax = std::chrono::seconds(1);
 
-// Whether the target is only busy for now: it receives from one source at a time, and must first
-// delete the keys left by an aborted attempt.
+// Whether the target's refusal is only temporary: it is still receiving other slots, or still
+// deleting the keys of an aborted attempt.
 bool asks_to_wait(std::string_view refusal) {
   return refusal == "it is in another step of a move" ||
          refusal == "it still removes older keys of these slots";
@@ -105,7 +106,9 @@ void Mover::begin_copy(Term term, Index id, SlotSpan span, ShardId to) {
   node_.has_work = true;
 }
 
-// The rate limit applies only to the first copy, since changes must be sent faster than they occur.
+// Sends the next chunk of keys, if the throttling allows it. The plan's rate limit applies only to
+// the first pass over the keys. Later rounds resend changed keys, and would never finish if they
+// were slower than the clients' writes.
 void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
   const std::size_t under_way = step_->stream.under_way();
   const bool is_behind = step_->copier.is_behind();
@@ -122,8 +125,9 @@ void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
       std::chrono::microseconds(bytes * 1'000'000 / moves().plan.bytes_per_second);
 }
 
-// A chunk's cost assumes that sending and receiving it take at most as long as applying it at the
-// target. The rest of the round trip counts as network latency.
+// Handles the target's acknowledgement of a chunk, and tells pace_ how long the chunk kept the
+// shards busy. That cost is the time to read it here, plus twice the target's time to apply it; the
+// doubling allows for sending and receiving. The rest of the round trip counts as network latency.
 void Mover::chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& reply) {
   const Duration round_trip = std::max(node_.now() - sent_at, Duration(1));
   bytes_per_second_ = std::max<std::uint64_t>(
@@ -138,14 +142,15 @@ void Mover::chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& re
                    .met_clients = std::exchange(client_requests_, requests) != requests || !told});
 }
 
-// Freezes the slots if few changes are left, or else begins another round of resending changes.
-// While each round at least halves the backlog, rounds stay throttled in favour of clients and
-// don't count towards kMoveRoundsMax.
+// Ends a round of copying. If few changed keys are left to send, it freezes the slots, which pauses
+// their writes. Otherwise it begins another round for those keys. As long as each round at least
+// halves the backlog, rounds stay throttled and don't count towards kMoveRoundsMax.
 void Mover::end_round(const kv::Outgoing& outgoing) {
   const kv::SlotCopier::Backlog backlog = step_->copier.backlog(machine().keyspace(0));
   const bool is_late = 2 * step_->rounds > kMoveRoundsMax;
   if (backlog.bytes <= pause_bytes() && (backlog.bytes <= kFewMovedBytes || is_late)) {
-    // Reset the count: a backup may block the freeze, and new changes then need more rounds.
+    // A running backup may prevent the freeze, so that copying goes on. Reset the count, so that
+    // those extra rounds don't make the move give up at kMoveRoundsMax.
     step_->rounds = 1;
     return write(kv::move_words(kv::FreezeMove{outgoing.step}));
   }
@@ -157,8 +162,9 @@ void Mover::end_round(const kv::Outgoing& outgoing) {
   node_.has_work = true;
 }
 
-// Returns how many bytes may be left to send when the slots are frozen. Sending them may take a
-// quarter of the allowed write pause, which must also cover five commits.
+// Returns how many bytes may be left to send when writes to the slots are paused. This is what can
+// be sent in a quarter of the allowed pause. The rest of the pause is left for the five commits
+// that hand the slots over.
 std::uint64_t Mover::pause_bytes() const {
   constexpr std::uint64_t kBytesPerSecondMin = 10 << 20;
   return std::max(bytes_per_second_, kBytesPerSecondMin) / 1000 * moves().plan.pause_ms / 4;
@@ -189,8 +195,8 @@ void Mover::hand_over(Instant now, const kv::Outgoing& outgoing) {
   write(kv::move_words(kv::ReleaseMove{outgoing.step, *sealed_ms, outgoing.span, outgoing.to}));
 }
 
-// Ends the step once the target serves the slots. Its report shows that by the slots' new epoch,
-// which it learns only from the entry that activates them.
+// Finishes the move of these slots once the target serves them. That is the case when the target
+// reports the slots' new epoch, because it adopts that epoch in the entry that activates them.
 void Mover::end_if_active(const kv::Outgoing& outgoing) {
   const ShardReport* target = links_.report_of(links_.contact_of(outgoing.to));
   const std::uint16_t slot = outgoing.span.first;
@@ -219,8 +225,9 @@ std::size_t Mover::add_chunk(std::size_t bytes) {
   return records.size();
 }
 
-// Aborts a step whose keys change too fast. If the keys are small, it is retried with fewer slots,
-// which have fewer changes. Otherwise the abort names the largest key, whose slot stays here.
+// Aborts the move of a batch of slots whose keys change faster than they can be sent. If the
+// changed keys are small, the move is retried with fewer slots, and so with fewer changes.
+// Otherwise the abort entry names the largest key, and that key's slot is left at this shard.
 void Mover::give_up(const kv::Outgoing& outgoing, const kv::SlotCopier::Backlog& backlog) {
   if (2 * backlog.largest_bytes <= pause_bytes() && chooser_.narrow(outgoing.span))
     return abort(outgoing, {});

@@ -7,9 +7,10 @@
 
 namespace holdfast::node {
 
-// On a shard's leader, moves away the slots that kv::MovePlan assigns to other shards, one batch (a
-// "step") at a time; see docs/internals/moves.md. Only the leader that started a step may release
-// its slots to the target. A later leader aborts the step, or finishes it if already released.
+// Runs on a shard's leader, and moves away the slots that kv::MovePlan assigns to other shards, one
+// batch (a "step") at a time; see docs/internals/moves.md. Only the leader that started a step may
+// hand the ownership of its slots to the target. After a leader change, the new leader finishes the
+// step if that has happened, and aborts it otherwise.
 class Mover {
  public:
   Mover(Context& node, const ShardLinks& links, ShardCalls& calls);
@@ -60,7 +61,7 @@ class Mover {
   MoveMeter meter_{node_};
   StepChooser chooser_{node_, links_, meter_};
   MovePace pace_;
-  std::uint64_t client_requests_ = 0;   // the sum of both shards' counts at the last chunk
+  std::uint64_t client_requests_ = 0;  // served by source and target together, as of the last chunk
   std::uint64_t bytes_per_second_ = 0;  // the highest rate of a single chunk
 };
 

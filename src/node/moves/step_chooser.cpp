@@ -12,8 +12,9 @@ constexpr std::uint64_t kStepBytesMax = 256 << 20;
 // A target must be full for this long before the move is reported as stopped, because freed memory
 // or a raised limit takes a moment to show in its reports.
 constexpr Duration kFullTargetPatience = std::chrono::seconds(2);
-// Reports do not show the free space in a cache. So a refused step is retried after this time, or
-// when the target's settings may have changed.
+// How long to wait before retrying slots that the target has refused for lack of space. The cause
+// may be a full cache, which the target's reports don't show, so only a retry can tell whether
+// there is space again. A change of the target's settings ends the wait early.
 constexpr Duration kRefusedStepPause = std::chrono::minutes(1);
 
 }  // namespace
@@ -70,7 +71,8 @@ std::expected<SlotSpan, StepChooser::Obstacle> StepChooser::choose(Instant now, 
   if (status.is_sweeping || status.outgoing_step) return std::unexpected(Obstacle{""});
   target.full_since = full_since;
   const bool is_lasting = now - full_since >= kFullTargetPatience;
-  // Forget the refusals: the reports now show that the target is full, and will show when it isn't.
+  // The target's reports now show that it is full, so they will also show when it has space again.
+  // Reset the refusals, so that the move then resumes without waiting for kRefusedStepPause.
   if (is_lasting) target.refusals = 0;
   return std::unexpected(
       Obstacle{fmt::format("shard {} has no room for slot {} with {}: {} leaves {}", to.value(),

@@ -33,7 +33,7 @@ class StepChooser {
   static constexpr std::size_t kSlotsMax = 1024;
 
   struct Obstacle {
-    std::string text;  // empty: the target is only busy
+    std::string text;  // empty if the target is merely busy, which is not reported
     bool is_lasting = false;
   };
   struct Target {

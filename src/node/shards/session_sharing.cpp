@@ -79,8 +79,9 @@ void SessionSharing::replace(Opening& opening) {
                           });
 }
 
-// If moves still interfere at last_try_at, the client gets the session anyway, as it would if the
-// shards concerned were down.
+// Gives each session to its client once all shards have answered. If a slot move has interfered,
+// tries again with a new session. After last_try_at, the client gets the session even though some
+// shards have refused it, just as if those shards were down.
 void SessionSharing::end_turn(Instant now) {
   for (auto next = openings_.begin(); next != openings_.end();) {
     const auto opening = next++;

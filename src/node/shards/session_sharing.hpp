@@ -9,10 +9,10 @@ namespace holdfast::node {
 
 // Passes a new session on to the other shards that are up, before its client learns the id.
 //
-// The session is valid for all slots if all shards accepted it under the same slot map and none had
-// frozen slots, because every later move carries it along. If a move interfered, a new session
-// replaces it. A session is never sent twice: a late copy could reopen it without its saved
-// replies.
+// A slot move carries the existing sessions along, but can miss one that is opened during the
+// handover. So all shards must accept the session under the same slot map, and while none is
+// handing slots over. Otherwise the attempt is repeated with a new session. The same session is
+// never sent twice, because a late duplicate could reopen it without its saved replies.
 class SessionSharing {
  public:
   using Done = std::function<void(kv::Reply)>;

@@ -11,12 +11,14 @@ namespace holdfast::node {
 
 namespace {
 
-// The gate opens after this time even if a newer catalog can't be stored, e.g. on a full disk.
+// The longest time for which a starting shard holds requests while it catches up with the other
+// shards. It then serves even if it could not store their newer catalog, e.g. on a full disk.
 constexpr Duration kTimeToFollowShards = std::chrono::seconds(8);
 constexpr Duration kGatePollTime = std::chrono::milliseconds(50);
 
-// Operators must be able to log in and run `holdfast shard`, which reads with SCRIPT EXISTS.
-// Backups are refused, because they could be mistaken for backups of the live store.
+// Whether a shard that has stopped serving still accepts this request. It accepts what an operator
+// needs for the repair: logins, and the commands of `holdfast shard`, which include SCRIPT EXISTS.
+// It refuses backups, because they could be mistaken for backups of the live store.
 bool is_served_while_stopped(const frontend::Request& request) {
   return std::visit(
       Overload{[](const frontend::Write& write) {
@@ -72,7 +74,8 @@ bool ShardGate::cancel_write(replica::RequestKey key) {
   return true;
 }
 
-// After a time without a majority, the gate closes again: the shard may have an outdated catalog.
+// Opens or closes the gate, and releases or times out the held requests. The gate also closes after
+// this node was cut off from its majority, because the shard may have missed catalog changes.
 void ShardGate::end_turn(Instant now) {
   if (!must_ask_ && !node_.options.shard_listen && !state().is_sharded()) return;
   const bool was_stopped = node_.shard_refusal.has_value();
@@ -119,7 +122,8 @@ bool ShardGate::may_open(Instant now) {
          (have_all_answered() || now >= *first_asked_ + stretched(kTimeForMembersToConnect));
 }
 
-// Only nodes that have replayed their log count, because others may report an outdated catalog.
+// Whether some node of every other shard has sent a report. A node that is still replaying its log
+// does not count, because it may report an outdated catalog.
 bool ShardGate::have_all_answered() const {
   const auto is_ready = [this](NodeId peer) {
     const ShardReport* report = links_.report_of(peer);

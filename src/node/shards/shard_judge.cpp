@@ -11,7 +11,8 @@ namespace holdfast::node {
 
 namespace {
 
-// A claim expires unless repeated within this time. A refused node reconnects within 1.5 seconds.
+// How long to remember a claim, in which a shard of another store says that it expects a different
+// cluster at this address. A running shard repeats its claim at each reconnect, within 1.5 seconds.
 constexpr Duration kClaimLifetime = std::chrono::milliseconds(2500);
 
 std::string_view explain_stop(kv::StopReason reason) {
@@ -44,7 +45,8 @@ ShardJudge::ShardJudge(Context& node, const ShardLinks& links)
                                       node_.own_writes.submit(topic_, suspicion_->command());
                                   }})) {}
 
-// Does nothing until the log is replayed, because old entries may show a stop that has since ended.
+// Decides whether this shard must stop serving. It waits until the log is replayed, because a
+// partly replayed state may say that the shard is stopped although it has resumed since.
 void ShardJudge::end_turn() {
   const bool has_replayed = node_.replica.is_ready() || node_.replica.is_current();
   if (!has_replayed || node_.replica.is_receiving_snapshot()) return;
@@ -54,8 +56,9 @@ void ShardJudge::end_turn() {
                           node_.now() < claim_->heard_at + stretched(kClaimLifetime);
   node_.claiming_shard = is_claimed ? claim_->shard : ShardId();
   if (std::exchange(judged_, basis) != basis || suspicion_) suspicion_ = find_suspicion();
-  // A suspected rollback must be confirmed through the log, because this node may merely be a
-  // deposed leader. The other reasons stop the shard at once.
+  // kPutBack means that another shard knows of commits that this node lacks. That may just mean
+  // that this node is a deposed leader, so the suspicion must first be confirmed through the log.
+  // The other reasons stop the shard at once.
   const bool is_proven = suspicion_ && suspicion_->reason != kv::StopReason::kPutBack;
   set_stop(is_proven ? suspicion_->reason : state().recovery.stop);
 }
@@ -106,8 +109,9 @@ std::optional<kv::Suspicion> ShardJudge::find_suspicion() {
   return std::nullopt;
 }
 
-// Handles a testimony that lists another cluster as this shard. Addresses get reused, so the sender
-// (`witness`) may belong to another store. Its catalog counts only if ours lists the sender.
+// Decides whether to stop when shard `witness` says that a different cluster has this shard's
+// number. The witness may belong to an unrelated store, because addresses get reused. So if this
+// shard has a catalog, it believes only a witness that is listed there.
 kv::Suspicion ShardJudge::weigh_other_cluster(ShardId witness,
                                               const Testimonies::Heard& heard) const {
   if (state().is_listed()) {

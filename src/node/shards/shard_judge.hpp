@@ -5,10 +5,12 @@
 
 namespace holdfast::node {
 
-// Compares what other shards know about this shard (see Testimony) with its log and state, and
-// stops the shard if that proves it was replaced, emptied or rolled back; see
-// docs/internals/recovery.md. It sets Context::shard_stop and Context::shard_refusal. It also sets
-// Context::claiming_shard while a shard of a foreign store expects another cluster at this address.
+// Stops this shard from serving if what the other shards know about it (see Testimony) proves that
+// another cluster has taken its place, or that its disks were emptied or reset to an older state;
+// see docs/internals/recovery.md. The verdict goes to Context::shard_stop and shard_refusal.
+//
+// If a shard of another store expects a different cluster at this node's address, that shard's
+// number goes to Context::claiming_shard, as a warning for the operator.
 class ShardJudge {
  public:
   ShardJudge(Context& node, const ShardLinks& links);

@@ -16,8 +16,9 @@ namespace {
 constexpr Duration kKeeperPause = std::chrono::milliseconds(250);
 constexpr Duration kKeeperPatience = std::chrono::seconds(3);
 
-// Whether the source shard has accepted a data loss since this step of the move began, so that its
-// log may lack the step. `generation` is a timestamp, and the clocks differed by at most a second.
+// Whether the source shard may have lost its record of this incoming move, because an operator has
+// accepted a data loss there after the last chunk arrived. `generation` is the time of that
+// acceptance. The 1000 ms allow for the difference between the shards' clocks.
 bool has_forgotten(const ShardReport& source, const kv::Incoming& step) {
   return step.heard_ms + 1000 < source.standing.generation;
 }
@@ -39,7 +40,8 @@ void ShardKeeper::end_turn(Instant now) {
     const NodeId peer = links_.contact_of(shard);
     const ShardReport* report = links_.report_of(peer);
     if (report == nullptr) continue;
-    // Learn slots only after the first catalog, since its ACL users must exist before serving.
+    // Take on slots only after the catalog was copied once. Otherwise this shard would serve their
+    // keys without knowing the store's ACL users.
     is_in_step_ = (state().catalog_version > 0 && learn_slots(*report)) ||
                   copy_catalog(peer, *report) ||
                   (state().catalog_version > 0 && is_serving() &&
@@ -55,8 +57,8 @@ Instant ShardKeeper::next_deadline() const {
   return has_news_ && paused_until_ > node_.now() ? paused_until_ : Instant::max();
 }
 
-// Drops the keys of an incoming move that was aborted, which only the source's report can show.
-// REQUIRES: that report gives no new slot to this shard.
+// Drops the keys received for an incoming move if the source's report shows that the move is over.
+// REQUIRES: that report gives no new slot to this shard, so the move was aborted and not completed.
 bool ShardKeeper::drop_aborted_step() {
   const auto& step = state().moves.incoming;
   if (!step) return false;
@@ -71,9 +73,9 @@ bool ShardKeeper::drop_aborted_step() {
   return true;
 }
 
-// Logs another shard's commit position, so that it survives a restart of all shards. Small advances
-// are skipped: each such entry advances this shard's own position, so idle shards would otherwise
-// log each other's positions for ever.
+// Writes another shard's commit position to this shard's log, so that a data loss there can be
+// detected even after all shards restart. Small advances are skipped: each such entry advances this
+// shard's own position, so idle shards would otherwise log each other's positions for ever.
 bool ShardKeeper::note_mark(ShardId shard) {
   constexpr std::uint64_t kEntriesMin = 2 * kShardsMax;
   const kv::CommitMark noted = state().recovery.mark_of(shard);
@@ -99,10 +101,11 @@ bool ShardKeeper::sweep() {
 }
 
 bool ShardKeeper::copy_catalog(NodeId peer, const ShardReport& report) {
-  // Don't copy from a home shard that is still in its startup check (see ShardGate). If it was
-  // rolled back, its catalog may have a new version but outdated users.
+  // Don't copy from a home shard that is still in its startup check (see ShardGate). If its disks
+  // were reset to an older state, its catalog may have a high version but outdated users.
   if (shard_of(peer) == kHomeShard && report.standing.is_asking) return false;
-  // Copy the same version again if the settings differ: a copy made in an upgrade may lack some.
+  // Copy the same catalog version again if the settings differ from the home shard's. A copy made
+  // during an upgrade omits the settings that were too new for either shard's rules.
   const bool lacks_settings = shard_of(peer) == kHomeShard &&
                               kv::has(node_.rules(), kv::feature::kStoreScope) &&
                               report.standing.rules == node_.rules() &&

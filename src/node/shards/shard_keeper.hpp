@@ -4,10 +4,11 @@
 
 namespace holdfast::node {
 
-// On a shard's leader, writes to the log whatever the other shards' reports show to be missing
-// here: a newer catalog, slot owners, loaded scripts and, at the home shard, any shard's new
-// members. It copies from whichever shard has the data, so the home shard need not be up. It also
-// activates incoming slots when their source reports the release, and drops them after an abort.
+// Runs on a shard's leader, and keeps the shard up to date with the other shards' reports. It
+// writes to the log any newer catalog, slot owners and loaded scripts, and at the home shard also
+// the other shards' new members. It copies from whichever shard has the data, so the home shard
+// need not be up. It also activates incoming slots once their source has given them up, and drops
+// their keys if the source has aborted the move.
 //
 // It makes one idempotent update (a "step") at a time, so a new leader need not know what its
 // predecessor has begun.
@@ -41,7 +42,8 @@ class ShardKeeper {
   bool is_in_step_ = false;
   std::map<ShardId, Instant> marks_due_;
   Instant paused_until_;  // the backoff after a failed update
-  // For each shard, the digests of its and our loaded scripts when it last had none that we lack.
+  // For each shard, the digests of (its loaded scripts, ours) at the last comparison that found
+  // nothing to copy. The shard is not asked again until one of the digests changes.
   std::map<ShardId, std::pair<std::uint64_t, std::uint64_t>> scripts_compared_;
 };
 

@@ -24,7 +24,8 @@ wire::Hello ShardLinks::hello_to(NodeId peer) const {
   return hello;
 }
 
-// The ids differ in a restored cluster, which keeps the old store's addresses until kv::Renumber.
+// Compares this cluster's id with the one that the catalog has for this shard. They differ after a
+// restore from a backup, because the catalog describes the old store until kv::Renumber is applied.
 bool ShardLinks::is_listed() const {
   return state().find_group(state().own)->cluster == node_.raft().membership().cluster;
 }
@@ -44,7 +45,8 @@ std::optional<std::string> ShardLinks::objection_to(const wire::Hello& hello) {
                      peer_name(hello.to));
 }
 
-// Resets the last report's number, because the peer may have restarted and count from 1 again.
+// Records a peer that has just connected. The sequence number of its last report is reset, because
+// a restarted peer counts from 1 again, and its reports would be discarded as old.
 void ShardLinks::introduced(const wire::Hello& hello) {
   FarNode& far = nodes_[hello.from];
   if (std::exchange(clusters_[hello.from], hello.cluster) != hello.cluster) far = {};
@@ -161,7 +163,8 @@ kv::ShardGroup ShardLinks::own_group() const {
           .nodes = own_members(true)};
 }
 
-// A member that has been down since this node started keeps the addresses in the catalog.
+// Returns this shard's voters or learners with their addresses. For a member that has not connected
+// since this node started, the addresses are taken from the catalog.
 std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
   const kv::ShardGroup* listed = state().find_group(state().own);
   const wire::Hello own_hello = node_.peers.hello_to(NodeId(), 0);
@@ -179,8 +182,8 @@ std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
     if (hello == nullptr) continue;
     if (const auto peer = Address::parse(hello->peer_address); peer && !peer->is_wildcard())
       node.peer_address = hello->peer_address;
-    // Always replace a wildcard host: other shards' clients may be on other machines, even if all
-    // members of this shard share one.
+    // Replace a wildcard host, such as 0.0.0.0, with the host of the peer address. Do so even if
+    // this whole shard runs on one machine, because other shards' clients may be elsewhere.
     const auto reachable = [&](const std::string& text) {
       auto address = Address::parse(text);
       if (address && address->is_wildcard())
@@ -194,8 +197,9 @@ std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
 }
 
 void ShardLinks::connect() {
-  // Forget a shard's reported members if it was replaced, or if it is unreachable and its catalog
-  // entry has changed: `holdfast shard add` may have recorded new members there.
+  // Forget the members that a shard has reported, and fall back on the catalog, in two cases:
+  // another cluster has taken the shard's place, or the shard is unreachable and its catalog entry
+  // has changed. In the second case, `holdfast shard add` may have recorded its new members.
   std::erase_if(groups_, [this](const auto& reported) {
     const auto before = listed_.find(reported.first);
     const auto now = state().groups.find(reported.first);
@@ -232,7 +236,8 @@ void ShardLinks::end_turn(Instant now) {
   for (const NodeId peer : node_.far_peers | std::views::keys) {
     told_.testimony = testimonies_.about(state(), peer);
     const Payload encoded(told_.encoded());
-    // A node of a replaced cluster has no channel, so a plain report tells it of the replacement.
+    // Fall back on a plain wire::Report if there is no channel to the peer. That is how a node
+    // learns that another cluster has taken its shard's place, because such a node gets no channel.
     if (channels_.reaches(peer) && accepts(peer)) {
       channels_.announce(peer, ShardReportMessage{encoded.view()});
     } else {
@@ -257,7 +262,8 @@ std::vector<NodeId> ShardLinks::nodes_up(ShardId shard) const {
   return up;
 }
 
-// Prefers the highest term, because a hung leader still seems up after its successor is elected.
+// Picks the node with the highest term, and within that term the leader. The term comes first,
+// because a hung leader still seems to be up and leading after its successor is elected.
 NodeId ShardLinks::contact_of(ShardId shard) const {
   NodeId best;
   std::pair<Term, bool> best_rank;
@@ -315,8 +321,8 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
     if (peer == contact || !contact) status.health = report.health;
     if (peer == contact) {
       take(report);
-      // Name the leader even without a link to it. A follower would redirect again, and phpredis 5
-      // crashes at a second MOVED to a new node.
+      // Send clients to the shard's leader, even if this node has no link to it. A follower would
+      // redirect them again, and phpredis 5 crashes at a second MOVED to a node that is new to it.
       if (std::ranges::count(status.group.nodes, report.standing.leader, &kv::ShardNode::id) > 0)
         status.contact = report.standing.leader;
       status.disagrees_for = node_.now() - nodes_.at(peer).agreed_at;

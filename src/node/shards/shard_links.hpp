@@ -16,9 +16,10 @@ struct ShardReportMessage {
   static auto fields(auto& m) { return std::tie(m.encoded); }
 };
 
-// This node's connections to the nodes of the other shards, and what it knows of these nodes. They
-// use the peer port, with its secret or certificates. The catalog says which cluster is which
-// shard, so a node of another store, or of an empty cluster with a known number, is refused.
+// Keeps this node's connections to the nodes of the other shards, and what it knows of these nodes.
+// The connections use the peer port, with its secret or certificates. A peer is accepted only if
+// its cluster id is the one that the catalog lists for its shard. That keeps out the nodes of other
+// stores, and a shard that has lost its data and started afresh.
 class ShardLinks {
  public:
   ShardLinks(Context& node, Channels& channels, std::uint64_t process)
@@ -29,7 +30,8 @@ class ShardLinks {
   std::optional<std::string> objection_to(const wire::Hello& hello);
   void introduced(const wire::Hello& hello);
   void lost(NodeId peer);
-  // Whether the catalog still lists the peer's cluster, which may be replaced after it connected.
+  // Whether the catalog still lists the peer's cluster. Another cluster may have taken over that
+  // shard since the peer connected.
   bool accepts(NodeId peer) const;
   // Returns null if the report is malformed, or older than the last one.
   const ShardReport* receive(NodeId from, std::string_view encoded);
@@ -52,8 +54,8 @@ class ShardLinks {
   // This shard's commit position. Empty unless this node leads and has committed in its own term.
   kv::CommitMark own_mark() const;
   const Testimonies& testimonies() const { return testimonies_; }
-  // Returns a value that changes when the shard loses log entries, because it was replaced or the
-  // operator has accepted a data loss.
+  // Returns a value that changes whenever the shard loses log entries, that is, when another
+  // cluster takes its place or the operator accepts a data loss.
   std::uint64_t history_of(ShardId shard) const;
   std::uint64_t process() const { return process_; }  // see ShardReport
 
@@ -80,10 +82,10 @@ class ShardLinks {
   const std::uint64_t process_;
   std::map<NodeId, FarNode> nodes_;
   std::map<ShardId, kv::ShardGroup> groups_;  // the members, as each leader last reported them
-  kv::ShardGroups listed_;                    // as the catalog had them at the last connect()
+  kv::ShardGroups listed_;                    // the members in the catalog at the last connect()
   std::map<NodeId, std::uint64_t> clusters_;  // the cluster id in each peer's last accepted hello
-  std::map<std::uint64_t, std::uint64_t>
-      generations_;  // the highest that each cluster has reported
+  // The highest kv::ShardRecovery::generation that each shard has reported, by cluster id.
+  std::map<std::uint64_t, std::uint64_t> generations_;
   Testimonies testimonies_;
   ShardReport told_;
   Instant report_due_;

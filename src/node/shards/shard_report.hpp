@@ -37,7 +37,7 @@ struct ShardReport {
   kv::SlotMap slots = {};
   kv::ShardGroup group = {};    // the voters
   std::uint64_t published = 0;  // see kv::ShardState; only releases up to 0.5.0 use it
-  std::uint64_t keys = 0;       // in the sharded database
+  std::uint64_t keys = 0;       // the number of keys in database 0, the only sharded one
   std::uint64_t memory_bytes = 0;
   Index applied = {};
   std::uint64_t unix_ms = 0;

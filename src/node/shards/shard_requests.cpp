@@ -53,7 +53,7 @@ bool ShardRequests::take_write(replica::RequestKey key, const kv::Call& call) {
   if (reach != kv::Reach::kCatalog && reach != kv::Reach::kScripts && !is_shared_session &&
       !asks_all)
     return false;
-  // A client that disconnects gets no completion, so the deadline also frees its request.
+  // The deadline also cleans up after a client that disconnects, whose request never completes.
   const Instant deadline = node_.now() + node_.work_time_max();
   const bool has_argument = reach != kv::Reach::kCatalog && call.args.size() > 2;
   Open open{reach, std::string(has_argument ? call.args[2] : ""), deadline};
@@ -184,7 +184,8 @@ void ShardRequests::end_turn(Instant now) {
   for (replica::Completion& completion : done) clients_.complete(now, std::move(completion));
 }
 
-// Refreshes the sessions in use at all other shards, so that they don't expire where they are idle.
+// Tells all other shards which sessions this node's clients have used. Otherwise an active session
+// would expire at the shards to which it happens to send nothing.
 void ShardRequests::keep_sessions_alive(Instant now) {
   constexpr std::uint64_t kTimesInLife = 6;
   if (used_sessions_.empty() || now < sessions_due_) return;

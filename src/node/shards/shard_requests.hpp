@@ -10,11 +10,12 @@ namespace holdfast::node {
 
 // Carries out the clients' writes that concern all shards; see kv::Reach.
 //
-// A change of the catalog is executed by the home shard. Its reply waits until all shards have that
-// version, and is UNKNOWN otherwise. A script or a session is made at this shard, and then passed
-// on to the others that are up. A shard that is down must not make these fail: it copies the script
-// later, and never knows the session. SESSION INFO and CLOSE also find a session that only other
-// shards have.
+// A change of the catalog, such as ACL SETUSER, is executed by the home shard. The client's reply
+// waits until all shards have the new catalog, and is UNKNOWN if that takes too long.
+//
+// SCRIPT LOAD and SESSION OPEN are executed at this shard, and then passed on to the others. They
+// succeed even if a shard is down. That shard copies the script later, but never learns of the
+// session. So SESSION INFO and CLOSE ask the other shards too.
 class ShardRequests {
  public:
   ShardRequests(Context& node, Clients& clients, const ShardLinks& links, ShardCalls& calls)

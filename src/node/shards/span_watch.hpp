@@ -5,8 +5,9 @@
 
 namespace holdfast::node {
 
-// While the store has one shard, counts the cross-slot requests that it would refuse with several,
-// for `holdfast doctor` and `holdfast shard add`. Requests that it would split are left out.
+// While the store has one shard, counts the requests that would get CROSSSLOT if it had several, so
+// that `holdfast doctor` and `holdfast shard add` can warn of them. Requests that a sharded store
+// would split by slot, such as MGET, are not reported.
 class SpanWatch {
  public:
   explicit SpanWatch(Context& node) : node_(node) {}

@@ -7,7 +7,8 @@
 namespace holdfast::node {
 namespace {
 
-// A node counts as a part of the store after this time, even if some shard is down.
+// A starting node counts as having joined the store once all shards have reported, or at the latest
+// after this time. From then on, it refuses an incompatible peer instead of exiting.
 constexpr Duration kTimeToJoinStore = std::chrono::seconds(10);
 
 constexpr std::string_view kWaysFromRelays =
@@ -21,7 +22,8 @@ StoreRules::StoreRules(Context& node, const ShardLinks& links)
       links_(links),
       may_replay_shards_(node.options.shard_listen && node.raft().log().last_index()) {}
 
-// A restored shard that is not in a store yet decides alone, because joining may need newer rules.
+// Returns the newest rules that the members of all shards know. A restored shard that has not
+// joined a store yet considers only its own members, because it may need newer rules to join.
 std::uint32_t StoreRules::known() const {
   if (may_replay_shards_ && !node_.replica.is_current()) return 0;
   std::uint32_t known = node_.peers.known_rules();
@@ -57,7 +59,8 @@ bool StoreRules::would_relay(std::uint32_t rules_of_older_peer) const {
          (current_since_ && !have_all(kv::feature::kForwarding));
 }
 
-// Members of this shard are accepted until this node is up to date, as it needs them to catch up.
+// Refuses a peer that forwards requests by the protocol of release 0.4.0. Members of this node's
+// own shard are exempt until this node is up to date, because it needs them to catch up.
 std::optional<std::string> StoreRules::objection_to(const wire::Hello& hello) {
   const bool is_judged = state().has_several() && (shard_of(hello.from) || current_since_);
   if (hello.never_relays || !is_judged || !would_relay(hello.rules)) return std::nullopt;

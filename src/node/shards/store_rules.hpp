@@ -11,9 +11,10 @@ namespace holdfast::node {
 // Makes all shards upgrade the version of the rules for log entries together; see kv::kRules. A
 // leader raises its shard's version only when all members of all shards know a newer one.
 //
-// It also keeps out nodes that forward requests by the older protocol ("relays"): release 0.4.0,
-// and 0.5.0 while some shard has the rules of 0.4.0. If this node meets such a peer before it has
-// joined the whole store, it exits, because it is the newcomer. Later it only refuses the peer.
+// It also keeps out nodes that forward requests by an older, incompatible protocol ("relays").
+// Release 0.4.0 always does that, and 0.5.0 does while some shard has the rules of 0.4.0. If this
+// node meets such a peer while it is starting, it exits, so as not to disturb the running store.
+// Once it has joined the store, it refuses the peer instead.
 class StoreRules {
  public:
   StoreRules(Context& node, const ShardLinks& links);

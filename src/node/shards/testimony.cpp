@@ -23,7 +23,8 @@ Testimony Testimony::decode(std::string_view bytes) {
   return in.ok() ? testimony : Testimony();
 }
 
-// Relies on two Raft invariants: a term has one leader, and terms never decrease along the log.
+// Two commit positions can't be in one log if they show different leader processes for one term, a
+// term that decreases along the log, or different terms for one index.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard) {
   CHECK(heard.cluster == own.cluster && heard.generation == own.generation);
@@ -51,7 +52,8 @@ kv::CommitMark Testimonies::mark_of(const kv::ShardState& state, ShardId shard) 
   return newest;
 }
 
-// A shard that was removed or replaced gives an empty testimony: it no longer speaks for the store.
+// Returns what this node knows about the peer's shard. The result is empty if this node's own shard
+// is no longer part of the store, because its knowledge must not make another shard stop.
 Testimony Testimonies::about(const kv::ShardState& state, NodeId peer) const {
   const auto listed = state.groups.find(shard_of(peer));
   if (listed == state.groups.end() || !state.groups.contains(state.own) ||

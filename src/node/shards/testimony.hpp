@@ -10,8 +10,9 @@
 
 namespace holdfast::node {
 
-// The facts that a node knows about a peer's shard. It sends them in its hellos, also to a peer
-// that it refuses, and in its reports. They are committed, but may be outdated.
+// The facts that a node knows about a peer's shard, from which the peer can tell whether it has
+// lost data or its place in the store. They are sent in each report and hello, even to a peer that
+// is refused. They come from committed state, but may be outdated.
 struct Testimony {
   std::uint64_t catalog_version = 0;  // zero: the sender knows nothing
   std::uint64_t cluster = 0;          // the receiver's cluster id, per the sender's catalog
