@@ -1,5 +1,6 @@
-// Notices a leader that lacks committed entries. Raft rules that out (§5.4.3), unless the disk of a
-// voter was put back to an earlier state. This node may then have the last copy of those entries.
+// Detects a leader that lacks committed entries. Raft makes that impossible (§5.4.3), unless a
+// voter's disk was reset to an earlier state. This node may then have the last copy of those
+// entries, so it must not let the leader overwrite them.
 
 #include <algorithm>
 #include <iterator>
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::ptrdiff_t kSnapshotTermsMax = 1024;
 
-// Returns nullopt if the entry is older than the runs.
+// Returns the term of the entry at `index`, or nullopt if that entry precedes the first TermRun.
 std::optional<Term> term_in(std::span<const TermRun> runs, Index index) {
   const auto later = std::ranges::upper_bound(runs, index, {}, &TermRun::first);
   if (later == runs.begin()) return std::nullopt;
@@ -37,7 +38,8 @@ std::vector<TermRun> Core::terms_until(Index index) const {
   return terms;
 }
 
-// Whether this node certainly has another entry at that index. REQUIRES: the index is committed.
+// Whether this node's entry at `theirs.index` is known to have a term other than `theirs.term`.
+// REQUIRES: that index is committed.
 bool Core::differs(Position theirs) const {
   auto own = log_.term_at(theirs.index);
   if (!own) own = term_in(snapshot_terms_, theirs.index);
@@ -51,7 +53,8 @@ bool Core::contradicts(const AppendRequest& request) const {
   for (const Entry& entry : request.entries) {
     if (++index > committed) break;
     if (differs({index, entry.term})) return true;
-    // A disk that was put back has forgotten its votes too, so a term may have had two leaders.
+    // Compare the contents too. A voter whose disk was reset to an earlier state may have voted
+    // twice, so two leaders may have written different entries with the same index and term.
     if (index >= log_.first_in_memory() && log_.at(index) != entry) return true;
   }
   return false;

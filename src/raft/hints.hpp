@@ -24,7 +24,8 @@ class Hints {
   // Restarts the leader's timeouts Config::disk_stall_max and Config::commit_stall_max, for example
   // because a long command explains why nothing was written or committed.
   void excuse_delay(Instant now);
-  // Names the peers that lag in applying their logs. A transfer without a target avoids them.
+  // Names the peers that lag in applying their logs. When the core itself picks the target of a
+  // leadership transfer, it avoids them.
   void set_peers_behind(std::set<NodeId> peers) { core_.peers_behind_ = std::move(peers); }
   void set_log_memory(std::size_t bytes) { core_.config_.log_memory_bytes = bytes; }
 

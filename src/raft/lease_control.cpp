@@ -12,8 +12,8 @@ bool LeaseControl::is_lease_void() const {
   return leader != nullptr && leader->lease_is_void;
 }
 
-// The campaign is forced: it skips the pre-vote, and voters ignore their promises not to vote. That
-// is safe because those promises were made to this node.
+// Starts a forced election, which skips the pre-vote and makes voters ignore their promise not to
+// vote during the leader's lease. That is safe, because this node is that leader.
 void LeaseControl::renew_void_lease(Instant now) {
   if (!is_lease_void() || core_.fault() || core_.is_transferring() || !core_.may_campaign()) return;
   core_.trace("begins a new term, because a failed transfer has ended its lease");

@@ -6,15 +6,16 @@
 
 namespace holdfast::raft {
 
-// The calls with which a leader's caller can pass parts of the leader's lease (Thesis §6.4.1) on to
-// followers, so that they answer reads locally. Raft itself needs none of them.
+// Optional calls that let the application share the leader's lease (Thesis §6.4.1) with followers,
+// so that they can answer reads locally. Raft itself needs none of them.
 // docs/internals/local-reads.md describes the protocol that Holdfast builds on these calls.
 class LeaseControl {
  public:
   // REQUIRES: the core outlives this object.
   explicit LeaseControl(Core& core) : core_(core) {}
 
-  // Changes Config::lease_reads. This node still keeps its earlier promises not to vote.
+  // Changes Config::lease_reads. If this node has promised not to vote during a lease, turning the
+  // setting off does not cancel that promise.
   void set_lease_reads(bool is_on) { core_.config_.lease_reads = is_on; }
   // Returns the time before which no other leader can be elected. That time is in the past unless
   // this node leads and has a lease.
@@ -31,8 +32,9 @@ class LeaseControl {
   void promise(Instant now, Instant until);
   Instant promised_until() const { return core_.promised_until_; }
 
-  // While a limit is set, this leader commits no entry after `last`, delays no entries for
-  // Config::spare_interval, and completes no transfer. The limit ends with the leadership.
+  // Keeps this leader from committing entries after `last`; nullopt lifts the limit. While a limit
+  // is set, the leader sends new entries to all voters at once (ignoring Config::spare_interval),
+  // and completes no leadership transfer. The limit ends when the leader steps down.
   void limit_commits(std::optional<Index> last);
   // Reports that the peer has the entries up to `received` in memory. Their AppendRequests no
   // longer count for Config::window_messages, so a slow disk at the peer does not delay further
