@@ -12,7 +12,7 @@
 
 namespace holdfast::replica {
 
-// A command as kv::put_command() writes it. A short one needs no memory besides this object, and a
+// Holds a command in the encoding of kv::put_command(). A short command is stored inline, and a
 // long one can share its bytes with a log entry.
 class CommandBytes {
  public:

@@ -28,8 +28,8 @@ std::uint64_t DataLimit::own_bytes() const {
 }
 
 kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
-  // Copies of a key share their memory, but only until a node loads them from a snapshot. So count
-  // at least the estimated size of the data, even if the heap is smaller now.
+  // Copies of a key share their memory, but each takes its full size once a node loads them from a
+  // snapshot. So that the data still fits then, count at least its estimated size without sharing.
   if (limits_.heap_bytes_max != 0 && kv::has(machine_.rules(), kv::feature::kStateMemory))
     heap_bytes = std::max(heap_bytes, machine_.memory());
   const std::uint64_t footprint = machine_.footprint();

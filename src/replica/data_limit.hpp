@@ -13,9 +13,10 @@ namespace holdfast::replica {
 
 // Turns a node's memory limits into budgets for its writes and for eviction.
 //
-// Without maxmemory-policy, `maxmemory` limits the heap. With a policy, a fixed share of
-// `maxmemory` limits the estimated size of the data instead, so buffers, which have their own
-// limits, never cause evictions. All nodes hold the same data, so the voters' lowest limit applies.
+// Without maxmemory-policy, `maxmemory` limits the heap. With a policy, the estimated size of the
+// data is limited instead, to share_of(maxmemory). That way, growing buffers never cause evictions;
+// they have their own limits. All nodes hold the same data, so the lowest limit of any voter
+// applies.
 class DataLimit {
  public:
   // The arguments must outlive this object.

@@ -74,7 +74,8 @@ void EntryReads::loaded(const result::EntriesLoaded& loaded) {
 Index EntryReads::first_needed(Instant now) const {
   Index first;
   for (const auto& [client, need] : needs_) {
-    // A client that has already missed an entry has no use for the following ones.
+    // Skip a client that has stopped asking. Also skip one whose next entry is already compacted
+    // away, because its archive can't continue across the gap.
     if (now - need.asked_at > kKeepTime || need.first < core_.log().first_index()) continue;
     if (!first || need.first < first) first = need.first;
   }

@@ -31,15 +31,18 @@ std::optional<EntryView> get_entry_view(Reader& in);
 //   3. the last entry that this node knows to be committed
 //   4. the cluster time of the last write or linearizable read on this node, in milliseconds.
 //      Before 0.4.0 it is the time of the wall clocks, if that is later
-//   5. and further strings, which are to be joined: the entries from the wanted one on, at least
-//      one and about kReplyBytes. There are none if the wanted one is not between 2. and 3.
+//   5. the entries from the wanted one on: about kReplyBytes, but at least one entry. They may be
+//      split over several strings, which the client concatenates. There are none if the wanted
+//      index is outside the range given by items 2 and 3.
 //
-// With AFTER, the entries go on to the end of the log, so that a node without a quorum can be
-// saved. There are none if the entry before the wanted one has another term than the client's.
+// With the option AFTER, uncommitted entries are returned too, so that a node without a quorum can
+// be backed up. AFTER gives the term that the client expects for the entry before the wanted one.
+// If that entry has a different term here, no entries are returned.
 class EntryReads {
  public:
   static constexpr std::size_t kReplyBytes = 4 << 20;
-  // The log is kept this long for a client that has stopped asking, so that it can be restarted.
+  // Entries are kept for this long after an archiver's last request, so that the archiver can
+  // restart without missing any.
   static constexpr Duration kKeepTime = std::chrono::minutes(10);
 
   // `core` and `output` must outlive this object.

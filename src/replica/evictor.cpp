@@ -10,7 +10,8 @@ namespace {
 constexpr std::size_t kEvictionsUnderWayMax = 16;  // batches
 // A small key takes about four times as much memory as its SET takes in the log.
 constexpr std::uint64_t kGrowthPerLogByte = 4;
-// This many bytes of writes may always be in flight, so that a small cache doesn't slow everyone.
+// This many bytes of writes may be in flight however little space a cache has left. The limit
+// applies to all writes, so a small cache would otherwise slow down the whole store.
 constexpr std::uint64_t kWriteRoomMin = 256 << 10;
 // Minimum interval between two reports to the peers about the keys that clients have read.
 constexpr Duration kReadsPause = std::chrono::milliseconds(2);
@@ -25,15 +26,17 @@ void Evictor::receive(Instant now, NodeId from, const wire::Report& report) {
 void Evictor::end_turn(std::uint64_t work) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty()) return;
-  // A cache seems to grow while existing keys are added to its index, so forget the earlier sizes.
-  // A cache that covers the whole store is exempt, because its size does not depend on the index.
+  // While existing keys are being added to a cache's index, its size rises without any write.
+  // Forget the earlier sizes, so that write_room() does not take that for growth and hold writes
+  // back. A cache that covers the whole store is measured without the index, so it is not affected.
   if (eviction.is_indexing() && !eviction.caches().front().rule.is_whole_store())
     bytes_before_.clear();
   eviction.index_more(work);
 }
 
-// A new or much lower data limit is reported at once, because this node's clients may get OOM until
-// the leader evicts down to that limit.
+// Adds this node's data limit, and the keys that its clients have read, to a report for the peers.
+// A limit that is new or has dropped by over 5 % does not wait for the next regular report, because
+// this node's clients may get OOM until the leader evicts down to it.
 void Evictor::add_to(wire::Report& report, Instant now, bool is_complete) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty() || (now < reported_at_ + kReadsPause && !is_complete)) return;
@@ -126,8 +129,8 @@ std::string Evictor::next_batch(Index index) {
   return {};
 }
 
-// A cache may be far above a budget that was just lowered. Writes still go on, as long as the cache
-// shrinks from one batch of writes to the next.
+// Stops writes only for a cache that is over its ceiling and has not shrunk since the last batch of
+// writes. Otherwise, lowering a budget would block all writes until the whole excess is evicted.
 std::size_t Evictor::write_room() {
   std::uint64_t room = SIZE_MAX;
   if (machine_.eviction().caches().empty()) return room;

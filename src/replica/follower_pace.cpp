@@ -9,7 +9,8 @@ namespace {
 
 constexpr Duration kProbationMin = std::chrono::seconds(5);
 constexpr Duration kProbationMax = std::chrono::minutes(1);
-constexpr int kDrainDivisor = 100;  // a stall is forgiven after this multiple of its duration
+// A recorded stall is forgotten gradually: one of 10 ms, for example, over 100 * 10 ms.
+constexpr int kDrainDivisor = 100;
 
 }  // namespace
 
@@ -29,8 +30,9 @@ void FollowerPace::note_progress(Instant now, Index stored, Index received) {
   if (!debt_ && received_ < stored) debt_ = Debt{stored, now};
 }
 
-// Returns the length of the current stall, or zero. A follower stalls once it has lacked an entry
-// for lateness_max() longer than the quorum's round trip.
+// Returns the length of the current stall, or zero if there is none. The follower's delay is how
+// long it has lacked an entry that a majority has, minus the quorum's usual round trip. A delay
+// counts as a stall if it exceeds lateness_max().
 Duration FollowerPace::open_stall(Instant now) const {
   const Duration late = debt_ ? now - debt_->since - usual_trip_ : Duration();
   return late > lateness_max() ? late : Duration();
@@ -45,8 +47,9 @@ bool FollowerPace::is_stalled(Instant now) const {
   return stalls(now) > stall_max() || (debt_ && now - debt_->since > stall_max());
 }
 
-// A long gap between requests counts only against a follower without a lease. A lease holder is
-// judged by the commits that it delays, because a busy leader may have caused the gap.
+// Records a lease request. If the follower has no lease, a long gap since its previous request
+// counts as a stall. For a lease holder it does not, because a busy leader may have caused the gap,
+// and the holder's real stalls show in the commits that it delays.
 void FollowerPace::note_request(Instant now, Duration round_trip) {
   const Duration silence = now - std::exchange(asked_at_, now);
   if (!is_holder_ && silence > config_.heartbeat_interval + stall_max())
@@ -54,8 +57,9 @@ void FollowerPace::note_request(Instant now, Duration round_trip) {
   round_trip_ = round_trip;
 }
 
-// A lease holder's round trip may take twice as long as the quorum's. Samples are capped and
-// averaged, so that a single late answer does not cost the lease.
+// Denies the follower a lease if its round trips exceed twice the quorum's by more than
+// lateness_max(). The excess is capped and averaged, so that one late answer does not cost the
+// lease.
 void FollowerPace::judge(Instant now, Duration usual_trip) {
   if (round_trip_ <= Duration()) return;
   usual_trip_ = usual_trip;

@@ -60,8 +60,8 @@ void HeldLease::step(Instant now) {
                                           .round_trip = tenure_.round_trip}});
 }
 
-// A membership change after the grant voids the lease, because the new voters may not have promised
-// to withhold their votes.
+// Returns when the lease expires. A membership change after the grant voids the lease: the new
+// voters may not have promised to withhold their votes, so they could elect another leader.
 Instant HeldLease::end() const {
   const wire::LeaseGrant& grant = tenure_.grant;
   const bool has_entries = core_.verified_index() >= grant.index;

@@ -19,8 +19,8 @@ class HeldLease {
 
   // While this is off, the node asks for no lease, and returns the one that it has.
   void set_on(bool is_on) { is_on_ = is_on; }
-  // Makes step() request a lease. That is done after a heartbeat, because the heartbeat's response
-  // renews the leader's own lease.
+  // Makes the next step() request a lease. Right after a heartbeat is the best time: the response
+  // to it extends the leader's own lease, which limits how long a lease the leader can grant.
   void heartbeat_arrived() { has_heartbeat_ = true; }
   void receive(Instant now, NodeId from, const wire::LeaseGrant& grant);
   // To be called after the core's effects were taken.

@@ -12,8 +12,8 @@ namespace holdfast::replica {
 
 namespace {
 
-// Maximum length of a lease. An unresponsive holder blocks commits until its lease ends, and a
-// leader steps down if it can commit nothing for twice this time.
+// Maximum length of a lease. An unresponsive holder blocks commits until its lease ends. So this is
+// only half of the time after which a leader that can't commit steps down.
 constexpr Duration kGrantMax = std::chrono::seconds(5);
 
 std::string loss_text(NodeId holder, FollowerPace::Loss loss) {
@@ -28,7 +28,8 @@ std::string loss_text(NodeId holder, FollowerPace::Loss loss) {
 
 }  // namespace
 
-// The leases of an earlier term are over, because a quorum has elected this node since.
+// Forgets all granted leases when this node gains or loses the leadership. A new term's leader need
+// not honour older leases, because no election can succeed before they have ended.
 void LeaseGrants::notice_term() {
   const Term term = core_.is_leader() ? core_.term() : Term();
   if (std::exchange(term_, term) == term) return;
@@ -125,8 +126,9 @@ void LeaseGrants::step(Instant now) {
   if (is_on_) control_.renew_void_lease(now);
 }
 
-// Caps the commit index at the last entry that all lease holders have received. Entries on a
-// follower's disk survive a restart, so they count for every process of that follower.
+// Caps the commit index at the last entry that all lease holders have received. An entry counts as
+// received if the process that holds the lease has reported it, or if it is on that node's disk,
+// where even a restarted process finds it.
 void LeaseGrants::limit_commits() {
   check_invariants();
   std::optional<Index> limit;
@@ -138,8 +140,9 @@ void LeaseGrants::limit_commits() {
   control_.limit_commits(limit);
 }
 
-// A holder would answer stale reads if the core committed an entry without it, or helped to elect
-// another leader during its lease. Only an installed snapshot may pass the limit for commits.
+// Checks that this leader has committed no entry that a lease holder lacks, and can't help to elect
+// another leader during a lease. Either would let the holder serve stale reads. The commit index
+// may exceed commit_max_ only if installing a snapshot has raised it.
 void LeaseGrants::check_invariants() const {
   CHECK(!commit_max_ || core_.commit_index() <= std::max(*commit_max_, core_.snapshot().index));
   CHECK(leases_.empty() || !control_.is_lease_void());

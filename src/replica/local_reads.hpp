@@ -43,8 +43,9 @@ class LocalReads {
   // Returns the index and cluster time that an up-to-date read must reflect, according to this
   // node's lease. Returns nullopt without a lease for local reads.
   std::optional<Freshness> freshness(Instant now);
-  // Returns the cluster time at which to execute `read`, if the present state and all later ones
-  // give a linearizable reply. With `is_barrier`, all committed entries must be applied as well.
+  // Decides whether `read` is linearizable if executed locally, now or later. If so, returns the
+  // cluster time at which to execute it. A read with `is_barrier` is admitted only if this node has
+  // also applied all committed entries.
   // REQUIRES: `now` was taken after the read arrived.
   std::optional<std::uint64_t> admit(Instant now, const kv::Call& read, bool is_barrier);
 

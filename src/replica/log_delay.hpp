@@ -9,8 +9,8 @@
 
 namespace holdfast::replica {
 
-// Detects when log entries take much longer to become durable than they do while no snapshot is
-// being written. It times one entry at a time.
+// Detects that log syncs are much slower than usual, for example because a snapshot competes for
+// the disk. The usual time is measured while no snapshot is being written, one entry at a time.
 class LogDelay {
  public:
   // To be called in each event-loop turn, with the log's last index and its last durable index.
@@ -30,7 +30,8 @@ class LogDelay {
   bool is_high(Instant now) const { return now < high_until_; }
 
  private:
-  // Even on a fast enough disk, a log sync may wait this long while part of a snapshot is written.
+  // This much extra delay is tolerated, because even on a fast disk a log sync may have to wait for
+  // one write of a snapshot.
   static constexpr Duration kTolerance = std::chrono::milliseconds(5);
   static constexpr Duration kHighFor = std::chrono::milliseconds(200);
   static constexpr int kSmoothing = 16;  // the span of the moving average, in entries

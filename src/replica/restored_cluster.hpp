@@ -4,8 +4,9 @@
 
 #include "kv/core/number_floor.hpp"
 
-// The id of a cluster tells whether it began with a backup. So every leader knows whether it must
-// propose kv::Renumber, whatever has happened since the cluster's first entry, and whichever
+// A cluster's id encodes whether the cluster was restored from a backup. A restored cluster's
+// leader must propose kv::Renumber, which raises counters such as revisions above those of the lost
+// cluster. The id is a safe place for this flag, because every later leader has it, whichever
 // version of Holdfast has made or restored the backup.
 //
 // The id of a restored cluster ends with 24 zero bits, or with 25 for Floor::kShort. All other ids

@@ -9,8 +9,8 @@ namespace holdfast::replica {
 
 namespace {
 
-// Minimum wait after joining the queue. If it exceeds a round trip, two nodes that join at the same
-// time learn of each other before either begins its snapshot.
+// A node waits at least this long between joining the snapshot queue and starting its snapshot. So
+// two nodes that join at once hear of each other in time, unless a round trip takes even longer.
 constexpr Duration kPlaceSettles = wire::kReportInterval;
 constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
@@ -18,9 +18,9 @@ constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
 bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& membership) {
   const auto voters = std::ranges::count_if(membership.members, &raft::Member::votes);
-  // Taking turns is useless for a learner, which delays no commit, and with two voters, where every
-  // snapshot does. Such nodes postpone a snapshot only while a member is joining: the new member
-  // catches up sooner, and the voters can take turns afterwards.
+  // Only voters in a cluster with at least three take turns. A learner's snapshot never delays
+  // commits, and with fewer voters every snapshot does. A node that takes no turns starts at once,
+  // unless a member is joining. It then waits, so that the new member catches up sooner.
   const bool has_turns = voters >= 3 && membership.is_voter(self_);
   if (!has_turns && std::ranges::none_of(membership.members, &raft::Member::joins)) return true;
   if (!is_waiting()) {

@@ -13,8 +13,8 @@ namespace holdfast::replica {
 // the log. Their logs grow alike, so they would otherwise all begin at the same entry.
 //
 // Each node reports its place in a queue: the index at which its snapshot became due, or kMaking.
-// A node begins once the others have had time to report their places, if a majority remains without
-// itself and the nodes ahead of it. Ties go to the lower id.
+// Ties go to the lower id. A node first gives the others time to report their places. It then
+// begins as soon as it and the nodes ahead of it are so few that the other voters form a majority.
 //
 // No guarantee depends on the order. A node that is down or runs an older version has no place, and
 // SnapshotMaker limits the wait for a slow one.

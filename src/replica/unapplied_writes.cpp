@@ -60,7 +60,8 @@ bool UnappliedWrites::examine_until(Index last) {
   return unbounded_ <= applied;
 }
 
-// A feed's stream always counts as written: it changes whenever a covered key changes or expires.
+// Whether an unapplied entry may write the key. That is always assumed for the stream of a change
+// feed, because writes and expiries of other keys append to it without naming it.
 bool UnappliedWrites::is_written(std::string_view key) const {
   return last_write_[place_of(key)] > machine_.applied_index() || machine_.is_feed(key);
 }
