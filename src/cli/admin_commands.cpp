@@ -37,7 +37,8 @@ std::shared_ptr<bool> add_switch(CLI::App& command, const std::string& name,
 
 using ShardsTool = std::function<int(Environment&, const std::vector<Cluster*>&, Duration)>;
 
-// Like add_cluster_tool(), for a tool that acts on the members of some shards.
+// Adds the connection options and --shard to `command`, and makes the command run `tool` on the
+// shards that --shard or `choice` selects.
 void add_shards_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout_option,
                      tools::ShardChoice choice, ShardsTool tool) {
   const auto shard = std::make_shared<std::uint64_t>(0);
@@ -100,7 +101,8 @@ void add_watch_command(CLI::App& app, int& exit_code) {
       tools::Signals::kInterrupt);
 }
 
-// Redacts the key prefixes of caches, which findings about differing settings may quote.
+// Replaces each "prefix=VALUE" in a report with "prefix=...". A warning about differing cache
+// settings quotes key prefixes, and the report should not reveal key names.
 void hide_cache_prefixes(std::string& text) {
   constexpr std::string_view kBefore = "prefix=";
   for (auto at = text.find(kBefore); at != std::string::npos; at = text.find(kBefore, at)) {
@@ -213,7 +215,8 @@ void add_snapshot_command(CLI::App& app, int& exit_code) {
                   tools::make_snapshots);
 }
 
-// Long enough for a new node to receive all data before it becomes a voter.
+// The default timeout of a membership change. It is long, because a new node must receive all data
+// before it becomes a voter.
 constexpr double kChangeTimeoutSeconds = 600;
 
 constexpr auto kExamples = R"(

@@ -51,7 +51,8 @@ void add_required(CLI::App& command, const char* name, std::string& text, const 
   command.add_option(name, text, help)->required();
 }
 
-// Each occurrence of the option takes one word, so it does not swallow the arguments after it.
+// Adds an option that may be given several times. Each occurrence takes exactly one value, so that
+// the option does not swallow the positional arguments after it.
 CLI::Option* add_repeated(CLI::App& command, const char* name, const char* type,
                           std::vector<std::string>& texts, const char* help) {
   return command.add_option(name, texts, help)->type_name(type)->allow_extra_args(false);
@@ -96,8 +97,8 @@ void add_archive_options(CLI::App& command, tools::ArchiveOptions& archive) {
 
 void add_target_options(CLI::App& command, tools::ReplayOptions& target,
                         const std::string& until_help) {
-  // An empty value, as from an unset shell variable, is rejected. It would restore the whole log,
-  // including the mistake that the user wants to undo.
+  // Reject an empty value, which may come from an unset shell variable. If it were accepted, the
+  // whole log would be restored, including the mistake that the user wants to undo.
   add_value(command, "--until", until_help, [&target](const std::string& text, Remarks&) {
     if (text.empty()) throw BadValue("the value is empty");
     target.until = text;
@@ -107,8 +108,9 @@ void add_target_options(CLI::App& command, tools::ReplayOptions& target,
                    "sound entry before that");
 }
 
-// Fills in the data folder, id and shard from the --config file, unless flags give them. A shard
-// other than the file's gets the folder that `holdfast server --instance` would use.
+// Fills in the data folder, id and shard from the --config file, unless flags give them. If the
+// file is for shard 1 but a flag names shard N, the data folder gets the suffix "-N", as with
+// `holdfast server --instance N`.
 void complete_node(const CLI::App& command, node::Options& options) {
   std::optional<NodeFile> file;
   if (command.count("--config") > 0)
@@ -298,7 +300,8 @@ void add_backup_command(CLI::App& app, int& exit_code) {
       return tools::follow_cluster(environment, *endpoints, *archive);
     };
     archive->dir = settings->file;
-    // Catch signals during an upload, so that an interrupted upload can delete its parts.
+    // Catch signals during a multipart upload, so that an interrupted command can delete the parts
+    // that it has already uploaded.
     const auto signals = tools::bucket::is_url(settings->file) && settings->data.empty()
                              ? tools::Signals::kInterrupt
                              : tools::Signals::kEndProcess;

@@ -55,7 +55,8 @@ tools::Variables bucket_variables(const CLI::App& command) {
 
 }  // namespace
 
-// Empty values are rejected, so that an unset shell variable can't send data to the wrong server.
+// The options reject an empty value, which may come from an unset shell variable. Falling back to a
+// default could send the data to the wrong server.
 void add_bucket_options(CLI::App& command) {
   const auto refuse_empty = [](const std::string& text) {
     return std::string(text.empty() ? "the value is empty" : "");

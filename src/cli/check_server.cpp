@@ -15,7 +15,7 @@ namespace holdfast::cli {
 namespace {
 
 // If run as root, switches to the owner of the data folder, and returns whether it did. The service
-// runs as that user, who may be unable to read a secret or key that root can read.
+// runs as that user, so a check as root would miss secrets or keys that the service can't read.
 bool become_owner_of(const std::string& folder) {
   struct stat status {};
   if (::geteuid() != 0 || ::stat(folder.c_str(), &status) != 0 || status.st_uid == 0) return false;

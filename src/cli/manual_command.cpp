@@ -53,7 +53,8 @@ std::string roff_escaped(std::string_view text) {
   return escaped;
 }
 
-// The help text is wrapped for a narrow column. The man page ignores most of these line breaks.
+// Writes a help text as roff. Its line breaks were made for the narrow column of --help, so roff
+// may refill the lines, except at blank lines and before "Exit code".
 void write_roff_text(const std::string& help, std::ostream& out) {
   std::istringstream lines(help);
   for (std::string line; std::getline(lines, line);) {
@@ -120,7 +121,8 @@ void write_manual(const CLI::App& app, std::ostream& out) {
   out << kManualEnd;
 }
 
-// In the script, a command is named by its path, such as /member/add.
+// The start of the bash completion script. The script identifies a subcommand by a path, such as
+// /member/add for `holdfast member add`.
 constexpr std::string_view kCompletionBegin = R"sh(# Completion of the program holdfast, for bash.
 _holdfast() {
   local word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]}
@@ -141,7 +143,8 @@ constexpr std::string_view kCompletionEnd = R"sh(  esac
 complete -o default -F _holdfast holdfast
 )sh";
 
-// Returns the bash code that completes an option's value. CLI11 writes choices as TEXT:{one,other}.
+// Returns the bash code that completes an option's value. `type` is the option's type name from
+// CLI11, such as FILE, or TEXT:{one,other} for a choice.
 std::string complete_value(const std::string& type) {
   if (type.starts_with("FILE") || type.starts_with("DIR")) return "";
   const std::size_t brace = type.find('{');

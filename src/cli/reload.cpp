@@ -70,7 +70,8 @@ void Reload::reload(const server::ChangeOptions& change) {
     }
   }
   if (const auto error = node::check(next)) settings_.sources().refuse(*error);
-  // The logging settings are applied directly, because the node may still be loading its data.
+  // Apply the logging settings here and now. change() takes effect only once the node has loaded
+  // its data, which may take long.
   server::follow_log_settings(next, options_);
   change([changed, next](node::Options& to) {
     for (const config::Setting* row : changed) row->copy(next, to);

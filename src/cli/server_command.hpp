@@ -23,7 +23,8 @@ class ServerSettings {
   // Reads the settings from all sources, and checks them against each other and the data folder.
   // REQUIRES: the command line is parsed.
   node::Options read();
-  // Rereads the configuration file and the secret files. Values are only checked individually.
+  // Rereads the configuration file and the secret files. Unlike read(), it checks each value only
+  // by itself, not against the other settings.
   node::Options read_again();
   const Settings& sources() const { return settings_; }
   const std::vector<Settings::Note>& notes() const { return settings_.notes(); }
@@ -44,7 +45,8 @@ class Reload {
   // REQUIRES: `options` are the result of `settings.read()`, and `settings` outlive this object.
   Reload(ServerSettings& settings, node::Options options);
 
-  // Applies all settings that can change, or none if the file has an error. Logs what it has done.
+  // Applies the changed settings that a running node can adopt, and logs the outcome. If the file
+  // has an error, nothing is applied.
   void run(const server::ChangeOptions& change);
 
  private:

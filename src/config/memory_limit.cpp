@@ -10,8 +10,9 @@ namespace {
 
 // Memory for the program, its threads, the in-memory log, and the buffers for snapshots and peers.
 constexpr std::uint64_t kFixedBytes = 64 << 20;
-// The data may take this percentage of maxmemory as resident memory. The excess covers
-// fragmentation, the reserves above maxmemory, and the old values that a snapshot keeps alive.
+// The resident memory to plan for the data, as a percentage of maxmemory. The share above 100
+// covers fragmentation, writes that may exceed maxmemory, and old values that a running snapshot
+// keeps alive.
 constexpr std::uint64_t kDataPercent = 140;
 constexpr std::uint64_t kLeastMemoryLimit = 128 << 20;
 
@@ -19,8 +20,9 @@ std::uint64_t request_bytes_of(const Options& options) {
   return std::min<std::uint64_t>(options.memory_limit / 16, 1 << 30);
 }
 
-// The request limit counts three times, because one request may reach three memory limits at once.
-// `pending_bytes_max` counts twice, because writes and reads have separate queues.
+// Returns the memory to set aside for everything but the data. A request may use its limit three
+// times: for Lua, for its replies, and for the data that it adds. `pending_bytes_max` counts twice,
+// because writes and reads have separate queues.
 std::uint64_t bytes_besides_data(const Options& options) {
   const auto clients =
       static_cast<std::uint64_t>(std::max<std::int64_t>(options.maxmemory_clients, 0));
@@ -83,8 +85,9 @@ std::optional<std::string> check_memory_limit(const Options& options) {
       highest >> 20);
 }
 
-// `heap_bytes_max` is the only limit on the heap when maxmemory-policy is set. It is needed because
-// a running snapshot may keep all evicted keys in memory.
+// Returns the limits that the replica enforces. With maxmemory-policy set, `maxmemory` alone does
+// not bound the heap, because a running snapshot may keep all evicted keys in memory. So writes are
+// also refused above `heap_bytes_max`.
 replica::MemoryLimits memory_limits(const Options& options) {
   const std::uint64_t limit = options.memory_limit;
   const std::uint64_t request_bytes = request_bytes_of(options);

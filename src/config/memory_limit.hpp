@@ -11,7 +11,8 @@
 
 namespace holdfast::config {
 
-// Sets the limits for which `is_given(name)` is false. Does nothing without a memory-limit.
+// Derives limits such as maxmemory from memory-limit, if that is set. A limit that the user has set
+// (`is_given(name)` is true) is left alone.
 void follow_memory_limit(Options& options, const std::function<bool(const std::string&)>& is_given);
 // Returns an error message if the other limits together allow more than the memory-limit.
 std::optional<std::string> check_memory_limit(const Options& options);

@@ -53,8 +53,9 @@ struct Options {
   std::optional<Address> advertise;
   std::optional<Address> advertise_peer;
 
-  // If `cluster` is empty, this node joins through the addresses in `join`. If both are empty, it
-  // bootstraps a single-node cluster, unless `id_is_given` is set.
+  // The initial members. If `cluster` is empty, a new node joins through the addresses in `join`.
+  // If both are empty, a new node bootstraps a single-node cluster, or refuses to start if the user
+  // has given it an id.
   std::map<NodeId, Address> cluster;
   std::string cluster_name;
   std::vector<Address> join;
@@ -116,7 +117,7 @@ struct Options {
   std::optional<std::string> script_bytes_max;
   std::optional<std::string> guards_scripts;
   std::optional<std::string> cross_slot_commands;
-  std::optional<std::string> read_mode;  // the value "lease" applies only to this node
+  std::optional<std::string> read_mode;  // "lease" is an exception: it is not cluster-wide
   bool allows_client_eviction{};
 
   bool has_leader_lease() const { return read_mode == "lease"; }
@@ -134,8 +135,9 @@ struct Options {
   bool enable_fault_injection{};
   bool enable_debug_command{};
 
-  std::map<std::string_view, std::string> without_effect;  // see Owner::kNobody
-  std::string build;                                       // the program's version and commit
+  // The values of Redis settings that are accepted and shown, but have no effect, by name.
+  std::map<std::string_view, std::string> without_effect;
+  std::string build;  // the program's version and commit
 
   // The maximum total size of one command's arguments, including their overhead.
   std::uint64_t argument_bytes_max() const { return value_bytes_max + value_bytes_max / 2; }

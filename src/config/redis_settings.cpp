@@ -1,5 +1,5 @@
-// The settings of Redis and Valkey that are not Holdfast's own, but that CONFIG GET shows.
-// docs/internals/info-and-config.md lists those that are left out.
+// The Redis and Valkey settings that CONFIG GET shows only for compatibility.
+// docs/internals/info-and-config.md lists the Redis settings that it does not show.
 
 #include "config/redis_settings.hpp"
 

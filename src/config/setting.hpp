@@ -102,12 +102,12 @@ struct Setting {
   kv::Feature feature = {};  // the cluster must support this feature to use the setting
   Changes changes = Changes::kNever;
   Secret secret = Secret::kNo;
-  // If true, `holdfast doctor` warns when nodes have different values. For a secret, it compares
-  // only whether the secret is set.
+  // Whether all nodes should have the same value; `holdfast doctor` warns if they don't. For a
+  // secret, it compares only whether the secret is set.
   bool is_shared = false;
   // Computes the value for CONFIG GET. If null, the field's value is shown.
   std::string (*in_force)(const Situation&) = nullptr;
-  // Translates a value for CONFIG GET of `redis_name`, if Redis has other words for it.
+  // Converts a value to Redis's spelling when CONFIG GET asks for the setting by `redis_name`.
   std::string (*in_words_of_redis)(const std::string&) = nullptr;
   std::string_view help = {};
   std::string_view see = {};    // a page in docs/ that explains more

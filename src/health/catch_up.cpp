@@ -8,8 +8,8 @@ void CatchUp::update(Instant now, Index committed, Index applied) {
   constexpr std::size_t kGoalsMax = 128;
   while (!goals_.empty() && goals_.front().index <= applied) goals_.pop_front();
   if (committed > (goals_.empty() ? applied : goals_.back().index)) {
-    // If the queue is full, extend its last element. The new entries then look older than they are,
-    // which errs on the safe side.
+    // If the queue is full, raise the index of its last element and keep that element's time. This
+    // can only overstate how long the node has been behind, which is the safe error.
     if (goals_.size() < kGoalsMax) goals_.push_back({committed, now});
     goals_.back().index = committed;
   }

@@ -108,7 +108,8 @@ class Examination {
     return text;
   }
 
-  // Suggests deleting keys only if that is possible: with a majority, and while no import runs.
+  // Returns the advice ", or delete keys" if clients can delete keys now, which requires a majority
+  // and that no import is running.
   std::string or_delete_keys(const Facts& facts) const {
     return has_majority(view_) && facts.obstacles.import_source.empty() ? ", or delete keys" : "";
   }
@@ -218,8 +219,9 @@ class Examination {
 
   void disk(NodeId id, const Facts& facts) {
     const DiskFacts& space = facts.disk;
-    // Space is low if the next snapshot would not fit. Less than 10 % free counts as low only if
-    // that is also little relative to the data, because 10 % of a large disk may be plenty.
+    // Space is low if the next snapshot would not fit. It is also low if under 10 % of the disk is
+    // free and the free space is small relative to the data, since 10 % of a large disk may be
+    // plenty.
     const bool is_low = space.free_bytes < facts.load.data_bytes ||
                         (space.free_bytes < space.size_bytes / 10 &&
                          space.free_bytes < (1 << 30) + 3 * facts.load.data_bytes);

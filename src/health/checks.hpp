@@ -13,13 +13,14 @@
 // packaging/monitoring use the same thresholds.
 namespace holdfast::health {
 
-// A node is caught up unless an entry has waited this long to be applied.
+// A node counts as behind once a committed entry has waited this long to be applied.
 inline constexpr std::uint64_t kBehindMsMax = 5000;
 
 // An import counts as stalled after this long without a write. A healthy one writes every second.
 inline constexpr std::uint64_t kImportSilentMsMax = 10'000;
 
-// Programs rely on these names. docs/doctor.md explains each.
+// The names of all health checks. External programs rely on them, so they must not change.
+// docs/doctor.md explains each.
 inline constexpr auto kCheckNames = std::to_array<std::string_view>(
     {"no_cluster",      "no_majority",    "cut_off",         "node_down",  "node_frozen",
      "broken_link",     "behind",         "snapshot_failed", "disk_full",  "disk_low",
@@ -34,11 +35,13 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
 std::vector<Problem> examine_cluster(const View& view);
 // Returns the problems of the whole store.
 std::vector<Problem> examine(const View& view);
-// Returns the members' Drift entries (settings that differ from the cluster's state) with the given
-// `is_problem`. Identical entries of several members are merged.
+// Returns the differences between the members' settings and the cluster's state. `is_problem`
+// selects either the real problems or the differences that may be intended. A difference that
+// several members report is listed once.
 std::vector<Problem> drift_in(const View& view, bool is_problem);
 
-// Whether any member that is up reaches a majority with a leader. See also serves().
+// Whether at least one running member reports that it is in contact with a leader and a majority.
+// See also serves().
 bool has_majority(const View& view);
 // Returns the number of voters that meet the condition, minus the quorum size. In a joint
 // membership, returns the lower result of the two voter sets.

@@ -54,9 +54,10 @@ struct MemoryFacts {
   std::uint64_t machine_bytes = 0;  // the memory of the machine, or the limit of the control group
   // Memory of the keys that maxmemory-policy would evict before a write is rejected.
   std::uint64_t evictable_bytes = 0;
-  // If maxmemory-policy is set, the memory used besides the data. It never makes a write fail.
+  // The memory used for anything but the data. It is reported only if maxmemory-policy is set, in
+  // which case it does not count against maxmemory.
   std::uint64_t buffer_bytes = 0;
-  std::uint64_t machine_id = 0;   // is equal for nodes that share `machine_bytes`
+  std::uint64_t machine_id = 0;   // equal for nodes that compete for the same memory
   std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory
 
   double fragmentation() const {
@@ -72,7 +73,8 @@ struct CacheFacts {
   std::uint64_t evicted_keys = 0;  // since the node was started
 };
 
-// Totals over all search indexes. Each string field names one index, or is empty.
+// Totals over all search indexes. `most_failures` and `without_memory` each hold the name of one
+// affected index, or are empty.
 struct IndexFacts {
   std::uint64_t count = 0;
   std::uint64_t documents = 0;
@@ -121,15 +123,15 @@ struct ObstacleFacts {
   bool asks_shards = false;
   // The error that clients get if the other shards have made this shard stop serving.
   std::string shard_refusal = {};
-  // The number of a shard of another store that expects a different cluster at this node's address.
-  // Zero if no such shard has contacted the node in the last seconds.
+  // Nonzero if a shard of another store has contacted this node in the last seconds, expecting to
+  // find a different cluster at this address. The value is that shard's number.
   std::uint64_t claiming_shard = 0;
 
   bool is_restoring() const { return names_a_backup(import_source); }
 };
 
-// The newest backup and archive that any member knows of. A timestamp of zero means that there is
-// none. A maximum of zero disables the warning.
+// The newest backup and archive that any member knows of. A timestamp is zero if there is no backup
+// or no archive. The `_max_seconds` fields are warning thresholds, which zero disables.
 struct BackupFacts {
   std::uint64_t saved_unix_ms = 0;
   std::uint64_t age_seconds = 0;
@@ -182,8 +184,8 @@ void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
   visit("move_trouble", facts.move_trouble);
 }
 
-// Counts the client requests that span slots, which a store with several shards would reject. A
-// node counts only if it has --shard-listen, and resets the count after a day without any.
+// Counts the client requests that span slots, which a store with several shards would reject. Only
+// nodes with --shard-listen keep this count. It is reset after a day without such a request.
 struct SpanFacts {
   bool is_counted = false;
   std::uint64_t requests = 0;
@@ -191,7 +193,8 @@ struct SpanFacts {
   std::string splittable_examples = {};
 };
 
-// A script that the node has recently aborted at a limit. The names come from kv::ThrottledCalls.
+// A script that the node has recently aborted for exceeding a limit. `script` and `user` are the
+// names that kv::ThrottledCalls uses.
 struct ScriptFacts {
   std::string script;
   std::string user;
@@ -200,12 +203,14 @@ struct ScriptFacts {
 // Adds the script to the list, or keeps the longer throttling if it is there already.
 void add_script(const ScriptFacts& script, std::vector<ScriptFacts>& all);
 
-// Maps the id of each peer that a node can't connect to, to the text "at HOST:PORT: reason".
+// The peers that a node can't connect to. The key is the peer's id, and the value is a text of the
+// form "at HOST:PORT: reason".
 using LinkFailures = std::map<std::string, std::string>;
 
 // The slots of a store, and their moves.
 struct MoveFacts {
-  // Both maps go from a shard number to slot ranges, such as "7,10-99".
+  // The slots that each shard owns, and those that are still to move to it. Both maps go from a
+  // shard number to slot ranges, such as "7,10-99".
   std::map<std::string, std::string> owned = {};
   std::map<std::string, std::string> coming = {};
   std::uint64_t slots = 0;  // the number of slots that still have to move
@@ -242,10 +247,10 @@ struct Facts {
   LinkFailures link_failures = {};
   bool waits_to_stop = false;           // see awaited_before_stop()
   std::uint64_t shard = 0;              // zero: the store has no shards
-  std::vector<ShardFacts> shards = {};  // empty until this shard was added
+  std::vector<ShardFacts> shards = {};  // empty until this shard has joined its store
   SpanFacts spans = {};
   std::vector<ScriptFacts> stopped_scripts = {};
-  std::string busy = {};  // see Busy::text(); empty unless further requests wait
+  std::string busy = {};  // Busy::text() if a long request delays others, or empty
   MoveFacts moves = {};
   IndexFacts indexes = {};
 };
@@ -352,7 +357,7 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
 struct Member {
   NodeId id;
   std::string address = {};  // the client address, or the peer address if it never connected
-  bool votes = true;         // see raft::Member
+  bool votes = true;         // is a voter; `voted` is for the old set of a joint membership
   bool voted = true;
   bool is_connected = false;
   bool is_up = false;

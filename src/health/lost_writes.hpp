@@ -6,10 +6,10 @@
 
 namespace holdfast::health {
 
-// Reports that the node has moved its data to `folder`, because the leader lacked committed
-// entries. Both the node's log and `holdfast doctor` use this text.
+// Reports that the node had committed entries that its leader lacks, and has set its old data aside
+// in `folder`. Both the node's log and `holdfast doctor` use this text.
 Problem lost_writes_at(NodeId node, const std::string& folder);
-// `loss` says what is gone from the data folder of the running node.
+// Reports that files have vanished from a running node's data folder. `loss` says which.
 Problem lost_files_at(NodeId node, const std::string& loss);
 
 }  // namespace holdfast::health

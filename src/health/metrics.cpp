@@ -94,8 +94,9 @@ void write_state(Exposition& out, const Sample& sample) {
   }
 }
 
-// The metric `problems` omits the problems of other shards, so that one problem does not fire an
-// alert in every shard. They are counted in `shard_problems`.
+// Writes the results of the health checks. The metric `problems` omits the problems of other
+// shards, so that one problem does not fire an alert in every shard. The metric `shard_problems`
+// includes them.
 void write_verdict(Exposition& out, const View& view) {
   const Verdict verdict = judge(view);
   std::map<std::string_view, int> here;

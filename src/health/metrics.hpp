@@ -129,7 +129,8 @@ struct Sample {
 };
 
 // Returns the metrics in Prometheus's text format. `sample` is null while the node starts. `busy`
-// is how long the node's thread has not answered, in which case the sample is an earlier one.
+// is how long the node's thread has been unresponsive; `sample` dates from before that period.
+// `work` describes the long request that the node is executing, if any.
 std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
                          const std::optional<Busy>& work = {});
 

@@ -14,8 +14,8 @@ namespace {
 constexpr std::uint64_t kClocksLengthenPauseMs = 100;  // the default of --max-pause
 constexpr std::uint64_t kClocksPreventMovesMs = 1000;
 
-// Compares the slowest shard clock with the fastest, because two shards may differ more from each
-// other than from the reporting node (`witness`).
+// Warns of clock skew between shards. `witness` has each shard's clock offset from the reporting
+// node. The skew that matters is the distance between the lowest and the highest offset.
 void examine_shard_clocks(const Facts& witness, std::vector<Problem>& found) {
   std::pair<std::int64_t, std::uint64_t> slowest(0, witness.shard), fastest = slowest;
   for (const ShardFacts& shard : witness.shards) {

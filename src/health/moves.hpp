@@ -8,7 +8,7 @@ namespace holdfast::health {
 std::string moves_text(const MoveFacts& moves);
 
 // Reports stuck slot moves, and clock skew between shards that delays or prevents moves. `witness`
-// is the result of witness_of_store().
+// holds the facts of the best-informed member; see witness_of_store().
 std::vector<Problem> examine_moves(const Facts& witness);
 
 }  // namespace holdfast::health

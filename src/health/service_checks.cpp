@@ -28,7 +28,8 @@ Problem restore_problem(const ObstacleFacts& facts) {
       "--abort`, which leaves the store empty."};
 }
 
-// Ignores members that are behind or cut off, because their import state is stale.
+// Reports a running or stalled import. Members that are behind or cut off are ignored, because
+// their import state is stale.
 void check_import(const View& view, Problems& found) {
   const ObstacleFacts* newest = nullptr;
   for (const Member& member : view.members) {
@@ -75,8 +76,9 @@ void check_shard_refusal(const View& view, Problems& found) {
   }
 }
 
-// Warns if a shard of an earlier store still contacts these addresses. Skips members that have
-// stopped serving for that reason or await `holdfast shard replace`: other checks report them.
+// Warns if a leftover shard of an earlier store still contacts this cluster's addresses. A member
+// is skipped if it has stopped serving or awaits `holdfast shard replace`, because other checks
+// report those cases.
 void check_old_shard(const View& view, Problems& found) {
   for (const Member& member : view.members) {
     const Facts* facts = member.current();
@@ -179,7 +181,8 @@ void check_backups(const View& view, Problems& found) {
   }
 }
 
-// Returns the facts with the latest `time`. Ties go to the smallest `age`, i.e. the slowest clock.
+// Returns the BackupFacts of the member with the latest `time`. Members compute `age` by their own
+// clocks, so it may differ for the same `time`. The smallest `age` then wins.
 BackupFacts newest_by(const View& view, std::uint64_t BackupFacts::*time,
                       std::uint64_t BackupFacts::*age) {
   BackupFacts newest;

@@ -53,7 +53,8 @@ std::vector<Condition> conditions_of(const View& view, const Facts& facts) {
   return all;
 }
 
-// A member that waits to stop does not count, because its load balancer has already dropped it.
+// Whether clients can run searches at this member. They can't at a member that waits to stop,
+// because the load balancer has already dropped it.
 bool can_search(const View& view, const Member& member) {
   const Facts* facts = member.current();
   return facts != nullptr && !facts->indexes.is_rebuilding &&
@@ -67,17 +68,20 @@ std::vector<Condition> readiness(const View& view) {
   return conditions_of(view, view.own());
 }
 
-// Ignores conditions that still allow reads. All nodes may reject writes at once, for example with
-// full disks, and readers and the clients that fix the cause must still get through. Likewise, an
-// index rebuild counts only if another member can search, so keys are served after a cold start.
+// Like readiness(), but a node that can still serve reads stays in the load balancer. Otherwise
+// full disks on all nodes would lock out the readers, and the clients that could free space.
+//
+// A node that rebuilds its search indexes is taken out only if another member can search. After a
+// restart of the whole cluster all nodes rebuild, and ordinary keys must still be served.
 std::vector<Condition> readiness_for_clients(const View& view) {
   std::vector<Condition> conditions = readiness(view);
   std::erase_if(conditions, std::mem_fn(&Condition::spares_reads));
   if (view.own().indexes.is_rebuilding &&
       std::ranges::any_of(view.members, [&](const Member& one) { return can_search(view, one); }))
     conditions.push_back(rebuilding_condition(view.own()));
-  // A load balancer may span all shards, so a shard outside the store fails /servez. /readyz omits
-  // this condition, because it must succeed before `holdfast shard add`.
+  // A shard that is not part of the store fails /servez, so that a load balancer in front of all
+  // shards sends it no clients. /readyz omits this condition, because a new shard must become ready
+  // before `holdfast shard add` is run.
   if (!is_in_store(view.own()))
     conditions.push_back({"store", "this shard was not added to its store, or was removed"});
   return conditions;

@@ -110,7 +110,9 @@ void compare_addresses(const std::vector<ShardHealth>& shards, std::vector<Probl
       advice));
 }
 
-// A machine is identified by host and machine id, because clones of a running VM share the id.
+// Warns if nodes of several shards share a machine, and their memory limits add up to more than it
+// has. A machine is identified by both host and machine id, because clones of a running VM have the
+// same id.
 void compare_memory(const std::vector<ShardHealth>& shards, std::vector<Problem>& found) {
   struct Machine {
     std::vector<std::uint64_t> shards;

@@ -8,8 +8,8 @@ namespace holdfast::health {
 // addresses, and machines whose memory is overcommitted by nodes of several shards.
 std::vector<Problem> compare_shards(const std::vector<ShardHealth>& shards);
 
-// Returns a sentence for each setting that differs between shards and is allowed to, because it
-// depends on their machines.
+// Some settings depend on the machine, so shards may have different values. Returns a sentence for
+// each such setting that does differ.
 std::vector<std::string> tolerated_differences(const std::vector<ShardHealth>& shards);
 
 }  // namespace holdfast::health

@@ -9,8 +9,8 @@ namespace holdfast::health {
 
 namespace {
 
-// Returns `name` with static lifetime, because Problem::check is only a view. An unknown check from
-// a newer release becomes "other".
+// Returns the entry of kCheckNames that equals `name`, which Problem::check (a string_view) can
+// safely keep. An unknown name, sent by a node of a later release, becomes "other".
 std::string_view lasting_check_name(std::string_view name) {
   const auto* const known = std::ranges::find(kCheckNames, name);
   return known == kCheckNames.end() ? std::string_view("other") : *known;

@@ -8,18 +8,22 @@ namespace holdfast::health {
 
 namespace {
 
-// Whether this shard must keep running because it owns slots and shard 1 is up. Shard 1 itself
-// never waits, so when a whole store is stopped, shard 1 stops first and releases the others.
+// Whether this shard must keep its quorum even if all its nodes are told to stop. That is so while
+// it owns slots and shard 1 is up. It is never so for shard 1: when a whole store is stopped, shard
+// 1 goes down first, which lets the other shards stop.
 bool is_needed_by_store(const Facts& own) {
   const auto shard = std::ranges::find(own.shards, own.shard, &ShardFacts::shard);
   return own.shard > 1 && shard != own.shards.end() && shard->slots > 0 &&
          own.shards.front().is_up && own.obstacles.shard_refusal.empty();
 }
 
-// Whether `other` stops before the observer when both wait. In shard 1 the highest id stops first.
-// In other shards the lowest does, because a recreated Kubernetes StatefulSet starts no pod while
-// an old one with a lower number exists. Release 0.4.0, which reports no shard port, always stops
-// the highest id first, so that order applies if any member runs it.
+// Whether `other` goes first if both it and this node (the observer) are waiting to stop.
+//
+// In shard 1, the highest id stops first. In other shards the lowest id does, because a recreated
+// Kubernetes StatefulSet starts no pod while an old pod with a lower number exists.
+//
+// All members must use the same order, and release 0.4.0 always stops the highest id first. So that
+// order applies if any member runs 0.4.0, which shows in its not reporting a shard port.
 bool stops_earlier(const View& view, NodeId other) {
   const auto is_old = [](const Member& member) {
     return member.current() != nullptr && member.facts->ports.shard.empty();
@@ -40,7 +44,8 @@ std::vector<NodeId> awaited_before_stop(const View& view) {
       (std::ranges::none_of(view.members, wants_to_run) && !is_needed_by_store(view.own()))) {
     return {};
   }
-  // If full disks already block writes, don't wait for them: enlarging them may need this restart.
+  // Normally this node waits for members with a full disk to recover. It does not if full disks
+  // already block all writes, because enlarging the disks may require this very restart.
   const bool accepts_writes = beyond_majority(view, [](const Member& member) {
                                 return !(member.facts && member.facts->disk.is_full);
                               }) >= 0;

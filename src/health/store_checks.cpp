@@ -111,8 +111,9 @@ Problem lost_shard(std::uint64_t shard) {
           "Start them with their own folders. If these are lost, " + how_to_replace(shard)};
 }
 
-// Nodes of different shards may share a machine, so two voters of one shard easily end up together
-// by mistake. Loopback addresses are ignored, because they indicate a test setup.
+// Warns if the loss of one host would cost this shard its quorum. When machines run nodes of
+// several shards, two voters of one shard easily end up together by mistake. Loopback addresses are
+// ignored, because they indicate a test setup.
 std::vector<Problem> examine_machines(const View& view) {
   std::vector<Problem> found;
   const Facts* own = witness_of_store(view);

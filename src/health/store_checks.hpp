@@ -12,15 +12,17 @@ bool awaits_replacement(const Facts& facts);
 // Reports that a different cluster now runs at the addresses of `shard`.
 Problem lost_shard(std::uint64_t shard);
 
-// Warns if a shard would lose its quorum with a single host. Part of examine_cluster().
+// Warns if the failure of a single machine would cost a shard its quorum. Part of
+// examine_cluster().
 std::vector<Problem> examine_machines(const View& view);
-// The part of judge() about the links between the shards, and their slots.
+// Checks the links between the shards, and the state of their slots. Part of judge().
 std::vector<Problem> examine_store(const View& view);
 
 // Describes the cross-slot requests seen so far, which a store with several shards would reject.
 // Empty if there were none.
 std::string spanning_requests(const View& view);
-// Returns sentences with the remedy for each list of kv::SpanningExamples that is not empty.
+// Returns advice on how to avoid cross-slot requests. The arguments list examples of requests that
+// can be split by slot, and of those that must be atomic; see kv::SpanningExamples.
 std::string spanning_advice(std::string_view splittable, std::string_view atomic);
 
 // Returns the facts of the member with the best knowledge of the store. Prefers the leader, then a

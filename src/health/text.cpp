@@ -15,7 +15,8 @@ namespace holdfast::health {
 
 namespace {
 
-// Returns the length of the printable character at the start, or zero if there is none (RFC 3629).
+// Returns the length in bytes of the first UTF-8 character (RFC 3629), or zero if it is invalid or
+// not printable.
 std::size_t printable_length(std::string_view bytes) {
   const auto first = static_cast<unsigned char>(bytes[0]);
   if (first < 0x80) return first >= ' ' && first != 0x7f ? 1 : 0;
@@ -26,7 +27,8 @@ std::size_t printable_length(std::string_view bytes) {
     if ((next & 0xc0) != 0x80) return 0;
     code = code << 6 | (static_cast<unsigned char>(next) & 0x3fU);
   }
-  // The codes from 0x80 to 0x9f are control characters, too.
+  // Reject overlong encodings. For two bytes the minimum is 0xa0 rather than 0x80, which also
+  // rejects the control characters from 0x80 to 0x9f.
   const std::uint32_t lowest = length == 2 ? 0xa0 : length == 3 ? 0x800 : 0x10000;
   const bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
   return code >= lowest && code <= 0x10ffff && !is_surrogate ? length : 0;

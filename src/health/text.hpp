@@ -9,8 +9,8 @@
 
 namespace holdfast::health {
 
-// Returns valid UTF-8 without control characters, so that bytes from users can't break a log line,
-// a label, a JSON text or a terminal. Other bytes are written as \xNN.
+// Escapes control characters and invalid UTF-8 as \xNN, so that bytes from users can't break a log
+// line, a metric label, a JSON text or a terminal.
 std::string as_text(std::string_view bytes);
 std::string size_text(std::uint64_t bytes);  // for example "1.5 GiB"
 std::string time_text(std::uint64_t ms);     // for example "3 hours"

@@ -31,8 +31,8 @@ void take_common_settings(const View& view, ShardHealth& shard) {
   }
 }
 
-// Combines the shards' health into the verdict. The store counts as down without shard 1, even if
-// that shard has no slots, because it holds all databases other than 0.
+// Combines the shards' health into the verdict. If shard 1 is down, the store counts as down even
+// if that shard has no slots, because shard 1 holds all databases other than 0.
 void sum_up(const std::vector<ShardFacts>& rows, Verdict& verdict) {
   std::vector<std::uint64_t> down;
   std::vector<std::uint64_t> weak;

@@ -28,7 +28,8 @@ ShardHealth judge_from_outside(const ShardFacts& shard);
 // Returns an entry for each shard of the store except the view's own.
 std::vector<ShardHealth> other_shards_of(const View& view);
 
-// `own` is the result of judge_cluster(), to which the doctor has added its findings.
+// Judges the whole store. `own` is the result of judge_cluster(), to which `holdfast doctor` may
+// have added problems.
 Verdict judge(const View& view, ShardHealth own);
 inline Verdict judge(const View& view) {
   return judge(view, judge_cluster(view));

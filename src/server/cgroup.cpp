@@ -15,7 +15,7 @@ namespace holdfast::server {
 
 namespace {
 
-// Version 1 writes "no limit" as a number just below 2^63.
+// Values from here up mean "no limit", which cgroup v1 writes as a number just below 2^63.
 constexpr std::uint64_t kNoLimit = std::uint64_t{1} << 62;
 
 // A kind of limit: the name of its controller, and the function that reads it in a group's folder.
@@ -41,9 +41,9 @@ std::optional<std::string> own_cgroup(const Controller& controller, const std::s
   return std::nullopt;
 }
 
-// cgroup v2 has a limit, or "max", in each folder. v1 also reports the lowest limit of the group
-// and its parents, even those that a container can't see. memory.high counts as a limit, because
-// above it the kernel stalls the process, which is as bad for a node as being killed.
+// Returns the lowest memory limit in a cgroup's folder, trying the files of both v1 and v2. In v1
+// this includes limits inherited from parents that a container can't see. memory.high counts as a
+// limit, because above it the kernel stalls the process, which is as bad as being killed.
 std::uint64_t memory_limit_in(const std::string& folder) {
   std::uint64_t lowest = kNoLimit;
   std::uint64_t bytes = 0;
@@ -57,8 +57,8 @@ std::uint64_t memory_limit_in(const std::string& folder) {
   return lowest;
 }
 
-// The limit is a quota of time for each period. "No limit" is "max" in version 2, and -1 in
-// version 1.
+// Returns a cgroup's CPU limit in processors: its quota divided by its period, rounded up. Without
+// a limit, the quota is "max" in cgroup v2, and -1 in v1.
 std::uint64_t processor_limit_in(const std::string& folder) {
   std::int64_t quota = 0, period = 0;
   if (!(std::ifstream(folder + "/cpu.max") >> quota >> period)) {
@@ -69,8 +69,8 @@ std::uint64_t processor_limit_in(const std::string& folder) {
   return static_cast<std::uint64_t>((quota + period - 1) / period);
 }
 
-// Returns the lowest limit of `group` and its visible parents. The cgroup `mounted` is mounted at
-// `folder`; in a container, it is often the process's own group.
+// Returns the lowest limit of `group` and its visible parents. `folder` is a mount point, and
+// `mounted` is the cgroup at the root of that mount. In a container, that is often `group` itself.
 std::uint64_t limit_in_mount(const Controller& controller, const std::string& folder,
                              const std::string& mounted, std::string group) {
   if (mounted != "/") {
@@ -84,8 +84,8 @@ std::uint64_t limit_in_mount(const Controller& controller, const std::string& fo
   return lowest;
 }
 
-// proc(5) describes the lines of mountinfo. They end with the type, the source and the options of
-// the file system.
+// Returns the process's lowest limit over all mounted cgroup file systems. These are found in
+// mountinfo, whose lines end with the file system's type, source and options; see proc(5).
 std::optional<std::uint64_t> lowest_limit(const Controller& controller, const std::string& root) {
   constexpr std::size_t kMountedField = 3, kFolderField = 4, kFieldsMin = 10;
   std::uint64_t lowest = kNoLimit;

@@ -16,7 +16,8 @@ namespace holdfast::server {
 
 namespace {
 
-// The monitor's polling interval. A process can grow by about 20 MB in this time.
+// The monitor's polling interval. It is short, so that an entry is reported before it exhausts the
+// memory: a process can grow by only about 20 MB in this time.
 constexpr Duration kEntryLookInterval = std::chrono::milliseconds(20);
 constexpr Duration kCostlyTime = std::chrono::seconds(1);
 constexpr std::uint64_t kCostlyBytes = 32 << 20;
@@ -36,7 +37,8 @@ std::atomic<std::uint64_t> entry_in_execution = 0;
 std::array<struct sigaction, NSIG> earlier_actions;
 std::array<char, 64 << 10> handler_stack;  // the usual stack may have overflowed
 
-// Safe to call in a signal handler, and allocates no memory.
+// Writes to stderr which log entry was executing when the process failed. It allocates no memory,
+// and is safe to call in a signal handler.
 void name_fatal_entry(std::uint64_t entry, std::string_view cause) {
   std::array<char, 512> line;
   const auto written = fmt::format_to_n(
@@ -44,7 +46,7 @@ void name_fatal_entry(std::uint64_t entry, std::string_view cause) {
       "holdfast: the process ends ({:.200}) while it executes log entry {}. If that happens again, "
       "see docs/failures.md, \"An entry that ends every node\"\n",
       cause, entry);
-  ::alarm(2);  // ends the process if nobody reads standard error
+  ::alarm(2);  // ends the process if the write below blocks on a full pipe
   [[maybe_unused]] const ssize_t ignored = ::write(STDERR_FILENO, line.data(), written.size);
 }
 

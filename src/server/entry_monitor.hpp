@@ -20,8 +20,9 @@ namespace holdfast::server {
 // and again each time that amount doubles.
 class CostlyEntries {
  public:
-  // To be called at short intervals. `entry` is being executed, or is zero. `resident_bytes` is the
-  // memory of the process. Returns a line for the log, if there is something to report.
+  // Call this at short intervals. `entry` is the index of the log entry being executed, or zero if
+  // there is none. `resident_bytes` is the memory of the process. Returns a line for the log, if
+  // there is something to report.
   std::optional<std::string> look(Instant now, std::uint64_t entry, std::uint64_t resident_bytes);
 
  private:

@@ -68,8 +68,9 @@ void examine_addresses(const node::Options& options, bool is_running, Remarks& r
   }
 }
 
-// A node may start with an expired certificate, because it can be renewed at run time. But nobody
-// could connect until then, so with `is_strict` this is an error.
+// Checks that the TLS files can be loaded. With `is_strict` (for --check), an expired certificate
+// is an error too, because nobody could connect. A real start tolerates it, because the certificate
+// can be renewed while the node runs.
 void examine_certificates(const node::Options& options, bool is_strict, Remarks& remarks) {
   std::set<std::string> said;
   const auto say = [&](const std::string& text, bool is_fault) {

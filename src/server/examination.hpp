@@ -13,7 +13,7 @@ namespace holdfast::server {
 
 struct Remark {
   std::string text;                     // one line for the operator
-  std::optional<node::Exit> exit = {};  // the exit code of a start; nullopt for a mere warning
+  std::optional<node::Exit> exit = {};  // how a start would fail; nullopt for a mere warning
 };
 
 // Examines the addresses, the certificates, the data folder and the memory. The node may be

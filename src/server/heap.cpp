@@ -22,8 +22,9 @@ extern "C" {
 [[gnu::weak]] std::size_t __sanitizer_get_current_allocated_bytes();
 
 // jemalloc reads these options before main() begins. The variable MALLOC_CONF overrides them.
-// With a single arena, each thread can reuse what the others have freed: a state that the snapshot
-// thread builds takes the place of the old one, for example. Sums over all arenas stay cheap, too.
+// With a single arena, each thread can reuse memory that other threads have freed. For example, the
+// snapshot thread can load a new state into the memory of the old state. A single arena also makes
+// jemalloc's statistics cheap to compute.
 const char* malloc_conf = "narenas:1,dirty_decay_ms:1000,muzzy_decay_ms:0";
 }
 
@@ -45,7 +46,7 @@ void write_jemalloc(const char* name, Value value) {
   if (mallctl != nullptr) mallctl(name, nullptr, nullptr, &value, sizeof(value));
 }
 
-// The pages of files, such as the program's code, are left out.
+// Returns the process's resident memory without file-backed pages, such as the program's code.
 std::size_t anonymous_resident_bytes() {
   std::size_t pages = 0, resident = 0, of_files = 0;
   std::ifstream("/proc/self/statm") >> pages >> resident >> of_files;
@@ -60,7 +61,8 @@ JemallocBytes jemalloc_totals() {
           .resident = read_jemalloc<std::size_t>("stats.resident")};
 }
 
-// jemalloc may be loaded and yet unused, so this function tests whether it counts an allocation.
+// Finds out which allocator serves operator new. jemalloc may be loaded but overridden by another
+// allocator, so this makes a test allocation and checks whether jemalloc has counted it.
 Allocator find_allocator() {
   if (__sanitizer_get_current_allocated_bytes != nullptr) return Allocator::kSanitizer;
   const auto before = read_jemalloc<std::uint64_t>("thread.allocated");
@@ -84,8 +86,9 @@ void return_free_memory() {
   mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096 is MALLCTL_ARENAS_ALL
 }
 
-// For each size class, jemalloc allocates from one slab at a time: the oldest with free space. So
-// reallocating the blocks of the other sparse slabs empties those slabs.
+// Defragmentation works because jemalloc fills one slab of each size class at a time: the oldest
+// with free space. A block that is reallocated from another, sparsely used slab lands there, so the
+// sparse slabs become empty and can be released.
 void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move) {
   // The answer to experimental.utilization.query.
   struct Slab {
@@ -127,9 +130,9 @@ std::size_t MemoryMeter::used_bytes(Instant now) {
   return anonymous_resident_bytes();
 }
 
-// Summing over all threads takes tens of microseconds, so the sum is cached and adjusted by this
-// thread's net allocations since. A large adjustment forces a new sum, because other threads may
-// have freed some of that memory.
+// Returns the bytes allocated by all threads. Asking jemalloc takes tens of microseconds, so its
+// total is cached, and this thread's net allocations since then are added. If these are large,
+// jemalloc is asked again, because other threads may have freed some of that memory.
 std::size_t MemoryMeter::jemalloc_bytes(Instant now) {
   constexpr Duration kSumAgeMax = std::chrono::milliseconds(20);
   constexpr std::int64_t kCorrectionMax = 1 << 20;

@@ -10,8 +10,8 @@
 
 namespace holdfast::server {
 
-// The program is linked with jemalloc. But builds with a sanitizer are not, and LD_PRELOAD can put
-// another allocator in its place.
+// The allocator in use. It is normally jemalloc, but a sanitizer brings its own, and LD_PRELOAD can
+// substitute another one.
 enum class Allocator : std::uint8_t { kJemalloc, kSanitizer, kOther };
 Allocator find_allocator();
 // The name of the allocator for INFO, which is "libc" for all but jemalloc.
@@ -23,8 +23,9 @@ void return_free_memory_in_background();
 // Gives all free pages back to the system now.
 void return_free_memory();
 
-// For defragmentation: calls `move` with jemalloc's thread cache disabled, since the cache would
-// hand back the blocks just freed. `move` gets a predicate for blocks in sparsely used slabs.
+// Runs `move`, which defragments the heap by reallocating blocks. Its argument is a predicate that
+// says whether a block is in a sparsely used slab, and so worth moving. jemalloc's thread cache is
+// disabled meanwhile, because it would hand back the blocks just freed.
 void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move);
 
 // jemalloc's stats.allocated, stats.active (pages with allocations) and stats.resident, in bytes.
@@ -52,7 +53,7 @@ class MemoryMeter {
   std::size_t jemalloc_bytes(Instant now);
 
   Allocator allocator_ = find_allocator();
-  // The last sum over all threads, and the thread that has asked for it.
+  // The cached total of all threads' allocations, when it was read, and by which thread.
   std::int64_t sum_bytes_ = 0;
   Instant summed_at_;
   std::thread::id thread_;

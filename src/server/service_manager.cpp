@@ -10,7 +10,8 @@
 
 namespace holdfast::server {
 
-// The protocol is a single datagram. libsystemd is not used, because it needs many other libraries.
+// Implements sd_notify() directly, which takes only one datagram. Linking libsystemd for it would
+// pull in many other libraries.
 void notify_service_manager(std::string_view state) {
   using Datagrams = asio::local::datagram_protocol;
   const char* const variable = std::getenv("NOTIFY_SOCKET");

@@ -30,7 +30,7 @@ namespace {
 
 constexpr std::chrono::seconds kRestartPause(5);
 constexpr std::chrono::seconds kSlowStart(5);
-// A server needs at most six seconds to stop.
+// Servers that have not stopped after this long are killed. A normal stop takes at most 6 seconds.
 constexpr std::chrono::seconds kStopTimeMax(15);
 
 void tell(const std::string& text) {
@@ -253,7 +253,7 @@ struct LocalSettings {
   Settings settings;
   std::string folder = "holdfast-data";
   std::uint16_t port = 7001;
-  int shards = 0;  // zero: as many as the folder has, or one
+  int shards = 0;  // zero: keep the folder's number of shards, or 1 for a new folder
   std::string password = {};
   std::vector<std::string> server_args = {};
 };
@@ -297,8 +297,9 @@ int run_local(LocalSettings& local) {
     throw CLI::ValidationError("--password-file", "a password can't have a zero byte here");
   }
   const auto folder = std::filesystem::absolute(local.folder).lexically_normal();
-  // An existing folder is locked before the ports are reserved, because a second instance then gets
-  // the clearer error. A new folder is created only after the ports turn out to be free.
+  // Lock an existing folder before reserving the ports, so that a second `holdfast local` reports
+  // the locked folder rather than a busy port. A new folder is created only after the ports turn
+  // out to be free.
   std::error_code unknown;
   auto lock = std::filesystem::exists(folder, unknown) ? lock_local_folder(folder) : nullptr;
   int stored = 0;

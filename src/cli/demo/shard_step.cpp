@@ -13,7 +13,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr int kDemoCounters = 64;
-constexpr int kDemoValues = 3000;  // enough for the slot move to take several steps
+constexpr int kDemoValues = 3000;  // enough data that the slots move in several batches
 constexpr std::size_t kDemoValueBytes = 100;
 
 std::vector<Address> shard_endpoints(const ChildServers& servers, int shard) {
@@ -34,7 +34,8 @@ int receiving_leader(const ChildServers& servers) {
   return 0;
 }
 
-// Appends to each counter in turn. Each reply must be the length that this client expects.
+// Appends one byte to each counter key, round-robin, until stopped. Sets `failure` if an APPEND
+// fails or returns an unexpected length, which means that an append was lost or applied twice.
 void append_in_turn(const std::stop_token& stop, client::Clerk& clerk, int& appends,
                     std::string& failure) {
   for (; !stop.stop_requested() && failure.empty(); ++appends) {

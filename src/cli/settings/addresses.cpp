@@ -65,7 +65,8 @@ std::string percent_decoded(std::string_view text) {
   return decoded;
 }
 
-// No message quotes the URL, because any part of a malformed one may belong to its password.
+// Parses a URL such as redis://USER:PASSWORD@HOST:PORT. Error messages never quote the URL, because
+// any part of a malformed URL may belong to the password.
 ServerList read_url(std::string_view text) {
   const std::string scheme = kv::lower_case(text.substr(0, text.find(kSchemeEnd)));
   ServerList url;

@@ -18,7 +18,8 @@ Address read_address(std::string_view text);
 // "1=HOST:PORT,2=HOST:PORT,…"
 std::map<NodeId, Address> read_cluster(std::string_view text);
 
-// The client addresses of nodes, with the login and TLS setting from any that were given as URLs.
+// The client addresses of some nodes. If addresses were given as URLs, the other fields hold the
+// login and the TLS choice from those URLs.
 struct ServerList {
   std::vector<Address> addresses;
   std::string user;
@@ -27,7 +28,7 @@ struct ServerList {
   std::string name;
   bool uses_tls = false;
 };
-// A list of "HOST:PORT", ":PORT" for this machine, and
+// Parses a comma-separated list. Each item is "HOST:PORT", ":PORT" (on this machine), or
 // redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/0].
 ServerList read_servers(std::string_view text);
 
@@ -37,8 +38,8 @@ struct LoginPart {
   Source source;
 };
 
-// Overwrites `user` and `password` with the login in the URLs of `servers`, if the URLs' `source`
-// takes precedence over theirs.
+// Copies the login from the URLs in `servers` into `user` and `password`. `source` is where the
+// URLs were given, such as a flag. A value from a source of equal or higher precedence is kept.
 void take_login(const ServerList& servers, Source source, LoginPart user, LoginPart password);
 
 }  // namespace holdfast::cli

@@ -36,8 +36,8 @@ std::string suggest(const std::string& typed, const std::vector<std::string>& na
   return meant ? "; did you mean " + prefix + *meant + "?" : "";
 }
 
-// Explains unexpected arguments without leaking a password, which could be the word after a
-// misspelled option, or the second word of an unquoted value.
+// Builds the error message for unexpected arguments. It avoids quoting words that could be a
+// password: the word after a misspelled option, or the second word of an unquoted value.
 std::string explain_extras(const CLI::App& app) {
   const CLI::App* command = &app;
   while (command->remaining().empty() && !command->get_subcommands().empty()) {
@@ -68,8 +68,8 @@ std::string explain_extras(const CLI::App& app) {
          "blanks";
 }
 
-// Removes the login from a URL in an error message. CLI11 quotes values that it can't convert, and
-// an option whose value was forgotten may have consumed a URL.
+// Removes the user and password from a URL in an error message. For example, if the user forgets an
+// option's value, CLI11 may take a URL that follows as the value, and quote it in its error.
 std::string without_login(std::string text) {
   const std::size_t scheme = text.find("://");
   const std::size_t at = text.rfind('@');

@@ -22,9 +22,9 @@ struct FileEntry {
   std::string mistake = {};  // an error in the table [cluster], with file and line, or empty
 };
 
-// Returns the settings of a TOML file in the order of their lines. Throws BadValue, with the file
-// and the line, if it can't be read, is not TOML, or has a setting that is not in `names`. No
-// message quotes a value or a line.
+// Returns the settings of a TOML file in the order of their lines. Throws BadValue if the file
+// can't be read, is not TOML, or has a setting that is not in `names`. The message gives the path
+// and the line number, but never the line's text, which may contain a password.
 std::vector<FileEntry> read_config_file(const std::string& path,
                                         const std::vector<std::string>& names);
 

@@ -20,7 +20,8 @@ class NodeFile {
   NodeFile(const NodeFile&) = delete;
   NodeFile& operator=(const NodeFile&) = delete;
 
-  // Reads the named settings. The result also has those from earlier calls, and otherwise defaults.
+  // Reads the named settings. Settings that earlier calls have read keep their values in the
+  // result, and all others have their defaults.
   const config::Options& read(std::initializer_list<const char*> names);
 
  private:

@@ -34,8 +34,9 @@ struct Directive {
   std::string value() const { return fmt::to_string(fmt::join(words, " ")); }
 };
 
-// Redis resolves a relative path against its working directory, which is unknown here. So this
-// tries the including file's directory, and then ours. As in Redis, a pattern may match nothing.
+// Returns the files that an `include` pattern matches, which may be none, as in Redis. Redis
+// resolves a relative pattern against its working directory, which is unknown here. So this tries
+// the directory of the including file first, and then the current directory.
 std::vector<std::string> included_files(const std::string& pattern, const std::string& includer) {
   const std::string beside = std::filesystem::path(includer).parent_path() / pattern;
   for (const std::string& tried : {beside, pattern}) {
@@ -97,15 +98,16 @@ constexpr OtherValue kOtherValues[] = {
     {"enable-debug-command", "local", "no"},
 };
 
-// Redis settings that Holdfast does not need. Their notes count as harmless, because their
-// advice_for_redis_setting() only explains why.
+// Redis settings that Holdfast does not need. The user gets a note that says why each was dropped.
+// That note is marked as harmless, because it calls for no action.
 constexpr std::string_view kNeedless[] = {
     "save",    "appendonly", "appendfsync",           "daemonize",
     "pidfile", "supervised", "min-replicas-to-write", "min-replicas-max-lag",
 };
 
-// Values are parsed by config::Setting, which follows Redis's syntax, and are then formatted anew.
-// If copied verbatim, values such as "1g" would mean something else in Holdfast's file.
+// Translates a redis.conf into a Holdfast configuration file. Each value is parsed by Redis's
+// syntax and then formatted again, because a value such as "1g" would mean something else if it
+// were copied verbatim.
 class RedisConf {
  public:
   explicit RedisConf(const std::string& path) {
@@ -196,7 +198,9 @@ class RedisConf {
     enabled->note = "one cluster of Holdfast has all slots, until `holdfast shard add` adds others";
   }
 
-  // Without `bind`, Redis listens on all interfaces. A '-' marks an address that may be missing.
+  // Returns the one host to listen on, chosen from Redis's `bind` list. Without `bind`, Redis
+  // listens on all interfaces. A leading '-', which marks an address as optional in Redis, is
+  // dropped.
   std::string take_host() {
     Directive* bind = take("bind");
     if (bind == nullptr) return "0.0.0.0";

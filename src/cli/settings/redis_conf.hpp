@@ -7,8 +7,9 @@ namespace holdfast::cli {
 
 // The result of translate_redis_conf(). It never contains a password.
 struct RedisTranslation {
-  std::string toml;                   // the configuration file of one node
-  std::vector<std::string> notes;     // about lines with no exact equivalent; harmless ones last
+  std::string toml;  // the configuration file of one node
+  // Explanations of the lines that have no exact equivalent. Notes that need no action come last.
+  std::vector<std::string> notes;
   std::vector<std::string> mistakes;  // values that Holdfast refuses
 };
 

@@ -9,8 +9,8 @@
 // Turns the rows of config::settings() into flags, variables and keys of the file.
 namespace holdfast::cli {
 
-// Adds all settings of a server. Their values go to `options`, and the logins in the URLs of --join
-// to `members`. REQUIRES: both outlive `settings`.
+// Adds all settings of a server. Their values are stored in `options`. If --join has URLs with a
+// login, that login is stored in `members`. REQUIRES: `options` and `members` outlive `settings`.
 void add_rows(Settings& settings, config::Options& options, ServerList& members);
 
 // These describe a setting's values for the help and the docs. They return "" if not applicable.

@@ -48,8 +48,8 @@ std::string_view oddity_of(std::string_view secret, SecretKind kind) {
 std::string read_secret_file(const std::string& path) {
   auto secret = read_small_file(path);
   if (!secret) {
-    // Quote the value only if it looks like a path, because the user may have given the secret
-    // itself.
+    // Show `path` in the error only if it looks like a path, because the user may have passed the
+    // secret itself by mistake.
     const bool is_path = path.starts_with('/') || path.starts_with('.');
     throw BadValue("can't read " + (is_path ? path : "the file that it names") + ": " +
                    secret.error());

@@ -8,15 +8,16 @@
 
 namespace holdfast::cli {
 
-// People type a password. A key is only copied from machine to machine, so it may have any bytes.
+// A password is typed by people, so it should be UTF-8 text. A key is only copied from machine to
+// machine, so it may contain any bytes.
 enum class SecretKind : std::uint8_t { kPassword, kKey };
 
 // A file with a secret, which each reload reads again.
 class SecretFile {
  public:
-  // Returns the file's contents without trailing line breaks. Throws BadValue if the file is
-  // unreadable or empty, unless the last call read the same path. In that case the old secret is
-  // kept, because it may have come from a pipe or from a file that was removed after startup.
+  // Returns the file's contents without trailing line breaks. If the file is unreadable or empty,
+  // the first read of a path throws BadValue. A repeated read returns the previous secret in that
+  // case, because the path may be a pipe, or a file that was removed after startup.
   const std::string& read(const std::string& path, Remarks& remarks);
 
  private:

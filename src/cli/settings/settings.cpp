@@ -160,8 +160,8 @@ void Settings::collect_file(const std::string& path) {
     const std::filesystem::path folder = std::filesystem::path(path).parent_path();
     for (const FileEntry& entry : read_config_file(path, file_names())) {
       if (!entry.mistake.empty()) {
-        // Only warn if a flag overrides the malformed table, because earlier releases accepted
-        // that.
+        // A malformed [cluster] table is normally an error. If a flag overrides the table, it is
+        // only a warning, because earlier releases started with such a configuration.
         if (!is_given(entry.name, Source::kFlag)) throw BadValue(entry.mistake);
         warn(entry.mistake + ". Until then, all lines below [cluster] are ignored");
         continue;
@@ -266,8 +266,9 @@ std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::st
   for (const Setting& setting : settings_) {
     if (setting.stands_for != name || setting.given.empty()) continue;
     const Given& given = setting.given.rbegin()->second;
-    // NAME-file from any source beats a secret in a variable, as in earlier releases, because
-    // HOLDFAST_PASSWORD may have been set for clients.
+    // An exception to the usual precedence: NAME-file wins over a secret in an environment
+    // variable, even if NAME-file is only in the configuration file. HOLDFAST_PASSWORD may have
+    // been set for clients, and earlier releases behaved this way too.
     const bool is_free = best.second == nullptr ||
                          (best.first->is_secret && best.second->source == Source::kVariable);
     if (is_free || given.source >= best.second->source) best = {&setting, &given};

@@ -37,8 +37,8 @@ class Settings {
   // `type` is the word for the value in --help.
   CLI::Option* add(const std::string& name, const std::string& type, const std::string& help,
                    Reader reader);
-  // The flag may be repeated, and the file may have an array. The reader gets the items with commas
-  // between them.
+  // Adds a setting with a list of values, given as a repeated flag or as an array in the file.
+  // `reader` gets the items as one comma-separated text.
   CLI::Option* add_list(const std::string& name, const std::string& type, const std::string& help,
                         Reader reader);
   void add_flag(const std::string& name, const std::string& help, Reader reader);
@@ -62,7 +62,8 @@ class Settings {
   void collect();
   // Like collect(), but only from this configuration file.
   void collect_file(const std::string& path);
-  // Lets a setting come from the file or its default instead of its variable, and notes the reason.
+  // Ignores the setting's environment variable, so that the file or the default applies. `reason`
+  // is reported in notes().
   void ignore_variable(const std::string& name, const std::string& reason);
   // Passes each text to its reader. REQUIRES: collect() was called.
   void read();
@@ -73,7 +74,7 @@ class Settings {
   std::map<std::string, std::string> texts() const;
   // Returns a setting's text from each source that has it, highest precedence last.
   std::vector<Given> all_given(const std::string& name) const;
-  // The keys of the file over which a flag or a variable takes precedence.
+  // Returns the settings in the configuration file that a flag or a variable overrides.
   std::vector<std::string> ignored_in_file() const;
   // The configuration file and the files of secrets that were read.
   const std::vector<std::string>& files() const { return files_; }
@@ -86,8 +87,8 @@ class Settings {
   void warn(std::string text) { notes_.push_back({true, std::move(text)}); }
   // These notes tell the user how the settings were read.
   const std::vector<Note>& notes() const { return notes_; }
-  // Throws an error about conflicting settings. `text` refers to them as flags, so the message adds
-  // the real origin of any that came from a variable or the file.
+  // Throws `text` as an error about conflicting settings. `text` names the settings by their flags.
+  // If one of them really came from a variable or the file, the error says that too.
   [[noreturn]] void refuse(const std::string& text) const;
 
  private:

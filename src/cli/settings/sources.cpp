@@ -14,8 +14,9 @@ namespace {
 
 constexpr std::string_view kVariablePrefix = "HOLDFAST_";
 
-// For a service X, Kubernetes and Docker set X_PORT=tcp://10.0.0.1:6379, and Docker also sets
-// X_NAME=/app/x. So a link to "holdfast-cluster" sets HOLDFAST_CLUSTER_NAME, which must be ignored.
+// Whether a variable was set by Kubernetes or Docker rather than by the user. For a service X, both
+// set X_PORT=tcp://10.0.0.1:6379, and Docker also sets X_NAME=/app/x. A service named
+// "holdfast-cluster" thus yields HOLDFAST_CLUSTER_NAME, which looks like one of our settings.
 bool describes_a_service(std::string_view name, std::string_view value) {
   if (name.ends_with("_PORT")) return value.starts_with("tcp://") || value.starts_with("udp://");
   return name.ends_with("_NAME") && value.starts_with('/') && value.rfind('/') != 0;

@@ -28,7 +28,7 @@ std::string in_full(const fs::path& path) {
   return error ? path : full.lexically_normal();
 }
 
-// `name` is the first part of a path: ~, ~USER, $VARIABLE or ${VARIABLE}.
+// Expands `name`, the first component of a path, which is ~, ~USER, $VARIABLE or ${VARIABLE}.
 std::string folder_named(const std::string& name) {
   std::string variable = name == "~" ? "HOME" : name.substr(1);
   if (variable.starts_with('{') && variable.ends_with('}')) {

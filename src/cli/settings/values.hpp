@@ -24,14 +24,16 @@ using tools::time_as_text;
 
 // Returns the path that the text names, or throws BadValue.
 //
-// A leading ~, ~USER or $VARIABLE is expanded, unless the literal path holds data, because earlier
-// releases did not expand it. A relative path is resolved against the current directory, unless it
-// exists only in `file_folder`, the directory of the configuration file.
+// A leading ~, ~USER or $VARIABLE is expanded. Earlier releases did not do that, and may have
+// created a folder literally named "~". So a path that already holds data is left unexpanded.
+//
+// A relative path is resolved against the current directory. If it exists only in `file_folder`,
+// the directory of the configuration file, it is resolved against that directory.
 std::string read_path(const std::string& text, const std::filesystem::path& file_folder,
                       Remarks& remarks);
 
-// Suggests an entry of `names` for the unknown `name`: one with a similar spelling, or the setting
-// that Redis calls `name`.
+// Returns the entry of `names` that the user probably meant by the unknown `name`. That is either a
+// similar spelling, or our equivalent of a Redis setting, such as "password" for "requirepass".
 std::optional<std::string> probably_meant(std::string_view name,
                                           const std::vector<std::string>& names);
 

@@ -177,7 +177,8 @@ std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries) {
   return json::serialize(list) + "\n";
 }
 
-// There are thousands of points, so each is an array, and the names are given once.
+// Writes each point as an array of numbers, and the field names only once. This keeps the JSON
+// small, although there are thousands of points.
 std::string history_json(const History& history, Instant now) {
   std::string points;
   for (const History::Point& point : history.points()) {

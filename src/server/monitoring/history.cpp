@@ -16,11 +16,12 @@ namespace holdfast::server {
 namespace {
 
 constexpr Duration kHistorySpan = std::chrono::hours(1);
-// The minimum time between points. It is under a second, so that one sample a second is always
-// kept.
+// The minimum time between two points of the history. Samples come about once a second, and the
+// margin keeps a slightly early sample from being dropped.
 constexpr Duration kPointPauseMin = std::chrono::milliseconds(900);
 constexpr Duration kStallMin = std::chrono::seconds(5);
-// The limit is for each kind, so that frequent snapshots do not push out an election.
+// How many events of each kind are kept. With one shared limit, frequent snapshot events would push
+// out rare ones such as elections.
 constexpr std::ptrdiff_t kEventsOfKindMax = 20;
 
 const char* seat_of(const health::Member& member) {
@@ -32,8 +33,9 @@ const health::ShardFacts* row_of_shard(const health::Facts& facts, std::uint64_t
   return row == facts.shards.end() ? nullptr : &*row;
 }
 
-// Whether `shard` has just joined. When this node's own shard joins, the older shards also appear
-// for the first time, but don't count as new.
+// Whether `shard` has joined the store between the two samples. When this node's own shard joins,
+// it sees all shards for the first time. Those with lower numbers were there before, so they don't
+// count as new.
 bool is_new_shard(const health::Facts& before, const health::Facts& after, std::uint64_t shard) {
   if (before.shards.empty()) return shard > 1 && shard >= after.shard;
   return row_of_shard(before, shard) == nullptr;
@@ -186,8 +188,8 @@ void History::compare_shard(const health::ShardFacts& before, const health::Shar
   }
 }
 
-// Also compares the shards' slot counts, because a small move may begin and end between two
-// samples.
+// Records an event when slots begin or finish moving. A small move may begin and end between two
+// samples, so a change in a shard's slot count also counts as a finished move.
 void History::compare_moves(const health::Facts& before, const health::Facts& after) {
   if (after.moves.slots != 0) {
     if (before.moves.slots == 0)

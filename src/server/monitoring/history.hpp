@@ -15,7 +15,8 @@ namespace holdfast::server {
 // missed.
 class History {
  public:
-  // The rates are sums over the members, and the times are those of the slowest member.
+  // One point of the charts. The rates are sums over all members, and the latencies are those of
+  // the slowest member.
   struct Point {
     Instant at;
     std::uint64_t reads_per_second = 0;

@@ -23,14 +23,15 @@ constexpr std::string_view kPagePolicy =
     "'unsafe-inline'; connect-src 'self'; img-src data:; form-action 'none'; base-uri 'none'\r\n";
 constexpr int kGuardedRequestsMax = 16;
 constexpr std::ptrdiff_t kSlowCommandsMax = 32;
-// A busy node stays ready for this long. All nodes execute a long command at the same time, so they
-// would all become unready together.
+// A node whose thread is busy still reports itself as ready for this long. All nodes execute a long
+// write at the same time, so without this grace period they would all become unready together.
 constexpr Duration kReadyBusyMax = std::chrono::seconds(10);
 
 constexpr const char* kStarting = "this node is reading its data, or joining its cluster";
 
-// Guards against DNS rebinding, where a web page points its own host name at 127.0.0.1 to pass as a
-// local client. Only requests for an IP address or localhost may omit the password.
+// Whether the Host header is an IP address or localhost. Other plaintext requests always need a
+// password. This guards against DNS rebinding, where a web page points its own host name at
+// 127.0.0.1 to pass as a local client.
 bool is_direct(const std::string& host_header) {
   const auto address = Address::parse(host_header);
   const std::string host = address ? address->host : host_header;
@@ -123,9 +124,9 @@ std::string HttpPort::silence_text() const {
                      sampler_.busy_for() / std::chrono::seconds(1));
 }
 
-// Fails only if the node hangs, because only then does a restart help. A node is alive while it
-// loads its data, applies its log, lacks a majority, or executes a long request, which a restart
-// would repeat.
+// The liveness probe. It fails only if the node hangs, because only then does a restart help. It
+// succeeds while the node loads its data, applies its log or lacks a majority. It also succeeds
+// during a long request, which the node would only execute again after a restart.
 HttpResponse HttpPort::livez() const {
   const health::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();

@@ -33,9 +33,9 @@ class HttpPort {
                                                              std::optional<Security> security);
 
  private:
-  // A GuardedRoute needs a login. It runs on the node's thread, and only copies the data to show.
-  // It returns a Document, which builds the JSON on the HTTP thread, or null if the user lacks
-  // permission.
+  // A GuardedRoute handles a path that needs a login. It runs on the node's thread, where it only
+  // copies the data to show. The Document that it returns then builds the JSON on the HTTP thread.
+  // The Document is null if the user lacks permission.
   using Document = std::function<std::string()>;
   using GuardedRoute = Document (HttpPort::*)(const node::Node&, const kv::User&);
 
@@ -52,7 +52,8 @@ class HttpPort {
   HttpResponse events() const;
   Document slowlog(const node::Node& node, const kv::User& user);
   Document keys(const node::Node& node, const kv::User& user);
-  // `commands` names the commands that the user must be allowed to run, for the error message.
+  // Checks the request's login, and then responds with the result of `show`. `commands` is for the
+  // error message: it names the commands that the user must be allowed to run.
   void after_login(const HttpRequest& request, HttpServer::Respond respond, GuardedRoute show,
                    const char* commands);
 

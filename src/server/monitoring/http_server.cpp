@@ -156,7 +156,7 @@ std::optional<std::pair<std::string, std::string>> basic_credentials(std::string
                                    reinterpret_cast<const unsigned char*>(encoded.data()),
                                    static_cast<int>(encoded.size()));
   if (size < 3) return std::nullopt;
-  // OpenSSL decodes the padding as zero bytes.
+  // EVP_DecodeBlock() outputs a zero byte for each '=' of padding, so cut those bytes off.
   const std::size_t padding = encoded.ends_with("==") ? 2 : encoded.ends_with('=') ? 1 : 0;
   plain.resize(static_cast<std::size_t>(size) - padding);
   const std::size_t colon = plain.find(':');

@@ -32,8 +32,8 @@ struct HttpResponse {
 // so clients that stall can't keep a probe out.
 class HttpServer {
  public:
-  // Must be called in the event loop, at most once. It does nothing if the client is gone. Any
-  // thread may copy and destroy it.
+  // Sends the response, or does nothing if the client is gone. It must be called in the event loop,
+  // at most once, but any thread may copy and destroy it.
   using Respond = std::function<void(const HttpResponse&)>;
   using Handler = std::function<void(const HttpRequest&, Respond)>;
 

@@ -128,8 +128,9 @@ void KeySurvey::visit(Database& database, const kv::Entry& entry) {
   }
 }
 
-// A prefix is tracked from its first key or not at all, so each tally is exact. Keys come in random
-// order, so a frequent prefix usually appears before kTalliesMax is reached.
+// Adds a key to the tally of its prefix. Only the first kTalliesMax prefixes get a tally, and none
+// is evicted, so each tally is exact. Keys come in random order, so a frequent prefix is very
+// likely among those first ones.
 void KeySurvey::count_prefix(Database& database, std::string_view key, const Amount& amount) {
   const std::string_view prefix = prefix_of(key, 0);
   auto found = database.prefixes.find(prefix);
@@ -194,7 +195,8 @@ void KeySurvey::report_prefixes(KeyReport& report) const {
   }
 }
 
-// `type` is the keys' type (list or stream) for a ranking by length, and empty for one by bytes.
+// Looks up the current size of each ranked key, and skips keys that are gone. `type` is "list" or
+// "stream" for a ranking by length, and empty for the ranking by bytes.
 std::vector<KeyReport::Key> KeySurvey::look_up(const kv::StateMachine& machine,
                                                const Ranking& ranking,
                                                std::string_view type) const {

@@ -60,23 +60,24 @@ struct KeyReport {
   std::vector<Key> streams = {};
 };
 
-// One incremental scan of all keys, which may change between its steps. It goes slot by slot, so
-// the keys seen so far are a random sample, except for keys with a hash tag.
+// One incremental scan of all keys. Clients may change keys between calls of advance(). The scan
+// goes by hash slot, so the keys seen so far are a random sample, unless they share hash tags.
 //
-// It respects the user's ACL: a database needs permission for SELECT, a key for MEMORY USAGE, a
-// length for LLEN or XLEN, and consumer groups for XINFO GROUPS. Its memory is bounded, and
-// visiting a key does not count as an access for eviction.
+// It respects the user's ACL. The user must be allowed SELECT to see a database, MEMORY USAGE to
+// see a key, LLEN or XLEN to see a length, and XINFO GROUPS to see consumer groups. The survey's
+// memory is bounded, and visiting a key does not count as an access for eviction.
 class KeySurvey {
  public:
-  // REQUIRES: the user may run SCAN, which lists all names whatever the user's key patterns are.
+  // REQUIRES: the user may run SCAN. The survey then reveals no new key names, because SCAN lists
+  // all names regardless of the user's key patterns.
   KeySurvey(const kv::StateMachine& machine, kv::User user, Instant now);
 
   bool is_done() const;
   Instant began() const { return began_; }
   // Visits up to about a hundred keys. REQUIRES: !is_done().
   void advance(const kv::StateMachine& machine);
-  // The sizes, lengths and consumer groups of the listed keys are looked up again, so they are
-  // current.
+  // Returns the results so far. The sizes, lengths and consumer groups of the listed keys are
+  // looked up again, so they are current.
   KeyReport report(const kv::StateMachine& machine, Instant now) const;
 
  private:

@@ -29,9 +29,10 @@ std::uint64_t bytes_of_pages(long pages) {
   return static_cast<std::uint64_t>(std::max(pages, 0L) * ::sysconf(_SC_PAGESIZE));
 }
 
-// Returns an id shared by processes that compete for the same memory: those of a machine, or with
-// `has_limit` those of a cgroup. The host name is included because every container sees its cgroup
-// as "/". The id has 32 bits, so that JavaScript can represent it exactly.
+// Returns an id that is equal for processes that compete for the same memory. It identifies the
+// cgroup if `has_limit` is set, and otherwise the machine. The host name is hashed in to tell
+// containers apart, since each sees its cgroup as "/". The id has 32 bits, so that JavaScript can
+// represent it exactly.
 std::uint64_t machine_id(bool has_limit) {
   const auto text_of = [](const char* path) {
     std::string text;
@@ -48,7 +49,8 @@ struct FolderSpace {
   std::uint64_t temporary = 0;  // bytes in spare log files and an unfinished snapshot
 };
 
-// Errors are ignored, because files may be deleted during the scan.
+// Adds the sizes of the folder's files to `space`. Errors are ignored, because files may be deleted
+// during the scan.
 void add_files_in(const std::string& folder, FolderSpace& space) {
   std::error_code error;
   for (std::filesystem::directory_iterator file(folder, error);
@@ -131,8 +133,8 @@ void Sensors::measure() {
   const std::lock_guard lock(mutex_);
   host_.disk.lost_writes = std::move(lost_writes);
   host_.disk.size_bytes = is_known ? space.size : 0;
-  // Temporary files count as free, because the free space is what must hold the next snapshot. The
-  // value thus does not drop while a snapshot is being written.
+  // Count temporary files as free space. The health check asks whether a snapshot fits into
+  // `free_bytes`, and a half-written snapshot would otherwise cause a false warning.
   host_.disk.free_bytes = is_known ? std::min(space.size, space.free + files.temporary) : 0;
   host_.folder_bytes = files.lasting;
   host_.resident_bytes = bytes_of_pages(resident_pages);
@@ -151,7 +153,8 @@ std::string Sensors::backup_record() const {
   return backup_record_;
 }
 
-// The file is not synced, and a failure is ignored, because the other members have the record too.
+// Saves the record of the latest backups to its file, if it has changed. The file is not synced,
+// and a failure is ignored, because the other members have the record too.
 void Sensors::write_backup_record() {
   std::unique_lock lock(mutex_);
   if (std::exchange(is_record_written_, true)) return;

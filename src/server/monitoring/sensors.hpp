@@ -47,7 +47,8 @@ class Sensors {
   void sync_ends();
   // Records the certificate that new connections use.
   void set_certificate(const tls::Context& context);
-  // See node::Environment. The record is in the file `backups` of the data folder.
+  // These store and return a line that describes the latest backups. It is kept across restarts in
+  // the file `backups` of the data folder.
   void keep_backup_record(const std::string& line);
   std::string backup_record() const;
 

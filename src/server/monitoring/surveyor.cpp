@@ -12,8 +12,9 @@ namespace {
 
 constexpr Duration kSurveyStep = std::chrono::microseconds(250);
 constexpr int kPausePerStep = 9;
-// The pause is a multiple of the step's wall time. It is capped, because the thread may have been
-// descheduled during the step.
+// After each slice of scanning, the survey pauses for kPausePerStep times as long as the slice
+// took, up to this limit. Without it, a slice during which the thread was descheduled would cause a
+// very long pause.
 constexpr Duration kSurveyPauseMax = std::chrono::milliseconds(100);
 constexpr Duration kSurveyRestMin = std::chrono::seconds(2);
 constexpr int kRestPerSurvey = 4;

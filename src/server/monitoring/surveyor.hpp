@@ -10,9 +10,9 @@
 
 namespace holdfast::server {
 
-// Runs surveys of the keys for as long as somebody asks for their reports, and then forgets them.
-// The steps run on the node's thread. They are short, and take at most about a tenth of its time,
-// however many users ask.
+// Runs key scans (KeySurvey) for as long as somebody asks for their reports, and then discards
+// them. The scans run on the node's thread in short slices, which take at most about a tenth of its
+// time, however many users ask.
 class Surveyor {
  public:
   // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.

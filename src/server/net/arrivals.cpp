@@ -4,16 +4,19 @@
 
 namespace holdfast::server {
 
-// If the kernel refuses the watch, the node still notices the close when it reads the socket.
+// A failure to register the socket with epoll is ignored. The node then still notices a close, but
+// only when it reads the socket.
 Arrivals::Watch::Watch(Arrivals& arrivals, int socket, Of kind, std::function<void()> report)
     : report_(std::move(report)), registration_(arrivals.closes_, socket, *this) {
   static_cast<void>(registration_.set(kind == Of::kListener ? Poller::Interest::kNewInput
                                                             : Poller::Interest::kHangUp));
 }
 
-// Delivers in small batches, so that the node's work counts against the time limit of the
-// event-loop turn. Pending handlers must run first, because one may bring a connection that another
-// thread accepted.
+// Buffers the input, and delivers it as soon as a small batch is full. If all input were delivered
+// at the end of the turn, processing it would escape the turn's time limit.
+//
+// Delivery is put off while posted handlers are pending. One of them may add a connection that
+// another thread has accepted, and the node must learn first if that connection has closed.
 void Arrivals::add(Receiver& receiver, std::string_view bytes) {
   constexpr std::size_t kPortionInputs = 32, kPortionBytes = 16 << 10;
   inputs_.push_back({&receiver, bytes_.size(), bytes.size()});

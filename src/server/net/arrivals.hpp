@@ -17,8 +17,8 @@ namespace holdfast::server {
 // REQUIRES: all calls come from the node's event loop.
 class Arrivals {
  public:
-  // Calls a function when the other side has closed a socket, or when a listening one has a new
-  // connection. That connection may be closed already.
+  // Calls `report` when the peer closes a connection, or when a listening socket has a new
+  // connection. Listeners are watched because a client may connect and close before it is accepted.
   class Watch final : private Poller::Events {
    public:
     enum class Of : bool { kConnection, kListener };

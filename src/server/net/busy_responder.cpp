@@ -29,8 +29,8 @@ bool read_beginning(Channel& channel) {
   return true;
 }
 
-// The user's name is shown only to local clients and those with a certificate, because this thread
-// can't check passwords.
+// Sends the BUSY error that says what the node is executing. This thread can't check passwords, so
+// it names the user of a running script only to local clients and to clients with a certificate.
 void tell_busy(Channel& channel, health::Busy busy) {
   const bool is_certified = channel.session && channel.session->has_peer_certificate();
   if (!is_certified && !frontend::is_of_this_machine(remote_address(channel.socket)))
@@ -55,7 +55,8 @@ BusyResponder::BusyResponder(asio::any_io_executor loop, tcp::acceptor* plain, h
   if (copy >= 0) {
     acceptor_.assign(plain->local_endpoint().protocol(), copy);
     acceptor_.non_blocking(true);
-    acceptor_.set_option(asio::socket_base::enable_connection_aborted(true));  // see Listener
+    // Without this option, accept() would wait for the next connection after an aborted one.
+    acceptor_.set_option(asio::socket_base::enable_connection_aborted(true));
   }
   thread_ = std::jthread([this](const std::stop_token& stop) { watch(stop); });
 }

@@ -30,7 +30,8 @@ EventLoop::EventLoop()
         io_.run();
       }) {}
 
-// Handlers may own sockets and timers, which must be destroyed before io_.
+// Pending handlers are discarded here, because they may own sockets and timers, which must be
+// destroyed before `io_`.
 EventLoop::~EventLoop() {
   io_.stop();
   thread_.join();
@@ -41,8 +42,8 @@ asio::any_io_executor EventLoop::executor() {
   return Executor(*this);
 }
 
-// Checks for posted handlers on every call, because the waker's event may be queued behind many
-// sockets.
+// Handles the socket events, and then the posted handlers. It checks `has_handlers_` rather than
+// waiting for the waker's epoll event, which may be queued behind the events of many sockets.
 std::size_t EventLoop::run_until(Instant deadline) {
   const std::size_t sockets = poller_.report(has_handlers_ ? Instant() : deadline);
   if (!has_handlers_) return sockets;

@@ -50,8 +50,8 @@ class EventLoop {
   std::atomic<bool> has_handlers_ = false;
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> keeps_running_{io_.get_executor()};
-  // Makes Asio open its internal file descriptors now, because the process may run out of them
-  // later.
+  // This timer is never used. Constructing it makes Asio open its internal file descriptors at
+  // once, before the process can run out of descriptors.
   asio::steady_timer first_object_{io_};
   std::thread thread_;
 };

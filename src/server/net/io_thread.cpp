@@ -15,7 +15,8 @@ namespace {
 
 constexpr auto kLastFlushTime = std::chrono::seconds(1);
 
-// Leaves `from` empty. Usually `to` is empty, and the two only exchange their buffers.
+// Appends the items of `from` to `to`, and leaves `from` empty. Usually `to` is empty, so a swap
+// suffices.
 template <class Item>
 void move_all(std::vector<Item>& from, std::vector<Item>& to) {
   if (to.empty()) return to.swap(from);
@@ -121,8 +122,8 @@ void IoThread::run() {
     loop_.run_until(Instant::max());
     end_turn();
   }
-  // Flush the remaining replies to slow clients. The node counts them as sent, so it has not
-  // waited.
+  // Before exiting, give slow clients some time to take their remaining replies. The node's thread
+  // has not waited for that, because it counts a reply as sent once this thread has it.
   for (const Instant end = now() + stretched(kLastFlushTime);
        sessions_.is_any_flushing() && now() < end;) {
     loop_.run_until(end);
@@ -130,8 +131,8 @@ void IoThread::run() {
   }
 }
 
-// Reports are handed over before orders are executed, so that the node works while this thread
-// sends.
+// Passes this thread's reports to the node, and then executes the node's orders. In this sequence,
+// the node can process the new input while this thread writes to the sockets.
 void IoThread::end_turn() {
   const auto exchange = [this] {
     const bool has_reports = !reporting_.empty();

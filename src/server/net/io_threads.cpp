@@ -14,8 +14,8 @@ constexpr Duration kGatheringTime = std::chrono::milliseconds(1);
 
 }  // namespace
 
-// The node's thread and the log thread need a processor each. Four I/O threads are enough to
-// saturate the node's thread.
+// A small machine gets no I/O threads, because the node's thread and the log thread need a
+// processor each. More than four would not help, because four saturate the node's thread.
 std::size_t default_io_threads(std::size_t processors) {
   return processors < 4 ? 0 : std::min<std::size_t>(processors / 2, 4);
 }
@@ -76,7 +76,8 @@ class IoThreads::Stream final : public node::ClientStream {
     }
   }
 
-  // Up to kWindowBytes count as sent immediately, so most replies need no confirmation.
+  // Returns true if the bytes count as sent at once, as most replies do. After every kWindowBytes
+  // it returns false, and the node must wait until the I/O thread confirms the write.
   bool send(std::string bytes) override {
     unconfirmed_bytes_ += bytes.size();
     const bool fits = unconfirmed_bytes_ < IoThread::kWindowBytes;
@@ -84,7 +85,8 @@ class IoThreads::Stream final : public node::ClientStream {
     order(fits ? Kind::kSend : Kind::kSendAndConfirm, SplicedText(std::move(bytes)));
     return fits;
   }
-  // The buffers stay in `lent_`, and the I/O thread gets only views, because it must not free them.
+  // Like send(), but without copying large strings. The I/O thread must not free them, so it gets
+  // only views, and `lent_` keeps the strings alive until they are sent.
   bool send_spliced(SplicedText bytes) override {
     if (!bytes.has_pieces()) return send(std::move(bytes.text()));
     lent_ = std::move(bytes);
@@ -131,7 +133,7 @@ IoThreads::IoThreads(EventLoop& loop, Arrivals& arrivals, std::size_t count)
 
 IoThreads::~IoThreads() {
   hand_over();
-  lanes_.clear();  // the threads may still be sending bytes that the streams own
+  lanes_.clear();  // join the threads first: they may be sending bytes that the streams own
 }
 
 void IoThreads::add(std::unique_ptr<ClientSocket> socket, const Accept& accept) {
@@ -143,8 +145,9 @@ void IoThreads::add(std::unique_ptr<ClientSocket> socket, const Accept& accept) 
   stream.start(accept(stream));
 }
 
-// A busy node that awaits a peer's reply is not woken for new requests: the reply wakes it anyway,
-// and most requests would have to wait for it. This gives fewer, larger event-loop turns.
+// While the node is under load and awaits a peer's reply, new client requests do not wake it. It
+// sleeps until that reply arrives, or for kGatheringTime at most. Most requests would have to wait
+// for the reply anyway, and this way they are handled in fewer, larger turns.
 Instant IoThreads::prepare_wait(bool expects_answers) {
   if (!reports_.empty() && closing_.empty()) return {};
   if (is_busy_ && expects_answers && closing_.empty()) return now() + kGatheringTime;
@@ -173,8 +176,8 @@ void IoThreads::deliver() {
   reports_.erase(reports_.begin(), reports_.begin() + delivered);
 }
 
-// Delivers the reports of the streams in `closing_`, stream by stream. Stops at the first stream
-// whose end its I/O thread has not reported yet.
+// Delivers the remaining reports of the connections that clients have closed (`closing_`), in
+// order. Stops at the first connection that its I/O thread has not yet read to EOF.
 void IoThreads::deliver_closes() {
   if (closing_.empty()) return;
   boost::unordered_flat_map<std::uint64_t, std::vector<std::size_t>> positions;
@@ -192,7 +195,7 @@ void IoThreads::deliver_closes() {
       deliver(std::exchange(reports_[at], {.id = 0, .kind = {}}));
     if (awaits_end(closing_.front())) break;
   }
-  std::ranges::for_each(closing_, awaits_end);  // request all remaining ends in parallel
+  std::ranges::for_each(closing_, awaits_end);  // lets the I/O threads read the others to EOF now
 }
 
 void IoThreads::collect() {
@@ -215,8 +218,9 @@ void IoThreads::hand_over() {
   }
 }
 
-// A stopping node calls this for every client, so catch_up() runs only once per event-loop turn.
-// Reports of a closed connection are deferred, because the node is still using the stream.
+// Delivers the input that has already arrived on connection `id`. A stopping node calls this for
+// every client, so it waits for the I/O threads only once per turn. A report that the connection is
+// broken or closed stays queued, because the caller is still using the stream.
 void IoThreads::read_arrived(std::uint64_t id) {
   if (!std::exchange(has_caught_up_, true)) {
     hand_over();

@@ -54,8 +54,10 @@ class IoThreads {
   std::vector<std::unique_ptr<Lane>> lanes_;  // one for each thread
   boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Stream>> streams_;
   std::vector<IoThread::Report> reports_;
-  std::size_t delivered_ = 0;          // the number of leading `reports_` already delivered
-  std::size_t cleared_ = 0;            // leading `reports_` read before the last poll for closes
+  std::size_t delivered_ = 0;  // the number of leading `reports_` already delivered
+  // The number of leading `reports_` that may be delivered, because the kernel was polled for
+  // closed connections after they were collected.
+  std::size_t cleared_ = 0;
   std::deque<std::uint64_t> closing_;  // streams whose end has not been delivered yet, in order
   bool is_busy_ = false;               // there were reports in this event-loop turn
   bool has_caught_up_ = false;         // IoThread::catch_up() was called in this turn

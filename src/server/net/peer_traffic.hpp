@@ -15,7 +15,7 @@ namespace holdfast::server {
 // Counts the bytes that go to or come from other nodes, for INFO.
 class PeerTraffic {
  public:
-  // Only end_turn() reads the clock, so a message costs just this addition.
+  // Counts a message. This needs no clock, because the rate is updated only in end_turn().
   void add(std::uint64_t bytes) { in_turn_ += bytes; }
   void end_turn(Instant now) {
     if (in_turn_ == 0) return;

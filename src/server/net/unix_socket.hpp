@@ -20,8 +20,8 @@ class UnixSocket {
   UnixSocket(const UnixSocket&) = delete;
   UnixSocket& operator=(const UnixSocket&) = delete;
 
-  // Returns why open() would fail, and changes nothing. `may_be_in_use` accepts a socket at which a
-  // server listens.
+  // Returns why open() would fail, and changes nothing. If `may_be_in_use` is set, it is no error
+  // that a server already listens at the path.
   static std::optional<std::string> objection(const config::Options& options, bool may_be_in_use);
 
   // Listens at the path, replacing a socket that a killed server has left behind. The result is a

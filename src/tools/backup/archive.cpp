@@ -12,8 +12,9 @@ namespace holdfast::tools {
 namespace {
 
 constexpr std::uint64_t kUnknownEnd = INT64_MAX;
-// A process may usually open only 1024 files. The oldest files are the ones held open, because the
-// archiver removes them first.
+// How many files are held open, so that they stay readable if the archiver removes them. Together
+// they fit the usual limit of 1024 descriptors. The oldest files are chosen, because the archiver
+// removes those first.
 constexpr std::size_t kLogsHeldMax = 600;
 constexpr std::size_t kBasesHeldMax = 200;
 constexpr int kLoadsMax = 10;
@@ -27,9 +28,10 @@ Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms, std
   correct_ends(now_ms);
 }
 
-// The order matters if an archiver is running. The head is read before the directory is listed, so
-// the listing has every file that the head refers to, unless it was removed. Base backups are
-// opened after the logs, because the archiver removes a base backup before its log.
+// Reads the head file (which says where the archive ends), lists the directory, and opens the logs
+// and then the base backups. This order is safe while an archiver runs. The listing can't miss a
+// new file that the head refers to. And a base backup that can still be opened had its log in
+// place, because the archiver removes a base backup before its log.
 bool Archive::load() {
   head_ = {};
   head_damage_.reset();
@@ -63,9 +65,12 @@ bool Archive::load() {
   return has_all;
 }
 
-// A bucket may have two versions of a log file if an archiver continued it after a crash. The name
-// that sorts last is the longer version. A file in a bucket is not opened if the names show that no
-// gap precedes it.
+// Fills `logs_`, and returns false if a file has been removed meanwhile. `newest` is the content of
+// the newest log file, if that is stored inside the head file.
+//
+// After a crash of the archiver, a bucket may have two files with the same first index. The one
+// that sorts last is longer, and is used. To save requests, a file in a bucket is opened only if
+// the names leave a possible gap before it.
 bool Archive::load_logs(std::vector<LogFile> files, std::optional<std::string> newest) {
   std::erase_if(files, [this](const LogFile& file) { return file.first > head_.log; });
   if (newest && head_.log) {
@@ -102,9 +107,9 @@ std::shared_ptr<storage::File> Archive::open(const std::string& path) const {
   throw bucket::Removed(path);
 }
 
-// Corrects end times that came from a wrong clock. If a span claims to end in the future or after
-// the next span begins, the time of its last entry is used instead. The first block after a gap
-// records that time.
+// Each gap-free run of entries has a recorded end time, which may have come from a wrong clock. If
+// that time is in the future or after the next run begins, this replaces it with the time of the
+// run's last entry.
 void Archive::correct_ends(std::uint64_t now_ms) {
   const auto is_after = [](std::uint64_t ms, std::uint64_t other_ms) {
     return ms > other_ms && ms - other_ms > kClockErrorMaxMs;
@@ -213,7 +218,8 @@ void Archive::read(Index first, const EntryVisitor& visit, const DamageVisitor& 
     } catch (const Damage& error) {
       damaged(head_damage_ && &log == &logs_.back() ? *head_damage_ : error);
     } catch (const bucket::Removed&) {
-      // Log files before the oldest base backup may be gone: the archiver removes them gradually.
+      // A removed file is no error if all its entries precede the oldest base backup. No restore
+      // needs such files, and the archiver removes them gradually.
       if (bases_.empty() || log.last > bases_.front().index) throw;
     }
   }

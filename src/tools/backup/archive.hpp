@@ -44,13 +44,15 @@ class Archive {
   using EntryVisitor = std::function<bool(const ArchivedEntry&)>;
   using DamageVisitor = std::function<void(const Damage&)>;
 
-  // A recorded end time far after `now_ms` is ignored, because 0.3.0 took it from the nodes' wall
-  // clocks. `archives` is the number of archives that share this process's limit on open files.
+  // If the archive's recorded end time is far after `now_ms`, it is ignored: release 0.3.0 took it
+  // from the nodes' wall clocks, which may be wrong. `archives` is the number of archives that
+  // share this process's limit on open files.
   Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms = UINT64_MAX,
           std::size_t archives = 1);
 
   const std::string& dir() const { return dir_; }
-  // If the head is damaged, its `last` and `complete_ms` are INT64_MAX.
+  // Returns the contents of the head file, which says where the archive ends. If that file is
+  // damaged, `last` and `complete_ms` are INT64_MAX.
   const ArchiveHead& head() const { return head_; }
   const std::optional<Damage>& head_damage() const { return head_damage_; }
   bool has_log_in_head() const { return has_log_in_head_; }
@@ -67,7 +69,8 @@ class Archive {
   bool contains(const Moment& moment) const;
   // Describes what can be restored, with one line per span and per gap.
   std::string describe() const;
-  // Like describe(), for one shard's log, whose restorable moments also depend on the other shards.
+  // Like describe(), for the log of one shard among several. It lists no restorable times,
+  // because those also depend on the other shards' logs.
   std::string describe_as_part() const;
 
   // Visits the entries from `first` on, across gaps. After damage, the reading continues with the
@@ -113,7 +116,8 @@ class Archive {
   mutable BlockPlace last_read_;
 };
 
-// Returns a sentence without a full stop. REQUIRES: the header follows a gap.
+// Describes the gap before a log file, in a sentence without a full stop. REQUIRES:
+// header.follows_gap().
 std::string describe_gap(const ArchiveLogHeader& header);
 
 }  // namespace holdfast::tools

@@ -26,7 +26,8 @@ std::string with_checksum(std::string bytes, std::uint64_t seed = 0) {
   return bytes;
 }
 
-// Returns a reader of the bytes before the checksum, in the failed state if the checksum is wrong.
+// Verifies the checksum at the end of `bytes`, and returns a reader of the bytes before it. If the
+// checksum is wrong, the reader is in the failed state.
 Reader without_checksum(std::string_view bytes, std::uint64_t seed = 0) {
   const std::string_view body =
       bytes.substr(0, std::max(bytes.size(), kChecksumBytes) - kChecksumBytes);
@@ -41,7 +42,7 @@ std::string begin_header(std::string_view magic, std::uint32_t version = kArchiv
   return bytes;
 }
 
-// Returns a reader of the fields after the version.
+// Checks a header's checksum, magic and version, and returns a reader of the remaining fields.
 Reader open_header(std::string_view bytes, std::string_view magic, const std::string& path) {
   Reader in = without_checksum(bytes);
   if (in.raw(magic.size()) != magic) {
@@ -101,7 +102,7 @@ ArchiveFiles sort_archive_files(storage::Disk& disk, const std::string& dir,
       files.bases.push_back({Index(*index), *time_ms, path});
     } else if (auto log = log_file_named(middle_of(name, "log-", ".entries"), path)) {
       files.logs.push_back(std::move(*log));
-    } else if (name == kHeadName && !disk.list(path)) {  // a folder may have this name, too
+    } else if (name == kHeadName && !disk.list(path)) {  // ignore a subfolder of this name
       files.has_head = true;
     } else {
       files.others.push_back(name);
@@ -134,7 +135,7 @@ StoredHead decode_archive_head(std::string_view bytes, const std::string& path) 
   Reader in = open_header(bytes, kHeadMagic, path);
   StoredHead stored{{in.u64(), in.id<Index>(), in.u64(), in.u64(), in.u64(), in.id<Index>(),
                      in.u64(), in.u64(),
-                     in.at_end() ? 0 : in.u64(),  // earlier versions ignore the last two fields
+                     in.at_end() ? 0 : in.u64(),  // old archives lack the last two fields
                      in.at_end() ? 0 : in.u64()}};
   if (Reader(bytes.substr(kHeadMagic.size())).u32() == kHeadWithLogVersion) {
     stored.head.oldest_base = in.id<Index>();
@@ -143,7 +144,8 @@ StoredHead decode_archive_head(std::string_view bytes, const std::string& path) 
   return stored;
 }
 
-// In a bucket, the head is read with a single request, because it may be replaced at any time.
+// Reads the head file, which says where the archive ends. In a bucket, its size is not asked for
+// first, because the archiver could replace the object between the two requests.
 StoredHead read_stored_head(storage::Disk& disk, const std::string& dir) {
   const std::string path = archive_head_path(dir);
   const auto read_all = [&](storage::File& file) {
@@ -245,8 +247,8 @@ bool is_archive(storage::Disk& disk, const std::string& path) {
   return names && sort_archive_files(disk, path, *names).is_archive();
 }
 
-// Checks for a single object first, so that reading a backup needs no permission to list the
-// bucket.
+// If a bucket URL names an existing object, it is not an archive. That is tested first, so that a
+// user who only reads a backup needs no permission to list the bucket.
 bool is_archive(Environment& environment, const std::string& path) {
   storage::Disk& disk = bucket::disk_for(environment, path);
   const bool is_object =

@@ -18,14 +18,15 @@ namespace holdfast::tools {
 inline constexpr std::uint32_t kArchiveVersion = 1;
 inline constexpr std::uint32_t kHeadWithLogVersion = 2;
 
-// The contents of the file named `archive`, which is replaced once new entries are durable. Only
-// entries up to `last` are valid, so readers can tell a write in progress from a truncated archive.
+// The contents of the head file, named `archive`, which says where the archive ends. It is replaced
+// after new entries are durable. So readers ignore entries after `last` as a write in progress, and
+// report missing entries up to `last` as damage.
 struct ArchiveHead {
   std::uint64_t cluster = 0;  // zero until a node has answered
   Index last = {};
   std::uint64_t last_checksum = 0;  // see entry_checksum(); zero if it is unknown
   std::uint64_t last_ms = 0;        // the cluster time after entry `last`
-  std::uint64_t complete_ms = 0;    // the cluster has no entry after `last` with an earlier time
+  std::uint64_t complete_ms = 0;    // the archive is up to date as of this cluster time
   Index log = {};                   // the first entry of the newest log file; zero: there is none
   std::uint64_t log_bytes = 0;      // the size of the newest log file up to entry `last`
   std::uint64_t keep_ms = 0;        // the setting --keep
@@ -33,7 +34,8 @@ struct ArchiveHead {
   // Increases when a shard is rolled back to older data and continues with a different log.
   std::uint64_t generation = 0;
   // Used only in a bucket. Base backups before this index are ignored, because their log may be
-  // gone. They can still appear if a superseded archiver finishes an upload.
+  // gone. Such a backup can appear when an old archiver finishes an upload after another archiver
+  // has taken over.
   Index oldest_base = {};
 };
 std::string archive_head_path(const std::string& dir);
@@ -74,10 +76,11 @@ struct ArchiveBlock {
   std::uint64_t stored_checksum = 0;
 };
 inline constexpr std::uint64_t kArchiveBlockHeadBytes = 44;
-// Takes the first three fields from `block`, and computes the others.
+// Returns a block's header followed by the compressed `entries`. The caller sets `first`, `count`
+// and `before_ms` in `block`; the sizes and the checksum are computed here.
 std::string encode_archive_block(ArchiveBlock block, std::string_view entries,
                                  std::uint64_t cluster, storage::Compressor& compressor);
-// These read the head and the entries of the block at `offset`.
+// These read the header and the entries of the block at `offset`.
 ArchiveBlock read_archive_block(storage::File& file, const std::string& path, std::uint64_t offset,
                                 std::uint64_t cluster);
 std::string read_archive_entries(storage::File& file, const std::string& path, std::uint64_t offset,

@@ -1,9 +1,10 @@
-// Objects can't be appended to, and a bucket has no locks. So the object `archive` holds both the
-// head and the newest log file, and is replaced by a conditional write on its ETag. That write
-// commits new entries. If two archivers race, it fails for the slower one.
+// Stores an archive in an S3 bucket, which has neither appends nor locks. One object, `archive`,
+// holds both the ArchiveHead (where the archive ends) and the newest log file. New entries are
+// committed by replacing that object, on the condition that its ETag is unchanged. If two archivers
+// race, the write of the slower one fails.
 //
 // All other objects hold only entries that were already committed in this way, and are named after
-// their indexes. So even a superseded archiver can't write wrong data.
+// their indexes. So even an archiver that has lost the race can't write wrong data.
 
 #include <fmt/format.h>
 
@@ -18,13 +19,15 @@
 namespace holdfast::tools {
 namespace {
 
-// The newest log file is uploaded again with every head. It becomes a separate object when its size
-// or the sum of these uploads reaches its limit below.
+// The newest log file is part of the object `archive`, so each commit uploads all of it again. It
+// moves to an object of its own once it has kLogObjectBytes, or once these repeated uploads add up
+// to kResentBytesMax.
 constexpr std::uint64_t kLogObjectBytes = 1 << 20;
 constexpr std::uint64_t kResentBytesMax = 4 << 20;
-// Maximum objects removed per write of the head, so that new entries are not delayed.
+// Maximum objects removed in one write_head(), so that removals don't delay new entries.
 constexpr int kRemovalsPerHead = 16;
-// A running archiver rewrites the head at least once in this time.
+// A running archiver rewrites the object `archive` at least this often, so watching the object for
+// this long reveals whether another archiver is running.
 constexpr auto kHeadWatchTime = std::chrono::seconds(2);
 
 class BucketStore final : public ArchiveStore {
@@ -47,8 +50,8 @@ class BucketStore final : public ArchiveStore {
     return sizes_[name];
   }
 
-  // Watches the head, and throws if it keeps changing. One change is tolerated, because the last
-  // request of a killed archiver may arrive late.
+  // Throws if another archiver is running, which shows in repeated changes of the object `archive`.
+  // One change is tolerated, because the last request of a killed archiver may arrive late.
   void await_other_writer() override {
     for (int pauses = 0;; ++pauses) {
       auto stored = bucket::get(session_, head_path_, 0, kArchiveHeadBytesMax);
@@ -112,8 +115,9 @@ class BucketStore final : public ArchiveStore {
     return Failure("another `holdfast backup --follow` writes to " + dir_);
   }
 
-  // Throws if the server ignores the conditions of writes. The probes write the head's current
-  // `bytes`, so they do no harm if they succeed.
+  // Throws if the server does not enforce conditional writes. It is tested with writes whose
+  // conditions are false. They send `bytes`, the object's current content, so they do no harm if
+  // they succeed.
   void check_conditions(const std::string& bytes) {
     for (const bucket::Headers& unmet :
          {bucket::if_version(R"("00000000000000000000000000000000")"), bucket::if_absent()}) {
@@ -125,7 +129,8 @@ class BucketStore final : public ArchiveStore {
     }
   }
 
-  // If a removal is refused, the remaining files are kept too, because a base backup needs its log.
+  // Removes the next few files in `unneeded_`. If the bucket refuses a removal, the rest are kept
+  // too, so that a base backup that stays does not lose its log files.
   void remove_some() {
     for (int count = 0; count < kRemovalsPerHead && !unneeded_.empty(); ++count) {
       const std::string path = std::move(unneeded_.front());

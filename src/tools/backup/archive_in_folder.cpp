@@ -11,7 +11,8 @@ namespace {
 constexpr std::string_view kBaseDraftSuffix = ".part";
 constexpr std::uint64_t kLogFileBytes = 64 << 20;
 
-// Whether a file of this name may exist in a new archive before its head is written.
+// Whether a folder that contains this file still counts as empty, so that an archive may be created
+// in it.
 bool is_expected_in_new_archive(const std::string& name) {
   return name == "lost+found" || name == "archive.lock" || name == "archive.tmp";
 }
@@ -49,8 +50,8 @@ class FolderStore final : public ArchiveStore {
     return or_throw(or_throw(disk_.open(path, storage::OpenMode::kRead))->size());
   }
 
-  // Removes files that a crash has left and the head does not cover. Extra bytes at the end of the
-  // log file are overwritten by later appends.
+  // Prepares to continue an archive, by removing the files that a crashed archiver wrote but never
+  // committed. Uncommitted bytes at the end of the log file are overwritten by later appends.
   void resume(const Archive& archive) override {
     if (archive.has_log_in_head()) {
       throw Failure(dir_ +

@@ -82,7 +82,7 @@ class EntryFormatter {
     if (archive.has_shards()) history_.emplace(archive);
   }
 
-  // Returns nothing if the search finds nothing in the entry.
+  // Formats the entry's requests that match `search`. Returns "" if none does.
   std::string text_of(const ShardLog& log, const ArchivedEntry& entry, LogSearch& search,
                       IndexDrops& drops) const {
     Moment begin{entry.index, entry.time_ms};
@@ -161,7 +161,8 @@ class SearchCursor {
  public:
   SearchCursor(const ShardLog& log, LogSearch search, Moment from, Moment until)
       : log_(log), search_(std::move(search)), from_(from), until_(until) {
-    // Start at the last base backup before `from`, because the entries in between may load scripts.
+    // Start reading at the last base backup before `from`. The search must know all loaded scripts,
+    // including those that were loaded between that backup and `from`.
     for (const BaseFile& base : log.archive.bases()) {
       if (!from.is_reached_by(base.index, base.time_ms)) next_ = base.index.next();
     }
@@ -193,7 +194,7 @@ class SearchCursor {
   }
 
   std::uint64_t next_ms() const { return found_.empty() ? UINT64_MAX : found_.front().first; }
-  // Returns nothing at the end of the log.
+  // Removes and returns the next buffered match. Returns "" at the end of the log.
   std::string take() {
     if (found_.empty()) return {};
     std::string text = std::move(found_.front().second);

@@ -6,9 +6,9 @@
 
 namespace holdfast::tools {
 
-// Prints a line for each request that the search finds in the logs of all shards, ordered by time.
-// Unless the search is empty, each entry is followed by the command that restores the state before
-// it. Returns the number of entries, or throws Failure.
+// Prints a line for each matching request in the logs of all shards, ordered by time. If `search`
+// filters by command or key, it also prints the command that restores the state before each
+// matching entry. Returns the number of matching entries, or throws Failure.
 std::uint64_t search_archive(Environment& environment, const TextSink& out, const LogOptions& given,
                              LogSearch& search);
 

@@ -10,7 +10,7 @@
 namespace holdfast::tools {
 
 // Writes the files of an archive for ArchiveWriter, and excludes other writers. Each `head`
-// parameter is the writer's current head. Errors are thrown as Failure.
+// parameter says where the archive currently ends. Errors are thrown as Failure.
 class ArchiveStore {
  public:
   virtual ~ArchiveStore() = default;

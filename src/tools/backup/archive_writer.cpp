@@ -10,8 +10,9 @@ namespace holdfast::tools {
 
 namespace {
 
-// A base backup is due after a quarter of --keep, so the archive exceeds --keep by at most a
-// quarter. One is also due after a day or when the log is large, so that restores stay fast.
+// A new base backup is due after a quarter of the time in --keep. Old data can be removed only up
+// to a base backup, so the archive then exceeds --keep by at most a quarter. To keep restores fast,
+// one is also due after a day, or when much log has been written since the last one.
 constexpr std::uint64_t kBasesInKeep = 4;
 constexpr std::uint64_t kBaseAgeMinMs = 1000;
 constexpr std::uint64_t kBaseAgeMaxMs = 24 * 3600 * 1000;
@@ -19,8 +20,9 @@ constexpr std::uint64_t kLogBytesPerBaseMin = 256 << 20;
 constexpr std::uint64_t kLogBytesPerBaseByte = 4;
 // A base backup is also due when the log since the last one takes a quarter of --max-size.
 constexpr std::uint64_t kBasesInLimit = 4;
-// On a nearly full disk, a base backup is made early, while it still fits, so that a shorter --keep
-// can free space. At least this much log must have been written since the last one.
+// On a nearly full disk, a base backup is made early, while it still fits. Without it, the log so
+// far could not be removed even if the operator lowered --keep. This is the minimum amount of log
+// between two such backups.
 constexpr std::uint64_t kLogBytesOnFullDiskMin = 1 << 20;
 // A new leader's cluster time may be a second behind that of the previous leader.
 constexpr std::uint64_t kTimeGoesBackMaxMs = 2000;
@@ -74,7 +76,8 @@ void ArchiveWriter::open_existing() {
   }
 }
 
-// In a bucket, the newest log file is a part of the head.
+// Lists the archive's files. In a bucket, the newest log file is stored inside the object
+// `archive`, so that object is listed as a log file.
 ArchiveFiles ArchiveWriter::list_files() const {
   ArchiveFiles files = list_archive(store_->disk(), dir_);
   std::erase_if(files.bases, [this](const BaseFile& base) { return base.index > head_.last; });
@@ -184,8 +187,8 @@ ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std
   return SizeState::kEnough;
 }
 
-// Ages are measured from the earlier of the local time and the cluster time. So nothing is removed
-// while the cluster is down, or because one of the two clocks has jumped.
+// For --keep, the current time is the earlier of the local time and the cluster time. So files do
+// not expire while the cluster is down, or when one of the two clocks jumps ahead.
 ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms) {
   const ArchiveFiles files = list_files();
   spare_bytes_ = head_.bytes_max;

@@ -28,8 +28,9 @@ class ArchiveWriter {
     kTooSmall,      // even the newest base backup, its log and the next base backup don't fit
   };
 
-  // Creates the archive if necessary. An omitted setting keeps its stored value. New values are not
-  // stored until the next append(), so that prune() can free disk space first.
+  // Creates the archive if necessary. If `keep` or `bytes_max` is omitted, the value stored in the
+  // archive applies. New values are written only by the next append(), so that on a full disk
+  // prune() can use them to free space first.
   ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string dir, std::optional<Duration> keep,
                 std::optional<std::uint64_t> bytes_max = {});
   // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
@@ -44,12 +45,12 @@ class ArchiveWriter {
   ArchiveLogHeader skip_to(Index first, std::uint64_t cluster, std::uint64_t generation = 0,
                            std::uint64_t skipped_checksum = 0);
   // Adds the entries that follow head().last, as RAFT ENTRIES returns them; there may be none.
-  // `complete_ms` is a time before which the cluster has no further entries, or zero.
+  // `complete_ms`, unless zero, is the cluster time as of which the archive is then up to date.
   void append(std::string_view entries, std::uint64_t complete_ms);
 
-  // Whether the newest entry can be restored.
+  // Whether a base backup exists after the last gap, so that the newest entry can be restored.
   bool has_base() const { return base_ && base_->index.next() >= gap_end_; }
-  // Also true if the log begins after entry 1.
+  // Whether entries are missing, either within the log or because it begins after entry 1.
   bool has_gap() const { return gap_end_ > Index(1); }
   // Whether a new base backup is due, because the last one is old or much log follows it.
   bool needs_base() const;
@@ -59,7 +60,8 @@ class ArchiveWriter {
   void add_base(storage::SnapshotDraft& draft, const BackupSummary& backup);
   // Like add_base(), for a backup that is already stored in the archive.
   void note_base(const BackupSummary& backup);
-  // Begins a new log file, unless the newest one is empty. Only whole files can be removed.
+  // Begins a new log file, unless the newest one is empty. This lets prune(), which removes only
+  // whole files, later drop the entries up to here.
   void end_log_file();
   // Removes the files that no moment within --keep needs, and then the oldest files until
   // --max-size is met. The newest base backup and its log always stay. `now_ms` is the local wall

@@ -30,7 +30,7 @@ struct BackupOptions {
   std::string data = {};  // a data folder or an archive to save in place of the cluster
   ReplayOptions replay = {};
   bool is_partial = false;         // shards may be left out
-  bool accepts_survivors = false;  // see fetch_survivors()
+  bool accepts_survivors = false;  // --without-quorum; see fetch_survivors()
 
   bool is_of_quorum() const { return data.empty() && !accepts_survivors; }
 };
@@ -62,13 +62,15 @@ int keep_archive(Environment& environment, const Endpoints& endpoints,
                  const ArchiveOptions& options);
 int print_log(Environment& environment, const LogOptions& options);
 
-// These functions also handle file ownership, pipes, devices and the standard streams.
+// The entry points for the command line. Unlike the functions above, they use the operating system
+// directly, for file ownership, pipes, devices and the standard streams.
 int follow_cluster(Environment& environment, const Endpoints& endpoints,
                    const ArchiveOptions& options);
 int back_up(Environment& environment, const Endpoints& endpoints, const BackupOptions& options);
 int verify(Environment& environment, const std::string& path, bool json);
 
-// The variant of the RDB format that a server loads, from the version in `name` on.
+// A target server for an RDB export, and the variant of the format that it loads. `name` has the
+// first version that loads this variant.
 struct ExportServer {
   enum class FieldExpiries : std::uint8_t { kNone, kOfRedis, kOfValkey };
 

@@ -18,7 +18,8 @@ constexpr std::uint64_t kPartBytesMin = 16 << 10;
 constexpr std::uint64_t kPartBytesMax = 1 << 20;
 constexpr std::size_t kPartsAhead = 4;  // maximum requests in flight
 constexpr auto kPartSilenceMax = std::chrono::seconds(30);
-// After this long without a request, the node's lease on the snapshot file expires.
+// The maximum time spent reconnecting. A node keeps the snapshot file for only this long after the
+// last request for it.
 constexpr Duration kReconnectTimeMax = std::chrono::minutes(1);
 constexpr auto kReconnectPause = std::chrono::milliseconds(500);
 
@@ -27,8 +28,8 @@ struct SnapshotReplaced : LinkLost {
   using LinkLost::LinkLost;
 };
 
-// Downloads a node's newest snapshot file in parts. Each request renews the lease under which the
-// node keeps the file, so a part is sized to transfer in about a second.
+// Downloads a node's newest snapshot file in parts. The node keeps the file only while requests for
+// it keep coming, so each part is sized to transfer in about a second.
 //
 // The methods throw LinkLost if the backup must start over. After SnapshotReplaced, the link has no
 // replies outstanding.
@@ -67,7 +68,8 @@ class SnapshotDownload {
     }
   }
 
-  // Call this once the backup can't start over. Reconnecting is then tried for kReconnectTimeMax.
+  // Makes the download try to reconnect for the full kReconnectTimeMax. Call this once the backup
+  // can no longer start over at another node.
   void insist() { insists_ = true; }
 
  private:
@@ -108,8 +110,9 @@ class SnapshotDownload {
     return part;
   }
 
-  // Switching nodes would restart the download, because their snapshot files differ. So this
-  // retries the same node for as long as the download has taken so far.
+  // Reconnects to the same node in order to resume. Another node has a different snapshot file, so
+  // the download would start over there. Waiting is thus worth about as much time as the download
+  // has taken so far.
   void reconnect(const LinkLost& cause) {
     const Duration patience =
         insists_ ? kReconnectTimeMax : std::min(received_at_ - begin_, kReconnectTimeMax);
@@ -145,21 +148,22 @@ class SnapshotDownload {
 
 constexpr int kSnapshotsTried = 5;
 constexpr auto kAnswerTime = std::chrono::seconds(30);
-// Enough for a node that writes many gigabytes to a slow disk.
+// The longest wait for a node to write its snapshot. It allows for many gigabytes on a slow disk.
 constexpr auto kSnapshotTime = std::chrono::hours(1);
 
 using DownloadReader = std::function<void(SnapshotDownload&)>;
 
-// Throws an error reply as LinkLost, so that another node is tried.
+// Sends a command and returns its reply. An error reply is thrown as LinkLost, so that another node
+// is tried.
 resp::Value ask_source(Link& link, const Words& words, Duration time = kAnswerTime) {
   resp::Value reply = link.call(words, time);
   if (const std::string* error = error_in(reply)) throw LinkLost(link.name() + ": " + *error);
   return reply;
 }
 
-// Returns the timeout for RAFT SNAPSHOT in the first round over the nodes: the time that a slow
-// disk needs for the node's data. Only a timeout reveals a hung disk, because its node still
-// answers.
+// Estimates how long a slow disk needs to write the node's data. This is the timeout for RAFT
+// SNAPSHOT on the first attempt at each node. A node with a hung disk still answers other commands,
+// so only this timeout makes the backup move on to the next node.
 Duration usual_snapshot_time(Link& link) {
   constexpr std::uint64_t kBytesPerSecond = 5 << 20;
   const auto bytes =
@@ -168,7 +172,8 @@ Duration usual_snapshot_time(Link& link) {
   return std::chrono::seconds(15 + *bytes / kBytesPerSecond);
 }
 
-// Returns the name of the node.
+// Makes the node at `link` write a current snapshot, and passes its download to `read`. Returns the
+// name of the node.
 std::string download_from(Environment& environment, Cluster& cluster, Link& link,
                           bool is_first_round, const DownloadReader& read) {
   // DBSIZE is a linearizable read: once the node answers, it has applied every write that was
@@ -194,8 +199,9 @@ std::string download_from(Environment& environment, Cluster& cluster, Link& link
   throw LinkLost("it replaced each snapshot with a newer one before it could be fetched");
 }
 
-// Tries each node once, and then retries for a time proportional to that first round. So the
-// command fails at once if the cluster is down, but waits longer on a slow or stalled network.
+// Downloads a snapshot from any node. If all nodes fail once, it keeps retrying for a time
+// proportional to that first round. So the command fails quickly if all connections are refused,
+// but is more patient on a slow or stalled network.
 std::string download_snapshot(Environment& environment, Cluster& cluster,
                               const DownloadReader& read) {
   const Instant begin = environment.now();
@@ -224,8 +230,9 @@ BackupSummary verify_arrival(storage::File& file, const std::string& name) {
   throw LinkLost("the snapshot arrived damaged or incomplete: " + summary.error().message);
 }
 
-// Presents a download as a file that is read once, sequentially. The reader has verified the bytes
-// before its current offset, so these are passed to `out` and dropped.
+// Presents a download as a file that is read once, sequentially, by the code that verifies it. A
+// read at some offset means that all earlier bytes are verified, so they are passed to `out` and
+// dropped from the buffer.
 class PassingFile final : public ReadOnlyFile {
  public:
   PassingFile(SnapshotDownload& download, const std::function<void(std::string_view)>& out)
@@ -262,7 +269,7 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
   std::optional<storage::SnapshotDraft> draft;
   BackupSummary summary;
   std::string source = download_snapshot(environment, cluster, [&](SnapshotDownload& download) {
-    draft.reset();  // first, because the new draft may have the same name
+    draft.reset();  // delete the old temporary file first; the new one may have its name
     draft.emplace(make_draft());
     while (!download.is_done()) written(draft->append(download.next_part()));
     summary = verify_arrival(draft->file(), draft->path());
@@ -278,7 +285,8 @@ void read_newest_snapshot(Environment& environment, Cluster& cluster, Link& link
   read(file);
 }
 
-// The reply is ignored, because nodes of older versions answer with an error.
+// Tells the cluster that a backup was saved, for its health checks. The reply is ignored, because
+// releases that don't know this request answer with an error.
 void report_saved(Environment& environment, Cluster& cluster) {
   constexpr auto kReportTime = std::chrono::seconds(5);
   try {

@@ -34,7 +34,8 @@ class FileSlice final : public ReadOnlyFile {
   std::uint64_t size_;
 };
 
-// Waits through an election, because a shard that is left out can't be added to the backup later.
+// Returns the shards that answer a read. Each gets enough time to finish an election, so that a
+// brief lack of a leader does not leave a shard out of the backup.
 std::vector<ShardId> find_serving_shards(Environment& environment, Store& store) {
   const Attempts through_election{Choice::kAny, stretched(std::chrono::seconds(5))};
   std::vector<ShardId> serving;
@@ -52,8 +53,9 @@ std::vector<ShardId> find_serving_shards(Environment& environment, Store& store)
   return serving;
 }
 
-// Fetches the home shard last, so that its catalog is the newest. Returns false unless all parts
-// agree on the owners of the slots.
+// Fetches a backup of each shard into `sink`. Shard 1 comes last, so that no other backup has a
+// newer copy of its catalog (shards, users, functions). Returns false if the backups disagree on
+// who owns the slots.
 bool fetch_shards(Store& store, const std::vector<ShardId>& shards, StoreSink& sink) {
   sink.begin_parts(shards.size());
   std::optional<kv::SlotMap> owners;
@@ -111,8 +113,9 @@ class DraftSink final : public StoreSink {
   std::optional<PartsWriter> parts_;
 };
 
-// Pauses slot moves during the backup, if any are planned or `is_needed` is set. If the user lacks
-// the permission, the backup succeeds only if it falls between two steps of a move.
+// Pauses slot moves while the result lives, if moves are planned or `is_needed` is set. If the user
+// lacks the permission to pause them, the backup goes ahead, but succeeds only if no slot changes
+// its owner meanwhile.
 SlotHold hold_moves(Environment& environment, Store& store, const std::vector<ShardId>& shards,
                     bool is_needed) {
   const auto is_planned = [](Fields row) {
@@ -124,7 +127,7 @@ SlotHold hold_moves(Environment& environment, Store& store, const std::vector<Sh
           store.at(shards.front()).call({"SHARD", "MOVES"}, {Choice::kAny, Duration()});
       return std::ranges::any_of(Fields::of_rows(moves), is_planned);
     } catch (const LinkLost&) {
-      return false;  // fetch_shards() names the shard that is down
+      return false;  // fetch_shards() will report that this shard is down
     }
   };
   if (!is_needed && !has_plan()) return {};
@@ -227,8 +230,8 @@ std::string fetch_store(Environment& environment, Cluster& cluster, StoreSink& s
     std::vector<ShardId> shards(store.map().shards.size());
     std::ranges::transform(store.map().shards, shards.begin(), &client::ShardMap::Shard::id);
     if (is_partial) shards = find_serving_shards(environment, store);
-    // With --partial, the first attempt does not pause slot moves: pausing waits for the current
-    // step, which never ends if its target shard is down.
+    // With --partial, the first attempt does not pause slot moves. Pausing waits until the slots in
+    // transit have arrived, which never happens if their target shard is down.
     const auto holds = is_partial && attempt == 0
                            ? SlotHold()
                            : hold_moves(environment, store, shards, attempt > 0);

@@ -7,8 +7,8 @@
 #include "kv/shards/shard_state.hpp"
 #include "tools/backup/backup_fetch.hpp"
 
-// The backup of a store with several shards is one file with an ordinary backup of each; see
-// docs/internals/snapshot-format.md. Errors are thrown as Failure.
+// The backup of a store with several shards is one file with one part per shard. Each part is an
+// ordinary backup; see docs/internals/snapshot-format.md. Errors are thrown as Failure.
 namespace holdfast::tools {
 
 struct BackupPart {
@@ -19,7 +19,7 @@ struct BackupPart {
 // Returns the parts, sorted by shard. A backup without shards has one part. REQUIRES: `file`
 // outlives the parts.
 std::vector<BackupPart> parts_of(storage::File& file, const std::string& name);
-// Whether the file begins with the header of a part.
+// Whether the file is a backup with one part per shard, judging by its first header.
 bool has_parts(storage::File& file);
 
 // Returns the header that precedes a shard's backup. `bytes` is the size of that backup.
@@ -31,7 +31,8 @@ class PartsWriter {
   PartsWriter(storage::SnapshotDraft draft, std::size_t parts);
 
   void add(DraftedBackup part);
-  // The summary is that of the last part, but with the sums of keys and bytes.
+  // Returns the finished file. Its summary has the total keys and bytes of all shards, and takes
+  // the other fields from the shard that was added last.
   DraftedBackup finish(std::string source) &&;
 
  private:
@@ -44,9 +45,9 @@ kv::ShardState shards_in(const BackupSummary& backup);
 // For example "shard 2 of 3". Empty for a backup of a store without shards.
 std::string name_of_shard(const BackupSummary& backup);
 
-// Like fetch_backup(), but for a store with any number of shards. The parts pass through
-// temporary files, if possible in the folder `spool_near`. With `is_partial`, it leaves out the
-// shards that are down.
+// Like fetch_backup(), but for a store with any number of shards. Each shard's backup first goes to
+// a temporary file, if possible in the folder `spool_near`. With `is_partial`, shards that are down
+// are left out.
 DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const DraftMaker& make_draft,
                           const std::string& spool_near = {}, bool is_partial = false);
 
@@ -58,7 +59,8 @@ class StoreSink {
   virtual void begin_parts(std::size_t count) = 0;
   virtual BackupSummary fetch_part(Cluster& cluster, ShardId shard) = 0;
 };
-// Fetches a store into `sink`. Returns a text such as "3 shards", or "" if there are no parts.
+// Fetches a store into `sink`. Returns a text such as "3 shards", or "" if the store was saved as a
+// single cluster.
 std::string fetch_store(Environment& environment, Cluster& cluster, StoreSink& sink,
                         bool is_partial);
 

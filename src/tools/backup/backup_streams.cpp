@@ -39,8 +39,9 @@ bool is_pipe_or_device(const std::string& path) {
   return type == fifo || type == character || type == socket;
 }
 
-// These paths are symlinks to open descriptors. They must not be replaced, even if they point to a
-// regular file.
+// Whether the path is a symlink to an open descriptor. Output must be written through such a link,
+// even if it leads to a regular file, because renaming a finished file to it would replace the
+// link.
 bool names_a_descriptor(const std::string& path) {
   return path == "/dev/stderr" || path.starts_with("/dev/fd/") ||
          path.starts_with("/proc/self/fd/");
@@ -53,8 +54,9 @@ bool may_repeat(int stream, short event) {
   return errno == EINTR;
 }
 
-// Recursively chowns root's files in `path` to `owner`. `name` is `path` relative to the open
-// directory `parent`. Links are not followed, because the other user may have created them.
+// Recursively gives the files in `path` that root owns to `owner`. `name` is `path` relative to the
+// open directory `parent`. Symlinks are not followed, because `owner` could have placed one there
+// to gain other files.
 bool give_away(storage::Disk& disk, int parent, const std::string& name, const std::string& path,
                const struct stat& owner) {
   const int flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW;
@@ -71,7 +73,8 @@ bool give_away(storage::Disk& disk, int parent, const std::string& name, const s
   return ::fchown(file.get(), owner.st_uid, owner.st_gid) == 0 && ::fsync(file.get()) == 0;
 }
 
-// Chowns only the files that Holdfast keeps in a data folder, in case the user gave a wrong path.
+// Gives a data folder to `owner`. Only Holdfast's own files are changed, so that a mistyped path
+// does not give unrelated files away.
 bool give_folder_away(storage::Disk& disk, const std::string& dir, const struct stat& owner) {
   const storage::Descriptor folder(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!folder.ok() || ::faccessat(folder.get(), "lock", F_OK, 0) != 0) return true;
@@ -160,7 +163,7 @@ std::unique_ptr<storage::File> open_backup_file(Environment& environment, const 
            disk.list(path);
   };
   if (!is_folder()) return or_throw(disk.open(path, storage::OpenMode::kRead));
-  const auto names = or_throw(disk.list(path));  // throws for an archive that we may not read
+  const auto names = or_throw(disk.list(path));  // throws if we may not list the folder
   const auto is_of_redis = [](const std::string& name) {
     return name.ends_with(".rdb") || name.ends_with(".aof") || name == "appendonlydir";
   };
@@ -193,7 +196,7 @@ BackupOutput::BackupOutput(Environment& environment, const std::string& path)
   }
   if (!stream_) return;
   if (!stream_->ok()) fail_with_errno("write to", name_);
-  std::signal(SIGPIPE, SIG_IGN);  // so that a closed pipe gives a message
+  std::signal(SIGPIPE, SIG_IGN);  // a closed pipe then gives an error instead of killing us
 }
 
 bool BackupOutput::is_terminal() const {
@@ -218,8 +221,9 @@ void BackupOutput::write(std::string_view bytes) const {
   }
 }
 
-// The stream may be a file, whose write errors only fsync() reveals. Other streams don't support
-// fsync(), so only I/O and space errors are reported.
+// Completes the upload, or syncs the stream. A stream may be redirected to a file, where only
+// fsync() reveals some write errors. On a pipe or terminal fsync() always fails, so only I/O errors
+// and lack of space are reported.
 void BackupOutput::finish() const {
   if (upload_) {
     if (!upload_->finish()) throw Failure("can't write " + name_);
@@ -282,7 +286,8 @@ void write_for_owner(Environment& environment, const std::string& dir,
   const std::string belongs = fmt::format("{} belongs to user {}", existing, owner.st_uid);
   if (::geteuid() != 0) {
     const std::string advice = advise_sudo(existing, owner);
-    // A world-writable directory is meant to be shared, so it only causes a notice.
+    // Refuse to write into another user's directory. If that directory is world-writable, or we
+    // only create a new folder in it, a notice is enough.
     if (created.empty() && (owner.st_mode & S_IWOTH) == 0) throw Failure(advice);
     environment.notice(advice + " if that user is to run the node");
     return work();

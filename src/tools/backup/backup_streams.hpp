@@ -25,10 +25,10 @@ class BackupOutput {
   bool is_stream() const { return stream_ || upload_; }
   bool is_terminal() const;
 
-  // Gives the draft its final name, or copies it to the stream.
+  // Renames the finished temporary file `draft` to the output's name, or copies it to the stream.
   void deliver(storage::SnapshotDraft& draft) const;
 
-  // These write to a stream without a draft. REQUIRES: is_stream().
+  // These write directly to the stream, without a temporary file. REQUIRES: is_stream().
   void write(std::string_view bytes) const;
   void finish() const;
 
@@ -44,7 +44,7 @@ class BackupOutput {
 // backups are rejected.
 class BackupInput {
  public:
-  // `spool_near` is passed to make_spool().
+  // `spool_near` is the preferred folder for the temporary file; see make_spool().
   BackupInput(Environment& environment, const std::string& path,
               const std::string& spool_near = {});
 
@@ -59,9 +59,10 @@ class BackupInput {
   std::optional<storage::SnapshotDraft> spool_;
 };
 
-// Runs `work`, which creates files in `dir`, and then makes the owner of `dir` their owner, as is
-// needed under sudo. Throws Failure beforehand if this process can't change the ownership. If `dir`
-// does not exist, the owner of its parent is used.
+// Runs `work`, which creates files in `dir`, and then gives these files to the owner of `dir`.
+// Otherwise a run under sudo would leave files that only root can use. If `dir` does not exist, the
+// owner of its parent is used. Throws Failure beforehand if this process can't change the
+// ownership.
 void write_for_owner(Environment& environment, const std::string& dir,
                      const std::function<void()>& work);
 

@@ -76,7 +76,8 @@ UploadedStore upload_store(Environment& environment, Cluster& cluster, const std
   return stored;
 }
 
-// The upload starts when the first block arrives, because the object's name is derived from it.
+// The upload can start only when the snapshot's first bytes arrive, because the object is named
+// after the index and the time that they contain.
 BackupSummary upload_base(Environment& environment, Cluster& cluster, const std::string& dir,
                           const std::function<void(const BackupSummary&)>& approve) {
   std::optional<bucket::Upload> upload;

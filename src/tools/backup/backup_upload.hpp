@@ -13,7 +13,7 @@ namespace holdfast::tools {
 struct UploadedStore {
   std::string source;                // where the backup came from, for messages
   std::vector<BackupSummary> parts;  // sorted by shard
-  BackupSummary summary;             // the first part's, but with total keys and bytes
+  BackupSummary summary;             // the first shard's, with keys and bytes of all shards
 };
 // Like fetch_store(). Unless `replaces` is set, it fails if the object exists when the upload ends.
 UploadedStore upload_store(Environment& environment, Cluster& cluster, const std::string& url,

@@ -11,8 +11,8 @@ namespace holdfast::tools {
 
 namespace {
 
-// The timeout of a linearizable read. It is short, so that the archiver leaves a partitioned node
-// before the other nodes compact their logs.
+// The timeout of a linearizable read. It is short, so that the archiver switches away from a
+// partitioned node before the other nodes compact the entries that it still needs.
 constexpr auto kBarrierTime = std::chrono::seconds(3);
 // How long to wait before accepting a gap. A restarting node may still have the missing entries.
 constexpr auto kWaitBeforeGap = std::chrono::seconds(5);
@@ -70,7 +70,8 @@ NodeEntries ask_entries(Link& link, Index first, const ArchiveHead& head) {
   return answer;
 }
 
-// Before 0.4.0, a node answers RAFT ENTRIES with the time of the wall clocks.
+// Whether the node's reply to RAFT ENTRIES has the cluster time. Before release 0.4.0, it had
+// wall-clock time.
 bool tells_cluster_time(const Cluster::Node& node) {
   return kv::has(node.status.number("rules_known"), kv::feature::kEntryTimes);
 }
@@ -80,7 +81,8 @@ Refusal was_set_back(std::string_view sign) {
       fmt::format("{}, so the cluster was set back to old folders; begin a new archive", sign));
 }
 
-// Returns zero if the node has dropped this entry, or does not know it to be committed.
+// Returns the checksum of the node's entry at `index`, or zero if the node has compacted that entry
+// or does not know it to be committed.
 std::uint64_t ask_checksum(Link& link, Index index, const ArchiveHead& head) {
   const NodeEntries answer = ask_entries(link, index, head);
   Reader in(answer.entries);
@@ -113,9 +115,10 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
           check_history(node.link, head);
         }
         Delivery delivery = read(node, head, confirms);
-        // A partitioned node also answers, but has no new entries. A linearizable read makes it
-        // fail in this round. Otherwise two partitioned nodes could hide a gap from the archiver
-        // forever.
+        // A newly chosen node without new entries may be partitioned. Test it with a linearizable
+        // read, so that it fails now and the next node is tried. Otherwise the archiver could
+        // alternate between two partitioned nodes forever, and never learn that the others have
+        // compacted the entries that it needs.
         if (is_new && delivery.entries.empty() && !delivery.skip_to)
           delivery = read(node, head, true);
         checked_ = node.link.address();
@@ -134,14 +137,16 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
   }
 }
 
-// DBSIZE is a linearizable read. The first one tells the node the present cluster time. After the
-// second one, the node knows all entries that were committed before that time.
+// Returns a cluster time up to which the node's log is complete. It sends DBSIZE twice, as a
+// linearizable read. The first read brings the node's cluster time up to date, and that time is
+// then fetched. The second ensures that the node has all entries committed before that time.
 std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head) {
   ask_node(node.link, {"DBSIZE"}, kBarrierTime);
   std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
   if (!tells_cluster_time(node)) {
-    // Wall clocks may be wrong, so cap the result. Cluster time runs at most 10% faster than real
-    // time.
+    // This old node reports wall-clock time, which may be too far ahead. Cap it at our own clock,
+    // and at the last confirmed time plus 110% of the time since, because cluster time runs at most
+    // 10% faster than real time.
     time_ms = std::min(time_ms, environment_.unix_ms());
     if (confirmed_) {
       const auto passed_ms =
@@ -158,7 +163,8 @@ std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head)
 EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& head,
                                         bool confirms) {
   Link& link = node.link;
-  // The cluster may have become a shard since this connection was opened.
+  // Ask for the shard number again, because the cluster may have become a shard since this
+  // connection was opened.
   if (confirms && !cluster_.shard())
     cluster_.group().shard = client::shard_in(link.call({"RAFT", "ID"}, kBarrierTime));
   const Index next = head.log ? head.last.next() : Index();
@@ -166,7 +172,7 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& 
   NodeEntries answer = ask_entries(link, next, head);
   if (tells_cluster_time(node)) cluster_ms_ = answer.unix_ms;
   if (next < answer.first_in_log) {
-    ask_node(link, {"DBSIZE"}, kBarrierTime);  // skip entries only if the cluster has a quorum
+    ask_node(link, {"DBSIZE"}, kBarrierTime);  // throws without a quorum, so nothing is skipped
     answer = ask_entries(link, next, head);
     const bool takes_all = !head.log && from_birth_ && answer.first_in_log == Index(1);
     const Index skipped = takes_all ? Index() : answer.commit;

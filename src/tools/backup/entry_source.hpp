@@ -10,13 +10,13 @@
 
 namespace holdfast::tools {
 
-// Gets the entries that continue an archive from the nodes of a cluster. It stays with one node
-// until that fails, and tells the user what happens.
+// Fetches an archive's next log entries from a cluster. It reads from one node until that node
+// fails, and prints a notice about each failure and change of node.
 class EntrySource {
  public:
   struct Delivery {
     std::string entries;            // the entries after ArchiveHead::last
-    std::uint64_t complete_ms = 0;  // if not zero, no further entry is before this time
+    std::uint64_t complete_ms = 0;  // if not zero, all entries before this time are delivered
     // Nonzero if the archive is new, or if no node has its next entry any more. The archive can
     // then continue at index `skip_to` in the log of `cluster`.
     Index skip_to;
@@ -28,8 +28,9 @@ class EntrySource {
   EntrySource(Environment& environment, Cluster& cluster, bool from_birth = false)
       : environment_(environment), cluster_(cluster), from_birth_(from_birth) {}
 
-  // Asks each node at most once, and returns nothing new if all fail. With `confirms`, it also
-  // tries to find out `complete_ms`. Throws Failure if further calls can't help.
+  // Returns the entries after `head.last`. It asks each node at most once, and returns an empty
+  // Delivery if all fail. With `confirms`, it also tries to set Delivery::complete_ms. Throws
+  // Failure if retrying can't help.
   Delivery poll(const ArchiveHead& head, bool confirms);
   // A time that the cluster has reached; zero if no node has reported a reliable time.
   std::uint64_t cluster_ms() const { return cluster_ms_; }
@@ -52,7 +53,7 @@ class EntrySource {
   Cluster& cluster_;
   bool from_birth_;
   Round round_;
-  std::optional<Address> checked_;  // the node in use, whose log continues the archive
+  std::optional<Address> checked_;  // the node in use; its log was checked against the archive
   bool is_caught_up_ = false;       // we have read up to the commit index of `checked_`
   bool has_worked_ = false;
   std::string reported_;  // the last notice

@@ -43,8 +43,8 @@ constexpr auto kStopTime = 5s;  // how long a shutdown waits for the last entrie
 constexpr Duration kBaseRetryMin = 1s;
 constexpr Duration kBaseRetryMax = 5min;
 
-// Makes the calling task retry through an outage of the bucket, as it does for the cluster. The
-// entries wait in the nodes' logs meanwhile.
+// Makes the calling task retry its bucket requests during an outage instead of failing. New entries
+// stay in the nodes' logs meanwhile, and are archived afterwards.
 void wait_through_outages(Environment& environment, const ArchiveOptions& options,
                           const std::function<bool()>& is_stopping) {
   if (!bucket::is_url(options.dir)) return;
@@ -63,7 +63,8 @@ class BaseFetcher {
   BaseFetcher(Environment& environment, Cluster& cluster, ArchiveWriter& archive)
       : environment_(environment), cluster_(cluster), archive_(archive) {}
 
-  // Returns true if it has added a base backup to the archive.
+  // Starts a fetch if one is due, or collects a finished one. Returns true if it has added a base
+  // backup to the archive.
   bool step() {
     if (!archive_.has_base() && try_add_first_state()) return true;
     archived_ = archive_.head().last.value();
@@ -71,10 +72,10 @@ class BaseFetcher {
     if (task_) return false;
     if (fetched_) return try_add();
     if (!archive_.needs_base() || environment_.now() < not_before_) return false;
-    archive_.end_log_file();  // the base backup will need no entry of this file
+    archive_.end_log_file();  // so that the log before the backup can be removed as whole files
     const std::uint64_t id = archive_.head().cluster;
     client::Group group = cluster_.group();
-    if (group.cluster() == 0) group.pin(id);  // no node has answered yet
+    if (group.cluster() == 0) group.pin(id);  // accept only the archive's own cluster
     task_ = environment_.spawn([this, group, id](Environment& own) {
       Cluster cluster(own, group, cluster_.access());
       fetch(own, cluster, id);
@@ -82,7 +83,7 @@ class BaseFetcher {
     return false;
   }
 
-  // Frees the space of a base backup that is not in the archive yet.
+  // Discards a base backup that is being fetched or not yet added, in order to free its disk space.
   void abandon() {
     if (task_ || fetched_) put_off();
   }
@@ -96,7 +97,8 @@ class BaseFetcher {
     retry_pause_ = std::min(2 * retry_pause_, kBaseRetryMax);
   }
 
-  // Runs in `task_`. An upload is completed only once the archived log has reached its last entry.
+  // Fetches one base backup, and runs in `task_`. A backup must not be ahead of the archived log,
+  // so an upload to a bucket is completed only once the log has reached the backup's last entry.
   void fetch(Environment& own, Cluster& cluster, std::uint64_t cluster_id) {
     const auto check = [&](const BackupSummary& backup) {
       if (backup.file.meta.membership.cluster != cluster_id)
@@ -126,8 +128,9 @@ class BaseFetcher {
     }
   }
 
-  // A new shard gets slots before a snapshot of it can be fetched. So if the archive has its log
-  // from the first entry on, the state in which it has joined the store becomes a base backup.
+  // Builds a new shard's first base backup by replaying its archived log, from entry 1 until the
+  // shard joins the store. A fetched snapshot would come too late: the shard would already own
+  // slots, and the time until then could not be restored. Returns whether it added the backup.
   bool try_add_first_state() {
     if (!archive_.head().last || archive_.has_gap()) return false;
     const Archive log = archive_.read();
@@ -146,7 +149,8 @@ class BaseFetcher {
     return true;
   }
 
-  // Adds the fetched base backup, unless the archived log has not reached its last entry yet.
+  // Adds the fetched base backup to the archive. Returns false if the backup is still ahead of the
+  // archived log.
   bool try_add() {
     const BackupSummary& backup = *fetched_;
     const Index last = backup.file.meta.last.index;
@@ -169,8 +173,8 @@ class BaseFetcher {
   Environment& environment_;
   Cluster& cluster_;
   ArchiveWriter& archive_;
-  // While `task_` exists, only it may access `fetched_` and `draft_`. A fetched backup without a
-  // draft has already been uploaded to the bucket.
+  // While `task_` exists, only it may access `fetched_` and `draft_`. `draft_` is the backup's
+  // temporary file, and stays empty if the backup was uploaded directly to a bucket.
   std::optional<BackupSummary> fetched_;
   std::optional<storage::SnapshotDraft> draft_;
   std::atomic<std::uint64_t> archived_ = 0;  // the last entry of the archive
@@ -238,8 +242,8 @@ class Archiver {
       const Copied copied = copy_entries(true);
       is_confirmed = is_confirmed || copied.is_confirmed;
       if (!archive_.has_base()) {
-        // Confirming a gap takes seconds, so restart the deadline for the base backup after the
-        // gap.
+        // If a gap has just appeared in the log, a new base backup is needed. Detecting the gap has
+        // used up seconds, so restart the deadline to leave time for that backup.
         if (std::exchange(had_base, false)) end = environment_.now() + stretched(kStopTime);
         bases_.step();
       }

@@ -5,7 +5,8 @@
 namespace holdfast::tools {
 
 Moment IndexDrops::add(const kv::Call& call, Moment entry) {
-  // A drop counts as abandoned if its next batch does not follow within this time.
+  // FT.DROPINDEX with DD deletes documents in batches. It counts as abandoned if its next batch
+  // does not follow within this time.
   constexpr std::uint64_t kStepsApartMaxMs = 600'000;
   if (!call.is_valid()) return entry;
   const bool is_last = call.row->name == kv::kDropIndexRight.name;

@@ -10,8 +10,9 @@
 
 namespace holdfast::tools {
 
-// FT.DROPINDEX with DD is logged as batches of deletions, followed by the command without DD. This
-// class finds the first of these steps, because only the state before that has all documents.
+// FT.DROPINDEX with DD (delete documents) is logged as batches of deletions, followed by the
+// command without DD. This class finds the first batch, because a restore must stop before that
+// entry to get all documents back.
 class IndexDrops {
  public:
   // Call this for each request of one log, in order. If the request is part of an FT.DROPINDEX,

@@ -24,7 +24,8 @@ namespace holdfast::tools {
 
 namespace {
 
-// The log is also read if the identity file is missing or damaged.
+// Reads a data folder's log in the current or the legacy format. This works even if the folder's
+// identity file is missing or damaged.
 std::expected<storage::LogEnd, storage::StorageError> read_any_log(storage::Disk& disk,
                                                                    const std::string& dir,
                                                                    storage::LogVisitor& visitor) {
@@ -49,8 +50,8 @@ struct ClusterInLog final : storage::LogVisitor {
   std::uint64_t id = 0;
 };
 
-// Returns the id in the folder's newest membership, or zero. Errors in the log are reported when it
-// is printed.
+// Returns the cluster id from the folder's newest membership, or zero. Errors in the log are
+// ignored here, because they are reported later, when the log is printed.
 std::uint64_t find_cluster_id(storage::Disk& disk, const std::string& dir) {
   ClusterInLog in_log;
   static_cast<void>(read_any_log(disk, dir, in_log));  // NOLINT(bugprone-unused-return-value)
@@ -78,17 +79,18 @@ LogRange read_range(Environment& environment, const LogOptions& given, Index las
   return range;
 }
 
-// Returns the number of entries that were found.
+// Prints the matching entries of a data folder's log, and returns how many there are.
 std::uint64_t search_data_folder(Environment& environment, const TextSink& out,
                                  const LogOptions& given, LogSearch& search) {
   storage::Disk& disk = environment.disk();
   refuse_other_than_folder(environment, given.dir,
                            "It has no log; `holdfast verify` and `holdfast export` read it");
   if (given.shard) throw BadValue("--shard needs an archive; a data folder has only one log");
-  // The last entry is not known yet, so a plain number is always an index, never a Unix time.
+  // A large number could be an index or a Unix time, which is normally decided by the log's last
+  // index. That is not known yet, so UINT64_MAX makes every plain number an index.
   const LogRange range = read_range(environment, given, Index(UINT64_MAX));
-  // Fail early if there is no log directory. A server would report damage, but here the path is
-  // probably wrong.
+  // Fail with a plain error if there is no log directory. The log reader would call that damage,
+  // but more likely the user has given a wrong path.
   or_throw(disk.list(storage::log_dir(given.dir)));
   LogPrintOptions options{.json = given.json, .from = range.from.index, .limit = given.limit};
   if (options.json) options.cluster = find_cluster_id(disk, given.dir);

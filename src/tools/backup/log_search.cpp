@@ -124,7 +124,7 @@ bool LogSearch::has_key(const kv::Call& call) const {
       return word == key.name || (key.pattern && key.pattern->matches(word));
     });
   };
-  // A script may also use keys that it has not declared.
+  // A script may use keys that it has not declared, so search all its arguments and its source.
   if (call.has(kv::flag::kRunsScript)) {
     const auto is_in_source = [&](const Key& key) { return has_word(call.args[1], key.name); };
     return std::ranges::any_of(call.args.subspan(3), is_wanted) ||
@@ -132,7 +132,8 @@ bool LogSearch::has_key(const kv::Call& call) const {
   }
   if (call.row->name == kv::kDeleteIndexed)
     return std::ranges::any_of(call.args.subspan(2), is_wanted);
-  // IMPORT SPAN needs the same rights as a flush, but changes nothing itself.
+  // IMPORT SPAN has the ACL categories of FLUSHALL, so the test below would take it to affect every
+  // key. But it changes nothing itself.
   if (call.row->reach == kv::Reach::kOwnSlots) return false;
   bool has_keys = false, is_found = false;
   kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) {

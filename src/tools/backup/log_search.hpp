@@ -24,7 +24,8 @@ struct LoggedRequest {
   bool is_transaction() const { return call.has(kv::flag::kTransaction); }
 };
 
-// Returns false if this version can't decode all of the entry.
+// Calls `visit` for each request in the entry. Returns false if this version can't decode all of
+// the entry.
 bool visit_requests(const replica::EntryView& entry,
                     const std::function<void(const LoggedRequest&)>& visit);
 
@@ -42,7 +43,8 @@ class LogSearch {
   bool needs_scripts() const { return !commands_.empty(); }
   // Takes note of a script or library that was loaded before the first request.
   void note_script(std::string_view source, bool is_library);
-  // Also takes note of the scripts that the request loads.
+  // Whether the request matches. It also remembers any scripts that the request loads, so that
+  // later calls of these scripts can match.
   bool matches(const LoggedRequest& request);
 
  private:

@@ -46,7 +46,8 @@ std::optional<absl::Duration> parse_time(const std::string& text,
   return std::nullopt;
 }
 
-// A fraction is rounded up, because entries have whole milliseconds.
+// Converts to milliseconds, the resolution of entry times. It rounds up, so that an entry at 5 ms
+// still counts as before 5.5 ms.
 std::int64_t in_whole_ms(absl::Duration time) {
   return absl::ToInt64Milliseconds(absl::Ceil(time, absl::Milliseconds(1)));
 }
@@ -63,7 +64,8 @@ std::optional<absl::Duration> read_zone(std::string text) {
   return is_behind ? -*offset : *offset;
 }
 
-// Local time comes from the C library, because Abseil does not know a TZ such as "XYZ-2".
+// Parses a date or a time of day into Unix milliseconds. Local time is converted with the C
+// library, because Abseil does not understand a POSIX TZ value such as "XYZ-2".
 Milliseconds read_calendar_time(std::string text, std::uint64_t now_ms) {
   constexpr std::size_t kDateBytesMin = 8;
   const bool has_date = text.find_first_not_of("0123456789") == 4 && text[4] == '-';
@@ -151,7 +153,8 @@ Moment read_moment_option(Environment& environment, std::string_view option,
                           const std::string& text, Index last_entry) {
   try {
     const Moment moment = read_moment(text, environment.unix_ms(), last_entry);
-    // Show how the value was interpreted, also for an index so large that it may be a Unix time.
+    // Tell the user how a time was interpreted. Do so for an index only if it is so large that the
+    // user may have meant a Unix time.
     if (moment.index ? moment.index.value() >= kUnixSecondsMin : text != moment.to_string()) {
       environment.notice(fmt::format("{} '{}' is read as {}", option, text, moment.to_string()));
     }

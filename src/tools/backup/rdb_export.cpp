@@ -14,7 +14,8 @@ bool is_in_pieces(const kv::Pair& pair) {
   return pair.piece > 0 || !pair.is_complete;
 }
 
-// Redis refuses a file in which a field expires after the year 10889, which Valkey allows.
+// Caps the expiry times of hash fields at the year 10889. Valkey allows later times, but Redis
+// refuses to load a file that has one.
 void limit_expiries(collection::Hash& hash) {
   constexpr std::uint64_t kLatestMs = (std::uint64_t{1} << 48) - 1;
   if (hash.expired(kLatestMs) == hash.expiring()) return;
@@ -32,8 +33,9 @@ RdbExport::RdbExport(const ExportOptions& options, std::uint64_t now_ms)
       now_ms_(now_ms) {}
 
 kv::RdbHead RdbExport::load(const kv::Pair& pair) {
-  // Between the pieces of a stream, drop only the entries: a later piece needs the field names from
-  // the first piece, and adds to the consumer groups.
+  // A large value is split over several pairs, called pieces. When a stream continues, keep `part_`
+  // and drop only its entries: this piece needs the field names from the first piece, and adds to
+  // the consumer groups.
   if (auto* stream = pair.piece == 0 ? nullptr : kv::find_in<collection::Stream>(part_)) {
     collection::Garbage garbage;
     if (stream->count() > 0) stream->trim(0, stream->count(), garbage);
@@ -72,7 +74,8 @@ void RdbExport::survey(std::uint32_t database, const kv::Pair& pair) {
   whole = part;
 }
 
-// Version 10 is the newest one that Redis 7.0 loads. Valkey refuses those from 12 to 79.
+// Writes RDB version 10, the newest that Redis 7.0 loads. Expiring hash fields need version 12 for
+// Redis, but version 80 for Valkey, which refuses the versions from 12 to 79.
 void RdbExport::put_header(std::string& out) const {
   if (disputed_stream_ && server_ == nullptr) {
     throw Failure("the stream " + in_quotes(*disputed_stream_) +
@@ -143,7 +146,8 @@ void RdbExport::put(std::uint32_t database, const kv::Pair& pair, std::string& o
   if (pair.is_complete) kv::put_stream_rest(*stream, entries_, first_id_, out);
 }
 
-// Redis 7 and later ignore EVAL scripts in an RDB file, but `holdfast import` loads them.
+// Writes a function library or an EVAL script. Redis 7 and later ignore EVAL scripts in an RDB
+// file, but they are written because `holdfast import` loads them.
 void RdbExport::put(const kv::ScriptSource& script, std::string& out) {
   out += static_cast<char>(script.is_library ? kv::rdb::kFunction : kv::rdb::kAuxiliary);
   if (!script.is_library) kv::put_rdb_string("lua", out);

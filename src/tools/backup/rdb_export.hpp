@@ -12,9 +12,10 @@
 
 namespace holdfast::tools {
 
-// Writes the keys of a backup as an RDB file. The backup is read twice: survey() gets all pairs,
-// and then put() gets them. Memory holds one pair at a time, and one document, one filter,
-// or the groups of one stream.
+// Writes the keys of a backup as an RDB file. The backup is read twice: survey() gets all key-value
+// pairs, and then put() gets them. A large value is split over several pairs, and is normally
+// processed one pair at a time. Only a JSON document, a filter or a stream's consumer groups are
+// held in memory whole.
 class RdbExport {
  public:
   // Fields of hashes that have expired at `now_ms` are left out.
@@ -30,7 +31,7 @@ class RdbExport {
   bool has_expiring_fields() const { return hash_with_expiries_.has_value(); }
 
  private:
-  // Decodes a piece of a collection into part_, and returns its head.
+  // Decodes the pair's share of a collection into `part_`, and returns the RDB header for `part_`.
   kv::RdbHead load(const kv::Pair& pair);
   void put_key(std::uint32_t database, const kv::Pair& pair, unsigned type, std::string& out);
 

@@ -34,8 +34,8 @@ void apply_log(raft::Restored restored, Index until, Replay& replay,
                std::atomic<std::uint64_t>* executing) {
   const raft::Position snapshot = replay.end().last;
   const raft::Log log(restored.base, std::move(restored.entries));
-  // Ignore a log that conflicts with the snapshot. The node crashed after receiving the snapshot
-  // and before dropping its old log.
+  // Ignore a log that conflicts with the snapshot. That happens if the node crashed after receiving
+  // the snapshot and before dropping its old log.
   if (log.term_at(snapshot.index) != snapshot.term) return;
   for (const raft::Entry& entry : log.from(snapshot.index.next())) {
     if (replay.end().last.index.next() == until) break;
@@ -129,7 +129,8 @@ Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until
                      std::atomic<std::uint64_t>* executing) {
   const auto identity = or_throw(storage::read_identity(disk, folder));
   if (!identity) throw Failure(folder + " is not a node's data folder");
-  // Opening an old folder would convert it, and the old version could then no longer use it.
+  // Refuse a folder in the old format. Opening it would convert it, and the release that wrote it
+  // could then no longer use it.
   if (identity->version == storage::legacy::kOldFolderVersion) {
     throw Failure(folder +
                   " was written by the first release of Holdfast. Start `holdfast server` once on "
@@ -152,7 +153,7 @@ Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until
                 stored.restored.snapshot, folder);
   apply_log(std::move(stored.restored), until, replay, executing);
   const Index end = replay.end().last.index;
-  if (until > end.next()) {  // the log conflicts with the snapshot
+  if (until > end.next()) {  // apply_log() has ignored a log that conflicts with the snapshot
     throw log_is_too_short(folder, end, until);
   }
   if (!end) throw Failure(folder + (until ? " has no data before entry 1" : " has no data yet"));

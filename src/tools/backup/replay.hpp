@@ -18,8 +18,8 @@ class Replay {
   // `end` describes the last entry in `state`. `origin` names the data in error messages.
   Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin);
 
-  // Applies the entry after end(). Throws Failure if later ones need a newer version. For
-  // `executing`, see ReplayOptions.
+  // Applies `entry`, which must directly follow end(). Throws Failure if the entry raises the rules
+  // to a version that this build does not know. For `executing`, see ReplayOptions.
   void apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* executing);
 
   const raft::SnapshotMeta& end() const { return end_; }

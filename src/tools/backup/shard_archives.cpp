@@ -15,11 +15,12 @@ namespace holdfast::tools {
 namespace {
 
 constexpr auto kStoreLookInterval = std::chrono::milliseconds(250);
-// A task's failure is rethrown only after this delay, because the task may notice that its shard
-// was replaced before the shard map shows it.
+// A task's failure is rethrown only after this delay. The task may have failed because a new
+// cluster has taken over its shard. In that case the shard map soon shows the new cluster, and a
+// new task is started without an error.
 constexpr auto kFailedTaskGrace = std::chrono::seconds(2);
-// The store counts as down after this long without an answer. While one shard awaits its
-// replacement, the other shards may restart or elect a leader.
+// The store counts as down if no shard has answered for this long. The time is generous, because
+// the remaining shards may restart or elect a leader while a lost shard is being replaced.
 constexpr auto kStoreSilenceMax = std::chrono::minutes(1);
 
 std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
@@ -28,7 +29,8 @@ std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
 
 }  // namespace
 
-// Omitted settings are taken from shard 1's archive, so that the logs of new shards inherit them.
+// If --keep or --max-size is omitted, the value stored in shard 1's archive is used, so that the
+// logs of new shards inherit it.
 ShardArchivers::ShardArchivers(Environment& environment, const Endpoints& endpoints,
                                client::Group known, ArchiveOptions options, Keep keep)
     : environment_(environment),
@@ -60,7 +62,8 @@ int ShardArchivers::run() {
   } catch (const Interrupted&) {
     environment_.forget_interruption();
   }
-  // Check the shard map once more, because a new shard may have received slots meanwhile.
+  // Check the shard map once more before stopping. A shard that was just added may already own
+  // slots, and the archive would be incomplete without its log.
   if (!running_.empty()) look_at_store();
   int exit_code = running_.empty() ? 1 : 0;
   for (Running& running : running_ | std::views::values) running.duty.is_stopping = true;
@@ -82,7 +85,8 @@ void ShardArchivers::check_tasks() {
   }
 }
 
-// Shard 1 is asked first.
+// Gets the shard map from the first shard that answers, beginning with shard 1, and starts or stops
+// tasks to match it.
 void ShardArchivers::look_at_store() {
   for (Running& running : running_ | std::views::values) {
     if (const auto map = ask(running.contact.value())) return follow(running.contact.value(), *map);
@@ -95,7 +99,8 @@ void ShardArchivers::look_at_store() {
   for (Running& running : running_ | std::views::values) running.duty.store_answers = false;
 }
 
-// The addresses may lead to any shards, also to one that the archive does not know yet.
+// Gets the shard map from the known addresses while no task runs yet. Each address is tried
+// separately, because it may belong to any shard, even one that is not in the archive yet.
 void ShardArchivers::look_at_endpoints() {
   const std::string reported = trouble_;
   std::size_t foreign = 0;
@@ -117,8 +122,9 @@ void ShardArchivers::look_at_endpoints() {
   if (trouble_ != reported) environment_.notice("waiting for the store: " + trouble_);
 }
 
-// Returns the id of the cluster that may be sent the password at this address, or zero for any. A
-// cluster other than `first_met_` is accepted only if it is a shard.
+// Returns the cluster id that the node at `address` must have before it is sent the password, or
+// zero if any id will do. Once a cluster has been contacted (`first_met_`), a different id is
+// accepted only from a node that says that it belongs to a shard.
 std::uint64_t ShardArchivers::expected_at(const Address& address) {
   constexpr auto kProbeTime = std::chrono::seconds(3);
   if (known_.cluster() != 0 || first_met_ == 0) return known_.cluster();
@@ -131,7 +137,8 @@ std::uint64_t ShardArchivers::expected_at(const Address& address) {
   }
 }
 
-// DBSIZE is a linearizable read, so a node that lags or is cut off gives no answer.
+// Asks a cluster for the shard map, and returns nullopt on failure. A linearizable read (DBSIZE)
+// comes first, so that a node that lags or is cut off can't return a stale map.
 std::optional<client::ShardMap> ShardArchivers::ask(Cluster& contact) {
   try {
     return contact.run({Choice::kAny, Duration()}, [](Cluster::Node& node) {
@@ -169,9 +176,10 @@ bool ShardArchivers::is_followed(const client::ShardMap::Shard& shard) const {
          found->second.duty.generation >= generation_in(shard);
 }
 
-// Starts and stops tasks to match `map`. A map from a shard other than shard 1 may be stale, so the
-// only replaced cluster that it is trusted about is shard 1. A higher generation is always trusted,
-// because each cluster reports its own.
+// Starts and stops tasks to match `map`, which came from `contact`. Only shard 1's map is sure to
+// be current. If another shard's map has a different cluster id for a shard that is being archived,
+// that is ignored, except for shard 1 itself. A higher generation (the shard was reset to older
+// data) is believed from any map, because each cluster reports its own.
 void ShardArchivers::follow(Cluster& contact, const client::ShardMap& map) {
   const bool is_from_home = contact.shard() <= kHomeShard;
   const bool is_new_archive =
@@ -210,8 +218,8 @@ void ShardArchivers::start(const client::ShardMap::Shard& shard, client::Group g
   });
 }
 
-// Returns the folder for the shard's log. A shard that was replaced, or removed and added again,
-// starts a new log.
+// Returns the folder for the shard's log. A new log is started if another cluster has taken over
+// the shard's number, or if the shard was removed and added again.
 std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty) {
   std::optional<std::string> chosen;
   for (const ShardFolder& folder : folders_of_archive(disk_, options_.dir)) {
@@ -227,7 +235,8 @@ std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, 
   if (chosen) return *chosen;
   std::string dir = fmt::format("{}/shard-{}", options_.dir, shard.id.value());
   if (!is_archive(disk_, dir)) return dir;
-  // A bucket can't rename the old log's folder, so the new log gets the tagged name instead.
+  // An earlier log of this shard occupies `dir`. On a disk, that log is renamed to `dir`-TAG. A
+  // bucket can't rename, so there the new log gets a name with a tag.
   if (bucket::is_url(dir))
     return dir + "-" + tag_of_log({.cluster = shard.cluster, .generation = duty.generation});
   const std::string aside = dir + "-" + tag_of_log(read_archive_head(disk_, dir));

@@ -11,10 +11,10 @@ namespace holdfast::tools {
 
 // State shared between ShardArchivers and the task that archives one shard's log.
 struct ShardDuty {
-  std::uint64_t generation = 0;  // see ArchiveHead
-  bool from_birth = false;       // see EntrySource
-  // While this is true, a different cluster at the shard's addresses is assumed to be the shard's
-  // upcoming replacement.
+  std::uint64_t generation = 0;  // see ArchiveHead::generation
+  bool from_birth = false;       // archive the shard's log from entry 1, if possible
+  // Whether any shard of the store still answers. If so, it is no error when the task finds a
+  // different cluster at its shard's addresses: that cluster is assumed to be about to take over.
   std::atomic<bool> store_answers = true;
   std::atomic<bool> is_replaced = false;  // if set, the task stops without fetching final entries
   std::atomic<bool> is_stopping = false;
@@ -26,7 +26,8 @@ class ShardArchivers {
   // Archives one log until it is stopped, and returns an exit code.
   using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&, const ShardDuty&)>;
 
-  // `known` may have further addresses than the user has named. REQUIRES: the archive exists.
+  // `known` has the addresses in `endpoints`, and any that were discovered since. REQUIRES: the
+  // archive exists.
   ShardArchivers(Environment& environment, const Endpoints& endpoints, client::Group known,
                  ArchiveOptions options, Keep keep);
 

@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::uint64_t kArchiverLagMaxMs = 5'000;
 
-// Reads "2", or "2-" and a tag. Returns zero for any other text.
+// Returns the shard number in a log's name, such as "2" or "2-TAG" (see tag_of_log()). Returns zero
+// for any other text.
 ShardId shard_in_name(std::string_view name) {
   constexpr std::size_t kTagBytes = 16;
   const std::size_t dash = name.find('-');
@@ -62,8 +63,8 @@ StoreArchive::StoreArchive(Environment& environment, std::string dir)
   }
 }
 
-// If several logs of the shard have the index, the oldest is used, so that SHARD/INDEX keeps its
-// meaning when the shard is replaced.
+// Parses SHARD/INDEX. A shard gets a new log when another cluster takes it over, so several logs
+// may have that index. The oldest is used, so that the same text always names the same entry.
 std::optional<Cut> StoreArchive::find_entry(const std::string& text) const {
   const std::size_t slash = text.find('/');
   const std::string name = text.substr(0, slash);

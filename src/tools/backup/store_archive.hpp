@@ -14,7 +14,8 @@ struct ShardFolder {
   ShardId shard;
   std::string dir;
 };
-// The first result is `dir` itself, which has the first log of shard 1.
+// Returns the folder of each log in the archive. The first result is `dir` itself, which holds the
+// oldest log of shard 1.
 std::vector<ShardFolder> folders_of_archive(storage::Disk& disk, const std::string& dir);
 // Returns the suffix that distinguishes successive logs of one shard in folder and entry names.
 std::string tag_of_log(const ArchiveHead& head);
@@ -54,8 +55,8 @@ class StoreArchive {
   std::vector<ShardLog> logs_;
 };
 
-// Returns the cluster time of an entry. For the index just after a span, returns the span's end
-// time.
+// Returns the cluster time of an entry. `index` may also be one past the end of a gap-free run of
+// entries (an ArchiveSpan), in which case the run's end time is returned.
 std::optional<std::uint64_t> time_of_entry(const Archive& archive, Index index);
 
 }  // namespace holdfast::tools

@@ -11,7 +11,8 @@
 namespace holdfast::tools {
 namespace {
 
-// Sets `part.slots` to the slots that the shard would have after kv::learn_slots() with `newest`.
+// Sets `part.slots` to the slots to take from this shard's backup: those that the shard owns in the
+// map `newest`, and whose keys it had when it was saved. This mirrors kv::learn_slots().
 void choose_slots_of(StoreBackup::Part& part, const kv::SlotMap& newest) {
   const kv::ShardState& shards = part.shards;
   const ShardId own = std::max(shards.own, kHomeShard);

@@ -9,23 +9,27 @@
 
 namespace holdfast::tools {
 
-// Reads a backup with any number of parts as one store. The shards may have been saved in the
-// middle of a move, so each slot is taken from its newest owner. Errors are thrown as Failure.
+// Reads a backup, which has one part per shard, as one store. A slot that was moving during the
+// backup may be in two parts, and is then taken from its newest owner. Errors are thrown as
+// Failure.
 class StoreBackup {
  public:
   struct Part {
     BackupPart stored;
     BackupSummary head;
     kv::ShardState shards;
-    // The slots that are taken from this part. For the home shard they include kHomeSlot.
+    // The slots that are taken from this shard's backup. For shard 1 they include kHomeSlot, the
+    // pseudo-slot for the databases other than 0.
     SlotSet slots = {};
-    // Whether `slots` includes those of an incoming move step that is sealed (fully received).
+    // Whether `slots` includes slots that were moving to this shard when it was saved: it had
+    // received all their keys, but did not own them yet.
     bool has_arrival = false;
   };
 
   // Reads only the beginning of each part. REQUIRES: `file` outlives this object.
   StoreBackup(storage::File& file, std::string name);
-  // Describes a backup from its summaries, sorted by shard. The parts can't be read.
+  // Describes a backup from the summaries of its shards, sorted by shard. There is no file, so
+  // read() must not be called.
   StoreBackup(const std::vector<BackupSummary>& heads, std::string name);
 
   const std::string& name() const { return name_; }
@@ -43,8 +47,8 @@ class StoreBackup {
   // Throws if slots are missing. With --partial, only prints a notice.
   void expect_whole(Environment& environment, bool is_partial) const;
 
-  // Reads and verifies a part. The client sessions in it are valid only for the part's slots, and
-  // the same session may be visited more than once.
+  // Reads and verifies one shard's backup. The client sessions that `visitor` gets apply only to
+  // `part.slots`, and it may get the same session more than once.
   static BackupSummary read(const Part& part, BackupVisitor visitor);
 
  private:
@@ -55,7 +59,7 @@ class StoreBackup {
   std::map<ShardId, SlotSet> missing_;
 };
 
-// Returns all other slots, kHomeSlot included.
+// Returns the complement of `slots` among all slots and the pseudo-slot kHomeSlot.
 SlotSet slots_except(const SlotSet& slots);
 // Returns the feeds whose streams are in these slots.
 kv::Feeds feeds_in(kv::Feeds feeds, const SlotSet& slots);

@@ -1,6 +1,9 @@
+// Chooses where to cut (stop replaying) each shard's log for a point-in-time restore.
+//
 // The entries of a slot move have increasing cluster times across shards, so cutting all logs at
-// the same time gives a consistent state. A log may also be cut later, up to its next change of
-// slot ownership. Flushes need this, because each shard executes its part at a different time.
+// the same time gives a consistent state. It stays consistent if a log is cut later, up to its next
+// change of slot ownership. This is used to stop just before a flush (FLUSHALL or FLUSHDB), which
+// each shard logs at a slightly different time.
 
 #include "tools/backup/store_cut.hpp"
 
@@ -19,8 +22,9 @@
 namespace holdfast::tools {
 namespace {
 
-// The other shards' parts of a flush are searched within kFlushSearchMs of the requested moment.
-// Flushes without an id count as parts of one flush if they are within kFlushSpreadMs.
+// A FLUSHALL or FLUSHDB has one entry in each shard's log. These entries are searched within
+// kFlushSearchMs of the requested moment. If they carry no id that links them, they are taken for
+// the same command only if they are within kFlushSpreadMs of each other.
 constexpr std::uint64_t kFlushSearchMs = 600'000;
 constexpr std::uint64_t kFlushSpreadMs = 60'000;
 
@@ -34,7 +38,8 @@ struct EntryMark {
   }
 };
 
-// A log's flushes of database 0 and its changes of slot ownership near the requested moment.
+// One shard's log, with its entries near the requested moment that affect where it is cut: those
+// that empty database 0 (`flushes`), and those that change the owner of slots (`handovers`).
 struct MarkedLog {
   Cut cut;
   std::vector<EntryMark> flushes = {};
@@ -55,7 +60,8 @@ struct MarkedLog {
 };
 using MarkedLogs = std::map<ShardId, MarkedLog>;
 
-// A batch of FT.DROPINDEX with DD goes to all shards too, so it is treated like a flush.
+// Whether the call is FLUSHALL, or FLUSHDB in database 0. The deletions of FT.DROPINDEX with DD
+// count too, because they are likewise sent to all shards.
 bool flushes_database_0(const kv::Call& call) {
   if (!call.is_valid()) return false;
   const std::string_view name = call.row->name;
@@ -84,7 +90,9 @@ void find_marks(MarkedLog& log, std::uint64_t time_ms) {
   archive.read(first, visit, [](const Damage&) {});  // the replay reports damage that matters
 }
 
-// If two logs of one shard cover the moment, the later log is used: its cluster replaced the other.
+// Picks each shard's log that covers `time_ms`, and finds its flushes and slot handovers near that
+// time. If two logs of a shard cover it, the later one is used, because its cluster has taken over
+// the shard.
 MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
                      const std::optional<Cut>& entry) {
   const Moment time{.index = {}, .unix_ms = time_ms};
@@ -97,8 +105,9 @@ MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
   return logs;
 }
 
-// Finds the part of `flush` in the log `other`. Flushes without an id are matched by their order,
-// because a cluster client flushes each master equally often.
+// `flush` is a FLUSHALL or FLUSHDB in the log `own`. Returns the same command's entry in the log
+// `other`. Without an id, the nth flush in one log is matched with the nth in the other, because a
+// cluster client sends each flush to every master. If the counts differ, the nearest in time wins.
 std::optional<EntryMark> part_of_flush(const EntryMark& flush, const MarkedLog& own,
                                        const MarkedLog& other) {
   const std::vector<EntryMark> here = own.flushes_like(flush), there = other.flushes_like(flush);
@@ -117,7 +126,8 @@ bool is_flush_everywhere(const EntryMark& flush, const MarkedLogs& logs) {
   });
 }
 
-// Returns the flush whose entry the user has named, by its index or by its exact time.
+// If the user's restore point is exactly the index or time of a FLUSHALL or FLUSHDB, returns that
+// entry and its shard.
 std::optional<std::pair<ShardId, EntryMark>> find_named_flush(const MarkedLogs& logs,
                                                               const std::optional<Cut>& entry) {
   for (const auto& [shard, log] : logs) {
@@ -129,8 +139,10 @@ std::optional<std::pair<ShardId, EntryMark>> find_named_flush(const MarkedLogs& 
   return std::nullopt;
 }
 
-// Returns the time that the other logs must reach if `log` is cut before `end`. If slots changed
-// owner in the same millisecond, it is included, because it may also have the move's `seal` entry.
+// Returns the time before which to cut the other logs if `log` is cut before `end`. That is
+// normally the time of `end`. It is 1 ms later if `log` has a slot handover earlier in the same
+// millisecond, because the receiving shard's `seal` entry may share that time, and must be
+// included.
 std::uint64_t time_for_others(const MarkedLog& log, const EntryMark& end) {
   const auto is_tied = [&](const EntryMark& mark) {
     return mark.index < end.index && mark.time_ms == end.time_ms;
@@ -173,7 +185,7 @@ void cut_before_flush(Environment& environment, MarkedLogs& logs, ShardId named,
   }
 }
 
-// Warns if one shard is cut after a flush, and another shard before its part of the same flush.
+// Warns if the restored state would include a FLUSHALL or FLUSHDB on one shard, but not on another.
 void warn_of_half_flushes(Environment& environment, const MarkedLogs& logs) {
   for (const MarkedLog& log : logs | std::views::values) {
     const auto after = std::ranges::find_if_not(

@@ -7,9 +7,11 @@
 
 namespace holdfast::tools {
 
-// Decides where to cut each shard's log to get the state before `time_ms`, or before `entry`, which
-// has that time. Shards whose logs don't cover the moment are left out. If the entry has a flush,
-// each shard is cut before its own part of that flush. Any uncertainty is reported to the user.
+// Decides where to stop replaying each shard's log to get the state before `time_ms`. If the user
+// has named an entry, `entry` is set and `time_ms` is its time. If that entry is a FLUSHALL or
+// FLUSHDB, each shard stops before its own entry for that command.
+//
+// Shards whose logs don't cover the time are left out. Any uncertainty is reported to the user.
 std::vector<Cut> cut_store(Environment& environment, StoreArchive& archive, std::uint64_t time_ms,
                            std::optional<Cut> entry);
 

@@ -40,8 +40,9 @@ bool add_maps_of_bases(const ShardLog& log, OwnerChanges& changes) {
   return true;
 }
 
-// The log does not record whether a command succeeded. So the last `release` entry of each move
-// step is assumed to have taken effect, unless an `abort` follows.
+// Adds the changes of slot ownership in `log` to `changes`. A `release` entry hands over one batch
+// of slots (a step), but the log does not record whether it succeeded. So the last `release` of
+// each step is assumed to have taken effect, unless an `abort` follows.
 void add_moves_of_log(const ShardLog& log, OwnerChanges& changes) {
   std::map<Index, std::pair<std::uint64_t, kv::ReleaseMove>> releases;  // by step
   const auto note = [&](kv::Args args, std::uint64_t time_ms) {

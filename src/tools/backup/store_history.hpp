@@ -25,7 +25,8 @@ class StoreHistory {
   bool has_shards() const { return has_shards_; }
   // The shards whose logs are needed to restore the archive's last moment.
   const std::set<ShardId>& last_owners() const { return last_owners_; }
-  // Omits the time before the first restorable moment, and the archiver's usual lag at the end.
+  // Returns the periods from the first restorable moment on. A short last period is omitted if it
+  // lacks shards only because their logs are archived with slightly different delays.
   std::vector<Period> periods() const;
   std::set<ShardId> missing_at(std::uint64_t unix_ms) const;
   // Describes what can be restored, with one line per period.

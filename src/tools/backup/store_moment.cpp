@@ -40,7 +40,8 @@ std::vector<Cut> ends_of_logs(const StoreArchive& archive) {
   return cuts_in(ends);
 }
 
-// For each shard whose log does not cover `time_ms`, adds a cut at its last earlier state.
+// Adds a cut for each shard whose log does not cover `time_ms`. That shard is restored to its last
+// archived state before that time.
 std::vector<Cut> fill_gaps(Environment& environment, const StoreArchive& archive,
                            const std::vector<Cut>& cuts, std::uint64_t time_ms) {
   std::map<ShardId, Cut> all;
@@ -57,8 +58,8 @@ std::vector<Cut> fill_gaps(Environment& environment, const StoreArchive& archive
   return cuts_in(all);
 }
 
-// Accepts an index without a shard if the entry predates the store's second shard, because
-// `holdfast log` printed plain indexes until then.
+// Resolves an index that the user gave without a shard to an entry of shard 1. This is allowed only
+// for entries from before the second shard was added, which `holdfast log` once printed that way.
 Cut entry_before_shards(const StoreArchive& archive, Index index) {
   const ShardLog& home = archive.logs().front();
   const auto time_ms = time_of_entry(home.archive, index);
@@ -85,7 +86,7 @@ DraftedBackup save_cuts(Environment& environment, const std::vector<Cut>& cuts,
   const std::uint64_t last_ms = end_of_cut_log(std::ranges::max(cuts, {}, end_of_cut_log));
   std::vector<DraftedBackup> parts;
   for (const Cut& cut : cuts) {
-    // Skip shards that the catalog does not list at this moment: they were added later or removed.
+    // Skip shards that, according to shard 1, were not in the store at the restored moment.
     const kv::ShardState first =
         parts.empty() ? kv::ShardState() : shards_in(parts.front().summary);
     if (first.own == kHomeShard && !first.groups.contains(cut.log->shard)) continue;
@@ -152,8 +153,9 @@ DraftedBackup save_store_moment(Environment& environment, const MomentOptions& o
         !archive.has_shards() && shards_in(backup.summary).has_copy_of_catalog();
     const std::string missing = StoreBackup(backup.draft.file(), options.dir).describe_missing();
     if (missing.empty() || options.is_partial || is_subfolder) return backup;
-    // Slots may be missing because a move's source was archived further than its target. If so,
-    // retry with the last moment that all logs cover.
+    // Slots may be missing because the logs end during a move: one shard's log has given them away,
+    // but the other's has not received them yet. If so, retry with the last moment that all logs
+    // cover.
     auto periods = StoreHistory(archive).periods();
     if (!replay.until.empty() || periods.empty() || !periods.back().missing.empty())
       throw lacks_moment(archive, missing);

@@ -16,8 +16,8 @@ namespace holdfast::tools {
 
 namespace {
 
-// Marks a backup that was made without a quorum, in the upper 32 bits of its snapshot number. Older
-// versions treat the number as random, so they can still read the backup.
+// A backup that was made without a quorum has this value in the upper 32 bits of its snapshot
+// number. Releases that don't know the tag see just a random number, so they can still read it.
 constexpr std::uint64_t kSurvivorTag = 0x4E4F5154;
 
 struct Survivor {
@@ -58,8 +58,9 @@ Survivor examine_survivor(Cluster& cluster, const Address& address) {
   return {address, status.number("id"), {*last_term, status.number("last_index")}};
 }
 
-// Checks for a quorum, and lists the survivors if there is none. The failed DBSIZE has tried every
-// node, so the group has by then learned the members that each node knows.
+// Tests for a quorum with DBSIZE, and lists the reachable nodes if there is none. A failing DBSIZE
+// tries every node and learns of further members from each, so cluster.group() then has all
+// addresses.
 ShardToSave examine_shard(Cluster& cluster) {
   const Attempts through_election{Choice::kAny, stretched(std::chrono::seconds(5))};
   ShardToSave shard{&cluster, {}};
@@ -84,8 +85,9 @@ Replay load_newest_snapshot(Environment& environment, Cluster& cluster, Cluster:
   return std::move(replay).value();
 }
 
-// Each request includes the term of the preceding entry, as AppendEntries does. So if a leader
-// returns and overwrites the node's log, entries of two histories are not mixed.
+// Fetches the node's log entries up to `last`, committed or not, and applies them to `replay`. Each
+// request includes the term of the preceding entry, as AppendEntries does. So if a leader returns
+// and overwrites the node's log, entries of two histories are not mixed.
 void apply_stored_entries(Environment& environment, Link& link, Index last, Replay& replay,
                           std::atomic<std::uint64_t>* executing) {
   constexpr std::size_t kEntriesAt = 4;  // see replica::EntryReads
@@ -148,7 +150,8 @@ DraftedBackup save_shard(Environment& environment, const ShardToSave& shard,
   throw Failure(label_of(cluster) + "no node could be saved, and nothing was written");
 }
 
-// The catalog lists only voters, so the addresses that the user has named are tried for each shard.
+// Returns the addresses at which to look for a shard's nodes. `listed` has only the voters, but the
+// surviving node may be a learner, so the addresses that the user has named are tried too.
 client::Group group_of_shard(ShardId id, const kv::ShardGroup& listed, Cluster& entry) {
   std::vector<Address> addresses;
   for (const kv::ShardNode& node : listed.nodes) {
@@ -163,8 +166,9 @@ client::Group group_of_shard(ShardId id, const kv::ShardGroup& listed, Cluster& 
   return group;
 }
 
-// The list of shards comes from the first part, because a node that was restarted without a quorum
-// knows only the shards in its snapshot.
+// Saves the remaining shards, and combines them with `first`, the backup of one shard. The list of
+// shards is read from `first`, which reflects the node's whole log. The node itself may know only
+// the shards in its snapshot, if it was restarted without a quorum.
 DraftedBackup add_other_shards(Environment& environment, Cluster& entry, DraftedBackup first,
                                const BackupOptions& options, const DraftMaker& make_draft,
                                const DraftMaker& make_part) {
@@ -188,8 +192,8 @@ DraftedBackup add_other_shards(Environment& environment, Cluster& entry, Drafted
     writer.add(save_shard(environment, shard, options, make_part));
   DraftedBackup backup = std::move(writer).finish(
       fmt::format("{} of {} shards", others.size() + 1, store.groups.size()));
-  // If slots were moving, they may be in neither part, because the shards are saved at different
-  // times.
+  // Check that no slots are missing. The shards are saved at different times, so a slot that was
+  // moving may be in the backup of neither its old nor its new owner.
   if (!options.is_partial)
     StoreBackup(backup.draft.file(), "the backup").expect_whole(environment, false);
   return backup;

@@ -19,8 +19,8 @@ let hasHistory = false;
 let showsAllProblems = false;
 let last = null;  // the last status, and when it came
 
-// Returns code 0 if there is no response. `credentials: "omit"` keeps the browser from showing its own login dialog on
-// a 401.
+// Fetches `path`, and returns the HTTP status as `code` (0 if there is no response) and the body as `text`.
+// `credentials: "omit"` keeps the browser from showing its own login dialog on a 401.
 async function ask(path, headers = {}) {
   try {
     const url = new URL(path, location.origin + location.pathname);
@@ -50,7 +50,8 @@ function problemItem(problem) {
   return item;
 }
 
-// Long lists are collapsed, because losing one machine causes a problem in every shard.
+// Shows the first few problems, and a button for the rest. The list can be long, because losing one machine causes a
+// problem in every shard.
 function showProblems(problems) {
   fill(byId("problems"), ...problems.slice(0, showsAllProblems ? Infinity : kProblemsShown).map(problemItem));
   byId("more-problems").hidden = problems.length <= kProblemsShown;
@@ -77,7 +78,8 @@ function show(status) {
   latency.add(Math.max(...all("read_p99_us")) || null, Math.max(...all("write_p99_us")) || null);
 }
 
-// The node sends ages rather than timestamps, so the charts do not depend on its clock.
+// Fills the charts with the node's recorded history. Each point has an age rather than a timestamp, so it does not
+// matter if the node's clock differs from the browser's.
 async function loadHistory() {
   const {code, text} = await ask("history");
   if (code !== 200) return;

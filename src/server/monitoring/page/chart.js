@@ -15,7 +15,7 @@ function shape(tag, attributes, text = "") {
   return made;
 }
 
-// The smallest round number that is not below the value, and whose half is round, too.
+// Rounds `value` up for the top of an axis, such that the grid line at half height also gets a round label.
 function axisTop(value) {
   const power = 10 ** Math.floor(Math.log10(value));
   return power * [1, 2, 3, 4, 6, 8, 10].find((factor) => power * factor >= value);
@@ -28,7 +28,7 @@ const kRateScale = {
   position: (value) => value,
   combine: (values) => values.reduce((a, b) => a + b) / values.length,
 };
-// Times have a logarithmic scale, because one outage would otherwise flatten the line for an hour.
+// Latencies have a logarithmic scale. On a linear one, a single spike would flatten the rest of the line for an hour.
 const kTimeScale = {
   grid(values) {
     const low = Math.floor(Math.log10(Math.min(1e3, ...values)));
@@ -66,19 +66,21 @@ class Chart {
     this.draw();
   }
 
-  // A value of null means that there was nothing to measure.
+  // Adds a point for the current time, and drops expired points. A null value means that there was nothing to measure.
   add(reads, writes) {
     const at = Date.now();
     this.change({points: [...this.points.filter((point) => at - point.at < kChartMs), {at, reads, writes}]});
   }
 
-  // Replaces the points with the node's history, but keeps older ones, such as those from before the node restarted.
+  // Replaces the chart's points with `kept`, the node's history. Points from before that history begins are retained,
+  // so a restart of the node does not clear the chart.
   restore(kept) {
     if (!kept.length) return;
     this.change({points: [...this.points.filter((point) => point.at < kept[0].at), ...kept]});
   }
 
-  // Columns are aligned to absolute times, so that the line keeps its shape as it scrolls.
+  // Groups the points of the last `span` milliseconds into columns. The columns are aligned to absolute times, so that
+  // the line keeps its shape as it scrolls.
   columns(span) {
     const newest = this.points.at(-1).at;
     const groups = new Map();
@@ -100,7 +102,7 @@ class Chart {
     if (!newest) return;
     const {width, height} = this.svg.getBoundingClientRect();
     const left = 54, bottom = height - 18;
-    // The time axis grows with the points, so that a page that was just opened shows a line.
+    // Use the shortest time axis that covers the data, so that even a few seconds of data give a visible line.
     const span = kSpansMs.find((ms) => ms >= Math.min(newest.at - this.points[0].at, this.spanMax));
     const columns = this.columns(span);
     const values = columns.flatMap((column) => [column.reads, column.writes]).filter((value) => value !== null);

@@ -6,14 +6,14 @@ const databaseTag = (database) => database ? element("span", "tag", `db ${databa
 const wordsCell = (text, database) => element("td", "name muted", databaseTag(database), text);
 const numberCell = (text, className = "") => element("td", `number ${className}`, text);
 
-// The cell has room for three lines, and its tooltip has the rest.
+// Makes the table cell for a key name. It shows up to three lines, and its tooltip has the whole name.
 function nameCell(name, database) {
   const lines = element("div", "", databaseTag(database), literal(name));
   lines.title = lines.lastChild.textContent;
   return element("td", "name", lines);
 }
 
-// The amounts of an unfinished survey are scaled up to all keys.
+// Makes a table row for each key prefix. If the node has scanned only some keys so far, the numbers are extrapolated.
 function prefixRows(report) {
   const isWhole = report.share === 1;
   const scaled = (number, format) => isWhole ? format(number) : `≈ ${format(Number((number / report.share).toPrecision(2)))}`;

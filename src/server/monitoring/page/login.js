@@ -22,7 +22,8 @@ class Login {
     });
   }
 
-  // A hidden tab sends no requests, because they would keep the node scanning its keys.
+  // Refreshes the page sections that may need a login. It does nothing in a hidden tab, because the requests would keep
+  // the node scanning its keys.
   async update() {
     if (this.isAsking || document.hidden) return;
     this.isAsking = true;
@@ -41,7 +42,7 @@ class Login {
     if (code === 403) {
       this.refuse([part], `Refused: ${text}.`, "Log in as another user to see more.");
     } else if (code === 401) {
-      // A refused password is not sent again, because each attempt delays the logins of this machine.
+      // Stop sending the refused password, because each failed attempt makes the node delay logins from this machine.
       this.refuse(this.parts, "To see this, log in.",
           headers.Authorization ? "The user or the password is wrong." : "Keys and slow commands need a login.");
     }

@@ -31,7 +31,8 @@ function shardNote(facts, status) {
   return shard ? element("small", "", ` Shard ${shard.shard}: ${shard.summary}`) : "";
 }
 
-// Counts the keys of the whole store. A shard of an earlier version tells only those of database 0.
+// Describes the number and size of the keys in the whole store. For a shard whose release does not report its total
+// yet, only the keys of database 0 are counted.
 function dataText(facts, status) {
   const amount = (keys, bytes) => `${count(keys)} ${keys === 1 ? "key" : "keys"}, ${size(bytes)}`;
   if (status.shards.length === 0) return amount(facts.keys, facts.data_bytes);

@@ -9,8 +9,8 @@ function element(tag, className, ...children) {
   return made;
 }
 
-// Gives `parent` these children, but keeps the nodes that are unchanged. So a selection survives,
-// and a screen reader does not repeat itself.
+// Replaces the children of `parent`, but reuses the DOM nodes that are unchanged. This preserves the user's text
+// selection, and keeps a screen reader from reading them again.
 function fill(parent, ...children) {
   const wanted = [...element("div", "", ...children).childNodes];
   wanted.forEach((node, i) => {
