@@ -160,7 +160,7 @@ def scattered(body: str) -> list[Command]:
 
 
 MOST = ELEMENTS - KEPT
-# For each type: the Lua code that adds the element i, and the commands that remove nearly all.
+# For each data type: the Lua code that adds element i, and several ways to remove nearly all elements.
 WAYS: dict[str, tuple[str, dict[str, Sequence[Command]]]] = {
     "keys": ("call('set', i, v)", {
         "DEL": scattered("call('del', i)"), "UNLINK": scattered("call('unlink', i)"),

@@ -102,7 +102,7 @@ def strings(size: int, keys: int, clients: int = 16, pipeline: int = 1) -> Load:
 
 
 def quota_rule(number: int) -> str:
-    """Returns one of the many Lua functions of an application."""
+    """Returns the source of a Lua function that differs for each `number`, to build large scripts and libraries."""
     return f"""function(keys, args)
   local used = tonumber(redis.call('HGET', keys[1], 'used{number}') or 0)
   if used > 1e9 + {number} then return redis.error_reply('quota {number} is used up') end

@@ -55,7 +55,7 @@ def new_parser(description: str) -> argparse.ArgumentParser:
 
 
 def parse(arguments: list[str], description: str = "") -> argparse.Namespace:
-    """Parses the arguments. The extra attribute `loads` maps each part to the names of its selected cases."""
+    """Parses the arguments. The result also has `loads`, which maps each value of --parts to its selected cases."""
     parser = new_parser(description)
     options = parser.parse_args(arguments)
     rounds, seconds = options.size or (3, None)

@@ -8,7 +8,7 @@ from systems import Figures, Rounds
 from timeline import CHORES, DATA_MB, DOWN_AFTER_MS, ELECTION_MS, RATE, SECONDS, WRITES_PER_SLICE, slowest_ms
 
 WIDTH, LEFT, RIGHT = 880, 72, 856
-HEAD, PANEL, PLOT = 112, 218, 150  # heights
+HEAD, PANEL, PLOT = 112, 218, 150  # the heights of the heading, of a panel, and of the plot in a panel
 DECADES = ("0.1 ms", "1 ms", "10 ms", "100 ms", "1 s", "10 s")
 INK, GREY = "#1f2328", "#59636e"
 

@@ -1,4 +1,4 @@
-"""Measures the latency of writes over time, through a snapshot, a killed leader and a new follower."""
+"""Measures the latency of writes over time, while a snapshot is taken, the leader is killed and a follower joins."""
 
 import contextlib
 import dataclasses
@@ -39,12 +39,12 @@ At the end, every acknowledged key is looked up. This is a single run.
 class Side:
     servers: Sequence[Server]  # the leader first
     sentinel_ports: list[int]  # the sentinels that are not killed
-    victims: Sequence[Server]  # the processes on the leader's machine
+    victims: Sequence[Server]  # the processes to kill: those that would run on the leader's machine
     add_follower: Callable[[Server], None]  # takes the new leader, and returns when the follower has caught up
 
 
 def poll(what: str, condition: Callable[[], object]) -> None:
-    """Polls at a short, fixed interval, because the caller measures when the condition becomes true."""
+    """Waits until `condition` is true. It polls often, because the caller measures how long the wait takes."""
     deadline = time.monotonic() + SECONDS
     while not condition():
         if time.monotonic() > deadline:
@@ -69,7 +69,7 @@ def start_holdfast(stack: contextlib.ExitStack, programs: Programs) -> Side:
 def start_sentinels(stack: contextlib.ExitStack, programs: Programs) -> Side:
     def start(lines: list[str], *options: object) -> Redis:
         server = Redis(*options, program=programs.peer)
-        (server.folder / "conf").write_text("\n".join(lines) + "\n")  # a failover rewrites this file
+        (server.folder / "conf").write_text("\n".join(lines) + "\n")  # a failover rewrites it, so it must exist
         server.options.insert(0, server.folder / "conf")
         return stack.enter_context(server)
 
@@ -176,7 +176,7 @@ def slices_of(latencies: list[float]) -> list[Figures]:
 
 
 def slowest_ms(slices: list[Figures], chore: Figures) -> float:
-    """Returns the highest write latency from just before an event of CHORES until one second after it."""
+    """Returns the highest write latency from just before `chore` (an event of CHORES) until a second after its end."""
     return float(max(one["most"] for one in slices if chore["begin"] - 0.15 < one["at"] < chore["end"] + 1))
 
 
@@ -186,7 +186,8 @@ def measure(programs: Programs, generator: Generator) -> dict[str, Rounds]:
         with multiprocessing.Pool(1) as writer, contextlib.ExitStack() as stack:
             side = start(stack, programs)
             generator.run(side.servers[0], Load("SET page:<key> <text:1000>", DATA_MB * 1000, clients=4), "--fill")
-            for _ in side.servers:  # Nodes write their snapshots one at a time, with short pauses in between.
+            # Wait once per node. Nodes write their snapshots one at a time, so a single wait could end between two.
+            for _ in side.servers:
                 time.sleep(1)
                 poll("the end of the snapshots", lambda: all(map(is_at_rest, side.servers)))
             os.sync()

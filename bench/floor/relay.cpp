@@ -1,5 +1,5 @@
-// A TCP proxy that adds a fixed delay in both directions. It needs no privileges, unlike netem,
-// which some kernels also lack.
+// A TCP proxy that adds a fixed delay in both directions. Linux's netem could add the delay too,
+// but it needs privileges, and some kernels lack it.
 //
 // usage: bench_relay MICROSECONDS PORT TARGET_PORT
 #include <poll.h>
@@ -68,7 +68,8 @@ int main(int argc, char** argv) {
     std::fputs("usage: bench_relay MICROSECONDS PORT TARGET_PORT\n", stderr);
     return 2;
   }
-  ::prctl(PR_SET_TIMERSLACK, 1);  // by default, a timer may be 50 microseconds late
+  // Ask for precise timers. By default, the kernel may fire one 50 microseconds late.
+  ::prctl(PR_SET_TIMERSLACK, 1);
   const std::chrono::microseconds delay(std::stol(argv[1]));
   const int listener = listen_at(argv[2]);
   while (true) {

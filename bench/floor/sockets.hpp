@@ -29,7 +29,8 @@ inline sockaddr_in loopback(const std::string& port) {
           .sin_zero = {}};
 }
 
-// Accepted connections inherit the options of their listener.
+// Creates a TCP socket with TCP_NODELAY. If it listens, the accepted connections inherit the
+// option.
 inline int make_socket() {
   const int fd = checked(::socket(AF_INET, SOCK_STREAM, 0), "socket");
   const int on = 1;

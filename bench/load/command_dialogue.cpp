@@ -12,7 +12,7 @@ namespace holdfast::bench {
 
 namespace {
 
-// A part of a word: literal text, or a placeholder that `bench_load --help` explains.
+// A part of a command argument: literal text, or a placeholder (see `bench_load --help`).
 struct Piece {
   enum class Kind : std::uint8_t { kLiteral, kKey, kNow, kNumber, kText };
   Kind kind = Kind::kLiteral;
@@ -34,7 +34,8 @@ Piece piece_with_range(Piece::Kind kind, std::string_view range) {
   return {.kind = kind, .least = *least, .most = *most};
 }
 
-// Unknown text in angle brackets is taken literally, because Lua scripts may contain < and >.
+// Parses a placeholder such as <key>. Unknown text in angle brackets is taken literally, because
+// Lua scripts may contain < and >.
 Piece parse_piece(std::string_view text) {
   if (text == "<key>") return {.kind = Piece::Kind::kKey};
   if (text == "<now>") return {.kind = Piece::Kind::kNow};
@@ -115,7 +116,7 @@ class CommandDialogue : public Dialogue {
   }
 
  private:
-  // The result is valid until the next call.
+  // Returns `word` with its placeholders filled in. The result is valid until the next call.
   std::string_view expand(const Word& word, const Operation& operation) {
     word_.clear();
     for (const Piece& piece : word) {
@@ -145,9 +146,9 @@ class CommandDialogue : public Dialogue {
   void inspect(const resp::Value& reply, Answer& answer) {
     if (std::holds_alternative<resp::Value::Null>(reply.value)) answer.is_missing = true;
     note_error(reply, answer);
-    // The reply to EXEC has the errors of the commands as its items.
+    // Also look for errors inside an array, which is how EXEC reports those of its commands.
     for (const resp::Value& item : items_of(reply)) note_error(item, answer);
-    // The reply to XREADGROUP is [[stream, [[id, fields], …]]].
+    // Remember the ids in a reply to XREADGROUP, which is [[stream, [[id, fields], …]]].
     if (items_of(reply).size() != 1 || items_of(items_of(reply)[0]).size() != 2) return;
     ids_.clear();
     for (const resp::Value& entry : items_of(items_of(items_of(reply)[0])[1])) {

@@ -1,5 +1,5 @@
-// Compares the work that scripts and transactions are charged with their processor time; see
-// docs/internals/work.md.
+// Runs scripts and transactions, and compares the work charged for each with the CPU time that it
+// really takes; see docs/internals/work.md.
 
 #include <algorithm>
 #include <cstdint>
@@ -71,8 +71,8 @@ class Benchmark {
                 one.name.c_str());
   }
 
-  // Returns whether the case is charged over 10 % more than under the older rules version of
-  // feature::kShards, which only estimated the work.
+  // Runs the case again under older rules (those of feature::kShards), which only estimated the
+  // work. Returns whether `measured.work` exceeds that estimate by more than 10 %.
   bool exceeds_estimate(const Section& section, const Case& one, const Measurement& measured) {
     if (one.body.ends_with("-- pays ahead")) return false;
     try {

@@ -126,8 +126,8 @@ class Subject : public kv::ApplyEvents {
   }
 
   void executing() override { start_ = std::clock(); }
-  // The script reports through PING arguments: first the start of its loop, then its iteration
-  // count and its charged work.
+  // Sees each command that the script calls. The script sends notes to this class as PING
+  // arguments: first the start of its loop, then its iteration count and its charged work.
   void called(const kv::Origin& /*origin*/, std::uint32_t /*database*/, std::string_view name,
               kv::Args args) override {
     if (name == "ping" && args.size() == 2) {
@@ -148,7 +148,8 @@ class Subject : public kv::ApplyEvents {
   kv::StateMachine state_;
   std::uint64_t now_ms_ = 1'800'000'000'000;
   std::uint64_t seq_ = 0;
-  // The loop counter continues across transactions, because their effects are not undone.
+  // The loop counter for transaction cases. It is never reset, because the writes of earlier rounds
+  // stay in the data.
   std::uint64_t sent_rounds_ = 0;
   kv::Reply reply_;
   Words notes_;
