@@ -7,7 +7,8 @@ include(GNUInstallDirs)
 set(client_modules base resp tls client)
 target_compile_features(holdfast_base PUBLIC cxx_std_23)
 foreach(module IN LISTS client_modules)
-  # Build with -fPIC for use in shared libraries. -fno-semantic-interposition lets GCC still inline.
+  # Build with -fPIC for use in shared libraries. That alone would keep GCC from inlining exported functions, so also
+  # pass -fno-semantic-interposition.
   set_target_properties(holdfast_${module} PROPERTIES
     POSITION_INDEPENDENT_CODE ON EXPORT_NAME ${module})
   target_compile_options(holdfast_${module} PRIVATE -fno-semantic-interposition)

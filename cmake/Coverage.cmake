@@ -12,8 +12,8 @@ endif()
 # These are the folders that scripts/coverage lists.
 set(counted "/src/(raft|replica|node|kv/(machine|request|state|shards|shard_commands|compat))/")
 foreach(module raft replica node kv)
-  # Without early inlining, the branches of a called function are not counted at the line of the call.
-  # Each simulator process has one thread, so the counters need not be atomic.
+  # -fno-early-inlining keeps the branches of a called function from being counted at the line of the call.
+  # -fprofile-update=single uses non-atomic counters, which suffice because a simulator runs one thread at a time.
   target_compile_options(holdfast_${module} PRIVATE --coverage -fno-early-inlining
     -fprofile-update=single "-fprofile-filter-files=${counted}")
   target_link_options(holdfast_${module} INTERFACE --coverage)

@@ -13,12 +13,13 @@ set(tuned_modules resp raft collection storage script kv wire replica frontend n
 foreach(module IN LISTS tuned_modules)
   if(HOLDFAST_TUNING STREQUAL count)
     target_compile_options(holdfast_${module} PRIVATE -fprofile-generate)
-    # See finish_logging_and_exit() in src/cli/server_command.cpp.
+    # Link __gcov_dump(), which finish_logging_and_exit() calls to write the profile. That function refers to it only
+    # weakly; see src/cli/server_command.cpp.
     target_link_options(holdfast_${module} INTERFACE -fprofile-generate LINKER:-u,__gcov_dump)
   else()
-    # Threads race on the counters, so the profile needs correction. Code that bench/train does not run is optimized as
-    # usual, not for size. A profile that does not match its function only causes a warning, so that it can't stop an
-    # installation.
+    # -fprofile-correction accepts counts that are inconsistent because threads raced on them.
+    # -fprofile-partial-training optimizes code that bench/train never ran for speed instead of size.
+    # -Wno-error=coverage-mismatch keeps a profile that does not match its function from failing the build.
     target_compile_options(holdfast_${module} PRIVATE -fprofile-use -fprofile-correction
       -fprofile-partial-training -Wno-missing-profile -Wno-error=coverage-mismatch)
   endif()

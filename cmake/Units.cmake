@@ -1,7 +1,7 @@
 # Groups source files into unity builds, and lets clones of the repository share ccache's results.
 #
-# Most compile time goes into the same headers and templates in each translation unit. So large units take much less CPU
-# time, but fewer cores can work at once, and a change recompiles more code.
+# Most compile time goes into headers and templates, which each translation unit compiles again. So a few large units
+# take much less CPU time than many small ones. In exchange, fewer cores can work at once, and a change recompiles more.
 
 option(HOLDFAST_LARGE_UNITS "Compile each module and each test program as one unit, instead of each room" ON)
 set(HOLDFAST_JOINED "" CACHE STRING "Modules that share a unit, such as server+cli;replica+node")
@@ -58,7 +58,8 @@ function(holdfast_join_modules)
     endforeach()
     target_link_libraries(${last} PRIVATE ${modules})
     set_target_properties(${last} PROPERTIES SOURCES "${joined}")
-    # Keep generated files, such as commit.cpp, out of the joined unit, because they change too often.
+    # Keep generated files, such as commit.cpp, out of the joined unit. They change often, and each change would
+    # recompile the whole unit.
     list(FILTER joined EXCLUDE REGEX "/(commit|pages/[^/]+)\\.cpp$")
     holdfast_unit(joined ${joined})
   endforeach()

@@ -1,4 +1,4 @@
-"""Makes a static library of Debian's Lua for arm64 compute what the one for x86-64 does.
+"""Patches Debian's static Lua library for arm64, so that its floating-point results equal those on x86-64.
 
 usage: rewrite_lua.py TOOL_PREFIX ARCHIVE
 
@@ -19,7 +19,8 @@ from pathlib import Path
 
 MACROS = Path(__file__).resolve().with_name("x86_floats.s")
 REPLACED = {"fadd", "fsub", "fmul", "fdiv", "fmadd", "fmsub", "frintm", "frintp", "fcvtzs", "fcvtzu"}
-# These instructions match x86-64. That includes fsqrt, which never makes a NaN: Lua calls sqrt() for negative numbers.
+# These instructions need no replacement, because their results match x86-64. fsqrt would differ for a negative number,
+# but in that case Lua's code calls the function sqrt() instead.
 ALIKE = {"fabs", "fccmp", "fccmpe", "fcmp", "fcmpe", "fcsel", "fmov", "fneg", "fsqrt"}
 # Scripts can't use Lua's io and os libraries, so these files need no rewriting.
 UNUSED = {"liolib.o", "loslib.o"}
@@ -65,7 +66,8 @@ def rewritten_code(member: str) -> bytes | None:
 
 
 def replace_code(member: str, code: bytes) -> None:
-    """Appends the code to the ELF file, and points .text at it. objcopy would drop the relocations."""
+    """Replaces the section .text of an ELF file, by appending `code` and pointing the section header at it. objcopy
+    can't be used for this, because it would drop the relocations."""
     text = re.search(r"\[ *(\d+)\] \.text ", tool("readelf", "--sections", member))
     assert text
     elf = bytearray(Path(member).read_bytes())
@@ -86,8 +88,8 @@ def main() -> None:
         for member in members:
             if member not in UNUSED and (code := rewritten_code(member)):
                 replace_code(member, code)
-        # On x86-64, this file's only memcpy() is inlined, and so is not charged to a script's step budget. Call the
-        # plain memcpy() here, so that both architectures count the same steps.
+        # holdfast_script_memcpy() charges each copy to the script's step budget. On x86-64, the only memcpy() of
+        # lua_cjson.o is inlined, and so is free. Use the plain memcpy() on arm64, so that both count the same steps.
         if "lua_cjson.o" in members:
             tool("objcopy", "--redefine-sym=holdfast_script_memcpy=memcpy", "lua_cjson.o")
         tool("ar", "rs", archive, *members)
