@@ -44,9 +44,9 @@ Commands read_commands(std::string_view file, std::size_t chunk_bytes, const Com
 void read_file(std::string_view file) {
   for (const CommandFormat& format :
        {CommandFormat{.kept_bytes_max = 20}, {.may_be_typed = true}}) {
-    // Require a final line break if the file ends in zeros. Otherwise the result would depend on
-    // the chunks, because trailing zeros count as truncation only if they arrive in a chunk of
-    // their own.
+    // Typed commands may omit the last line break. Do not allow that if the file ends in zero
+    // bytes: the reader takes them for truncation only if they arrive in a chunk of their own, so
+    // `whole` and `split` would differ.
     const bool needs_break = !format.may_be_typed || file.ends_with('\0');
     const Commands whole = read_commands(file, file.size(), format, needs_break);
     const Commands split = read_commands(file, 1 + file.size() % 16, format, needs_break);

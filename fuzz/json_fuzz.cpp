@@ -1,7 +1,8 @@
 // The first line of the input is a JSON path, and the rest a document. A valid document's compact
-// text must be unchanged by parsing, and stay compact when the path's matches are edited. Invalid
-// text must be safe to search too, because a document that arrives in chunks is temporarily
-// malformed.
+// text must survive formatting and parsing, and stay compact when the path's matches are edited.
+//
+// The path is also evaluated on invalid text, which must not crash. A node can hold such text while
+// a document is arriving in chunks.
 
 #include <algorithm>
 #include <cstdint>
@@ -33,7 +34,8 @@ std::vector<Value> first_matches(const Path& path, const Value& root) {
   return matches;
 }
 
-// Pads the value, so that a long one straddles a boundary between two of the Document's blocks.
+// Erases, replaces and merges the path's matches, and checks each result. The value is first padded
+// on both sides, so that a long one straddles two of the Document's storage blocks.
 void check_edits(const Path& path, const Compact& compact) {
   std::string text = "[\"";
   text.append(1470, 'x').append("\",").append(compact.text).append(",\"").append(800, 'x') += "\"]";

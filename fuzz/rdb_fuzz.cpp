@@ -1,5 +1,7 @@
-// Reads the input as an RDB file, in both passes of an import. The result must not depend on how
-// the bytes arrive. Values are split into tiny parts, and each part is loaded as a node does it.
+// Reads the input as an RDB file twice, as an import does: first only to check it, then to load it.
+// The result must not depend on how the bytes are split between reads. Values are cut into tiny
+// parts, and each part goes through a node's loader.
+//
 // The corpus files have the checksum zero, which disables the check, so the fuzzer can mutate them.
 
 #include <algorithm>
