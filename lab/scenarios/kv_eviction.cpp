@@ -16,8 +16,8 @@ namespace {
 
 using Commands = Conversation::Commands;
 
-// As on a real server, the writes in flight must fit into the headroom above `maxmemory`. So a
-// small `maxmemory` needs small batches.
+// The writes in flight must fit into a headroom above `maxmemory`, and that headroom is small if
+// `maxmemory` is. So these scenarios also use small batches.
 constexpr std::uint64_t kSmallestMaxmemory = 4 << 20;
 constexpr std::size_t kBatchBytes = 64 << 10;
 constexpr std::size_t kLongValueBytes = 8000;
@@ -91,8 +91,9 @@ Commands expiring_writes(const std::string& prefix, std::size_t count, std::size
 void whole_store_with_crashes(ScenarioRun& run) {
   constexpr int kCrashes = 3;
   KvSuite kv(run, with_little_memory(run));
-  // Messages keep their order, as over TCP. Otherwise a follower would have to repeat most of the
-  // hundred batches that it forwards at once.
+  // Give all messages the same delay, so that they keep their order as over TCP. A follower
+  // forwards a hundred batches at once, and would have to resend most of them if they were
+  // reordered.
   NetworkConditions in_order;
   in_order.delay_max = in_order.delay_min;
   kv.cluster().network().set_conditions(in_order);
@@ -140,8 +141,8 @@ void feed_fills_the_memory(ScenarioRun& run) {
   kv.end();
 }
 
-// Writes must proceed while a cache shrinks to a much lower budget. The leader must not mistake the
-// excess bytes for growth caused by new writes.
+// Writes must proceed while a cache shrinks to a much lower budget. If the leader blamed the excess
+// bytes on new writes, it would make the writes wait for the eviction.
 void writes_pass_a_shrinking_cache(ScenarioRun& run) {
   constexpr std::size_t kKeys = 20'000;
   constexpr std::uint64_t kBudget = 16 << 10;
@@ -151,7 +152,7 @@ void writes_pass_a_shrinking_cache(ScenarioRun& run) {
   const bool leader_changes = run.seed % 2 == 0;
   if (leader_changes) {
     set_for_cluster(kv, "caches", "prefix=c budget=1gb");
-    kv.sleep(KvSuite::kElection);  // until all keys are indexed
+    kv.sleep(KvSuite::kElection);  // lets the nodes index the cache's keys for eviction
   }
   const NodeId first_leader = kv.cluster().leader();
   const NodeId server = kv.rng().pick(kv.cluster().others(first_leader));

@@ -1,5 +1,5 @@
-// The tests of lab 5 of MIT's 6.5840. The slot assignment that SHARD PLAN stores replaces the
-// course's shard controller.
+// The tests of lab 5 of MIT's 6.5840. Where the course reconfigures its shard controller, these
+// tests assign slots with SHARD PLAN.
 
 #include <algorithm>
 #include <array>

@@ -20,8 +20,8 @@ class ShardSuite {
   ShardSuite(const ShardSuite&) = delete;
   ShardSuite& operator=(const ShardSuite&) = delete;
 
-  // Starts to distribute the slots evenly among `groups`. configure() also waits until the slots
-  // have moved.
+  // Both functions distribute the slots evenly among `groups`. plan() only starts the moves, while
+  // configure() also waits for their end.
   void plan(const Groups& groups);
   void configure(const Groups& groups);
   void await_moves() { moves_.await_end(); }

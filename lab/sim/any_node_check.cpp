@@ -120,11 +120,12 @@ void AnyNodeCheck::return_token(Worker& worker) {
   });
 }
 
-// Two workers use the leader, so that one of them always waits there.
+// Lets one worker per node compete for a token, and checks that each gets it often enough. The
+// leader gets a second worker, so that one is always waiting there.
 //
-// A worker misses turns while its node lags, after a reordered message or during a stalled sync. So
-// a trial with an unfair result is repeated. The repetitions have a stricter threshold, because
-// otherwise one of them would pass by chance.
+// Even a fair store skips a worker while its node lags, for example during a stalled sync. So an
+// unfair trial is repeated. The repetitions have a stricter threshold, because otherwise an unfair
+// store would pass one of them by chance.
 void AnyNodeCheck::check_waiters() {
   constexpr int kRounds = 8, kTrials = 8;
   Cluster& owner = world_.cluster(world_.moves().owner_of("token"));

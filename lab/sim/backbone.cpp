@@ -58,8 +58,8 @@ void Backbone::connect_to(NodeId from, const std::map<NodeId, std::vector<Addres
   links_.connect_to(from, machines);
 }
 
-// Returns the machine that `from` has dialled to reach `peer`. The default is the node in the
-// original cluster of the peer's shard, whose machine id equals its peer id.
+// Returns the machine that `from` has dialled to reach `peer`. If it has dialled none, returns
+// `peer` itself, because machine ids and peer ids are equal in a shard's original cluster.
 NodeId Backbone::machine_of(NodeId from, NodeId peer) const {
   const auto found = dialled_.find({from, peer});
   return found == dialled_.end() ? peer : found->second;

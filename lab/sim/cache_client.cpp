@@ -32,8 +32,9 @@ void CacheClient::begin_round() {
       [this](std::int64_t) { write_neighbours(); });
 }
 
-// Writes two keys just outside the cache: one in database 1, and one with a shorter prefix. A
-// sharded store does not support MOVE, so SELECT is used there.
+// Writes two keys that narrowly miss the cache's definition: one in database 1, and one with a
+// shorter prefix. The first reaches its database by MOVE, or by SELECT in a sharded store, which
+// lacks MOVE.
 void CacheClient::write_neighbours() {
   const std::vector<std::string> set{"SET", prefix(), "kept"};
   Commands commands = world_.plan().shards > 1
@@ -68,9 +69,9 @@ void CacheClient::await_budget(int attempts) {
   });
 }
 
-// Removes the cache declaration, and checks that no key is evicted afterwards. The initial key
-// count comes directly from the nodes' state machines, because a command sent after CONFIG SET
-// would run only after the evictions that were still in flight.
+// Removes the cache from the setting `caches`, and checks that no key is evicted afterwards. The
+// baseline key count is read directly from the nodes' state machines. Counting with a command would
+// hide a late eviction, because the command would run after any eviction that was in flight.
 void CacheClient::end_declaration() {
   ask({{"CONFIG", "SET", "caches", ""}}, [this](std::int64_t) {
     count_keys(keys_in_states_without_caches(), [this](std::int64_t count) {
@@ -93,7 +94,8 @@ std::int64_t CacheClient::keys_in_states_without_caches() {
   return most;
 }
 
-// Checks that at least `at_least` keys remain. The dummy DEL forces EXISTS through the log.
+// Checks that at least `at_least` keys remain. EXISTS is pipelined behind a DEL of a missing key,
+// because a read that follows a write goes through the log.
 void CacheClient::count_keys(std::int64_t at_least, Then then) {
   ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
       [this, at_least, then = std::move(then)](std::int64_t count) {

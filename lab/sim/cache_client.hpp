@@ -50,7 +50,8 @@ class CacheClient final : public Client {
   std::vector<std::string> with_all_keys(const char* command) const;
   std::unique_ptr<Conversation> connect();
   void later(Duration at_most, std::function<void()> then);
-  // Passes the last reply to `then`. After any error, it instead begins another round.
+  // Sends the commands, and passes the last reply to `then`. After any error, it begins a new round
+  // without calling `then`.
   void ask(const Commands& commands, Then then);
 
   World& world_;

@@ -31,9 +31,9 @@ std::size_t occurrences(std::string_view text, std::string_view part) {
 Clients::Clients(World& world)
     : world_(world), plan_(world.plan()), recorder_(world.planned_cluster(plan_.observed)) {
   if (!plan_.has_clients) return;
-  // SettingsDrift needs a setting that it can vary safely. With `has_low_limits`, a
-  // `maxmemory-policy` would evict the clients' keys. With `has_caches`, CacheClient controls
-  // `caches`.
+  // SettingsDrift varies either `maxmemory-policy` or `caches`, so skip it if neither is safe. With
+  // `has_low_limits`, a policy would evict the clients' keys. With `has_caches`, CacheClient
+  // controls `caches`.
   if (plan_.has_drift && !(plan_.has_low_limits && plan_.has_caches))
     drift_.emplace(plan_.has_low_limits, Rng(plan_.seed + 80));
   world.configure([this](ShardId shard, NodeId id, node::Options& options) {
@@ -85,8 +85,8 @@ void Clients::add_recorded_clients(Rng& rng) {
   }
 }
 
-// These clients have no timeouts, or very short ones. They get numbers above World::kClientsMax,
-// which exempts them from network partitions.
+// Adds the clients that can't cope with a network partition, because they have no timeouts or very
+// short ones. They get numbers above World::kClientsMax, which are never cut off.
 void Clients::add_special_clients(Rng& rng) {
   std::uint64_t number = std::max<std::uint64_t>(clients_.size(), World::kClientsMax);
   stale_reader_ = add<StaleReader>(world_, ++number, plan_.mix.keys, rng.fork());
@@ -108,8 +108,8 @@ void Clients::run() {
   for (const auto& client : clients_) client->start();
   if (drift_) drift_->watch(world_.cluster());
   world_.run_for(plan_.duration);
-  // With shards, the nodes must catch up while the clients still run. With a single shard, the
-  // recovery counts towards the time limit of check_progress().
+  // With several shards, wait for the nodes to catch up while the clients still run. With one
+  // shard, do not wait, so that check_progress() also limits the time of the recovery.
   if (plan_.shards > 1) world_.recover();
   for (const auto& client : clients_) client->stop();
   check_progress();
@@ -127,7 +127,7 @@ void Clients::check_progress() {
   if (memory_client_ != nullptr) world_.insist({"DEL", MemoryClient::kEndlessFeed});
   const Instant healed = world_.now();
   world_.insist({"SET", "progress", "made"});
-  // The time limit applies only without other workloads, which may keep a shard down.
+  // Skip the time limit if the plan has workloads, because they may keep a shard down.
   if (plan_.workloads.empty() && world_.now() > healed + kProgressTime)
     throw World::Violation("no progress after healing");
   const auto are_idle = [&] { return std::ranges::all_of(clients_, &Client::is_idle); };
@@ -148,7 +148,8 @@ void Clients::check_data() {
   check_history();
 }
 
-// Checks that wait for timeouts are slow to simulate with many nodes, so only some runs make them.
+// Runs the final checks of the nodes' behavior. Some of them wait for timeouts, which is slow to
+// simulate with many nodes, so those run only for some seeds.
 void Clients::check_nodes() {
   AnyNodeCheck any_node(world_);
   if (plan_.queue_clients > 0) any_node.check_waiters();
@@ -162,7 +163,8 @@ void Clients::check_nodes() {
   if (draw == 1) check_replies_at_stop(world_);
 }
 
-// Clients have stopped, so the leader must propose the expiry of the remaining keys by itself.
+// Checks that the short-lived keys expire. The clients have stopped writing, so the leader must
+// propose the expiry on its own.
 void Clients::check_expired() {
   // This exceeds the longest TTL, even on the node with the slowest clock.
   constexpr Duration kExpiryTime = 3s;
@@ -180,7 +182,8 @@ void Clients::check_expired() {
 
 void Clients::check_appends() {
   for (const auto& [key, appends] : recorder_.appends()) {
-    if (key[0] != 'a' && key[0] != 'o') continue;  // other keys are also overwritten
+    // Check only the append-only keys, whose names begin with 'a' or 'o'.
+    if (key[0] != 'a' && key[0] != 'o') continue;
     const std::string text = client::text_in(read(key));
     if (key[0] == 'a') stale_reader_->check(key, text, recorder_.history());
     const auto demand = [&](const std::vector<std::string>& parts, std::size_t least,

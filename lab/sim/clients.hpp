@@ -27,7 +27,8 @@ class Clients {
   explicit Clients(World& world);
 
   void run();
-  // Adds the operations to the counters, and returns their history. Also called after a violation.
+  // Adds the clients' operations to the run's counters, and returns their history. This is called
+  // even if run() has thrown a violation.
   lincheck::History finish();
 
  private:
@@ -47,7 +48,7 @@ class Clients {
   const Plan& plan_;
   Recorder recorder_;
   std::optional<SettingsDrift> drift_;
-  std::map<bool, Jobs> jobs_;  // by whether the clients of the queue use ONCE
+  std::map<bool, Jobs> jobs_;  // keyed by whether the queue's clients use ONCE
   std::vector<std::unique_ptr<Client>> clients_;
   // These pointers refer to elements of clients_, or are null if the run has no such client.
   StaleReader* stale_reader_ = nullptr;

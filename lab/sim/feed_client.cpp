@@ -147,8 +147,8 @@ void FeedClient::take_entry(const Items& fields) {
   };
   Key key{.revision = leading_number(entry["revision"])};
   const std::uint64_t more = leading_number(entry["more"]);
-  // A "reset" event reports a flushed or swapped database. Before check_copy(), only requests that
-  // must be refused try that, so the event must not appear.
+  // A "reset" event reports a flushed or swapped database. While this client runs, the only such
+  // commands are in requests that the store must refuse, so the event must never appear.
   demand(entry["event"] != "reset", "is of a refused request");
   demand(key.revision > finished_revision_, "has no higher revision than earlier requests");
   demand(more_ == 0 || more + 1 == more_, "interrupts the entries of a request");
@@ -200,8 +200,8 @@ void FeedClient::check_copy() {
   constexpr Duration kCatchUpTime = std::chrono::seconds(120);
   constexpr Duration kLookPause = std::chrono::milliseconds(50);
   const Instant end = world_.now() + kCatchUpTime;
-  // With neither a copy nor a position, there is nothing to wait for: the feed was never created,
-  // for example because a node runs an older version.
+  // Wait until the copy has caught up with the feed. If this client has no copy and has read no
+  // entry, do not wait: the feed was never created, for example because a node is too old.
   std::optional<Keys> keys;
   while ((copy_ || position_ > 0) && !(keys = keys_at_leader())) {
     if (world_.now() > end) throw Monitor::Violation("the reader of a feed did not catch up");

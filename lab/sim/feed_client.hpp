@@ -23,7 +23,7 @@ class FeedClient final : public Client {
   FeedClient(World& world, std::uint64_t client, Rng rng);
 
   void start() override { pause(); }
-  void stop() override {}  // it writes nothing, and goes on until check_copy()
+  void stop() override {}  // this client only reads, so it keeps running until check_copy()
   bool is_idle() const override { return true; }
   // Waits until the whole feed has been read, and compares the copy with the leader's data.
   // REQUIRES: the cluster is healed.
@@ -57,8 +57,8 @@ class FeedClient final : public Client {
   std::unique_ptr<Conversation> conversation_;
   std::optional<Keys> copy_;
   std::uint64_t position_ = 0;  // the number of the last entry that was read
-  // The highest revision in any feed entry so far, and the highest one among the requests whose
-  // entries have all been read.
+  // `revision_` is the highest revision in the feed entries read so far. One request may cause
+  // several entries, and `finished_revision_` counts only requests that were read completely.
   std::uint64_t revision_ = 0, finished_revision_ = 0;
   // The field `more` of the last feed entry: how many entries of the same request are still to
   // come.

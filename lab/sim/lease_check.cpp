@@ -15,8 +15,9 @@ namespace {
 
 }  // namespace
 
-// The factors convert a node's promise not to vote into simulator time. A clock runs at most 4.5 %
-// fast (hence 955), and a granted lease is 10 % shorter than the grantor's own promise (hence 900).
+// Records until when the sender has promised not to vote. Its clock may run 4.5 % fast, so only
+// 955/1000 of a promise is certain in simulator time. A LeaseGrant states only 90 % of the sender's
+// promise, so its factor is 955/900.
 void LeaseCheck::sent(Instant now, const raft::Core& core, Instant lease_end,
                       const std::vector<replica::Outgoing>& messages) {
   leases_[core.id()] = {core.term(), core.verified_index(), lease_end};
@@ -30,13 +31,14 @@ void LeaseCheck::sent(Instant now, const raft::Core& core, Instant lease_end,
   }
 }
 
-// The event-loop turns of two nodes may overlap, so `now` may be earlier than `committed_at_`.
 void LeaseCheck::turn_ended(Instant now, const raft::Core& core, Instant lease_end) {
   if (monitor_.has_given_up()) return;
   leases_[core.id()] = {core.term(), core.verified_index(), lease_end};
   if (std::exchange(committed_, monitor_.committed()) != monitor_.committed()) committed_at_ = now;
   if (now < lease_end) check_promises(core, lease_end);
   for (const auto& [holder, lease] : leases_) {
+    // Skip expired leases. The turns of two nodes may overlap, so the last commit may be later than
+    // `now`. A lease that ended before that commit counts as expired too.
     if (std::max(now, committed_at_) >= lease.end) continue;
     if (lease.received < committed_) fail_for_holder(holder, "lacks a committed entry");
     if (core.is_leader() && core.term() > lease.term)

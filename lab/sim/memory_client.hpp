@@ -11,9 +11,9 @@
 
 namespace holdfast::sim {
 
-// The only client in runs with a small maxmemory, a maxmemory-policy and feeds. It works in rounds.
-// Its scripts do nothing unless a key holds their round number, so a delayed request does no harm.
-// In each round, simulated buffers take most of one node's memory, and the steps are:
+// Tests eviction in runs with a small maxmemory, where it is the only client. It works in rounds.
+// Each script first checks that its round is still current, so a delayed request does no harm. In
+// each round, simulated buffers take most of one node's memory, and the steps are:
 //
 //  1. Delete all keys, and write keys that fit. None of them may be evicted.
 //  2. Write far more keys than fit, or trim a sorted set, whose memory each node frees itself.
@@ -43,7 +43,8 @@ class MemoryClient final : public Client {
   // Runs `body` as a Lua script. If its round is already over, the script only returns -1.
   void run_script(const std::string& body, Then then);
   void later(Duration at_most, std::function<void()> then);
-  // Passes the last reply to `then`. After any error, it instead begins another round.
+  // Sends the commands, and passes the last reply to `then`. After any error, it begins a new round
+  // without calling `then`.
   void ask(const Conversation::Commands& commands, Then then);
 
   World& world_;

@@ -32,9 +32,9 @@ SlotContents contents_of(const kv::Keyspace& keyspace, SlotSpan span) {
   return contents;
 }
 
-// Returns whether a node is in the middle of applying an entry that the monitor has not seen. That
-// node may already have told another shard about a move, while the monitor inspects states only
-// between entries.
+// Returns whether a node is in the middle of applying an entry after `seen`. The monitor inspects
+// states only between entries, so such a node may have told another shard about progress of a move
+// that the monitor has not seen yet.
 bool is_ahead_of_monitor(Cluster& cluster, Index seen) {
   return std::ranges::any_of(cluster.nodes(), [&](NodeId node) {
     const Program* program = cluster.process(node).program();
@@ -62,12 +62,12 @@ bool MoveMonitor::plan(const std::string& key, ShardId to) {
   return reply && !reply->is_error();
 }
 
-// Sometimes waits only briefly, so that the next SHARD PLAN arrives in the middle of this move.
 void MoveMonitor::move(const std::string& key) {
   using namespace std::chrono_literals;
   world_.await([this] { return !is_busy_; }, "another workload keeps moving slots");
   is_busy_ = true;
   const ShardId to = world_.other_than(owner_of(key));
+  // Sometimes wait only briefly, so that the next SHARD PLAN arrives in the middle of this move.
   const Duration patience = rng_.chance(0.25) ? rng_.between(0ms, 200ms) : 2s;
   if (plan(key, to))
     world_.run_until([&, slot = key_slot(key)] { return owner_of(slot) == to; }, patience);
@@ -147,8 +147,9 @@ void MoveMonitor::follow_source(ShardId shard, const kv::StateMachine& state, Se
   if (!step || (is_same_step && before->phase == step->phase)) return;
   if (step->phase == Phase::kCopying) return aim_at("start", shard, step->to);
   if (step->phase == Phase::kFrozen) {
-    // Use the shard's previously seen revision, because writes to other slots may have raised the
-    // current one since the freeze.
+    // Record the digest and the minimum revision that the target must end up with. The source's
+    // current revision may include writes to other slots after the freeze, so use `seen.revision`,
+    // which is from before the freeze.
     const auto [digest, highest_revision] = contents_of(state.keyspace(0), step->span);
     frozen_[{shard, step->step}] = {digest, std::max(highest_revision, seen.revision)};
     return aim_at("freeze", shard, step->to, 0.15);

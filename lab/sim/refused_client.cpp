@@ -21,7 +21,8 @@ constexpr const char* kTooMuchWork = "for i = 1, 9 do redis.call('flushall') end
 constexpr const char* kEndless = "while true do end";
 constexpr const char* kLongMessage = "redis.call('publish', 'nobody', ('x'):rep(20000))";
 constexpr const char* kLongString = "local text = ('x'):rep(1100000)";
-constexpr const char* kLongReply = "return ('x'):rep(20000)";  // only in a transaction
+// This script exceeds a limit only when it runs in a transaction.
+constexpr const char* kLongReply = "return ('x'):rep(20000)";
 
 }  // namespace
 
@@ -46,7 +47,7 @@ void RefusedClient::pause() {
   timers_.after(time, [this] { next(); });
 }
 
-// The requests of the other clients stay below these limits.
+// Lowers the cluster's limits, but keeps them high enough for the requests of the other clients.
 void RefusedClient::set_limits() {
   first_ = connect();
   ask(*first_,
@@ -93,8 +94,8 @@ Conversation::Commands RefusedClient::draw_damage() {
 void RefusedClient::exceed_limit() {
   Commands commands = draw_damage();
   const bool is_transaction = rng_.chance(0.5);
-  const char* work =
-      world_.plan().shards > 1 ? kLongMessage : kTooMuchWork;  // scripts can't flush shards
+  // kTooMuchWork calls FLUSHALL, which scripts can't use in a sharded store.
+  const char* work = world_.plan().shards > 1 ? kLongMessage : kTooMuchWork;
   const std::string end = rng_.chance(0.05) ? kEndless
                           : is_transaction
                               ? rng_.pick(std::vector{work, kLongMessage, kLongReply})
@@ -115,9 +116,10 @@ void RefusedClient::exceed_limit() {
   expect_refusal(*first_, commands, "a request above a limit");
 }
 
-// Starts calling an endless script. CONFIG SET fails if the cluster's rules version lacks the
-// guard, which skips this test. Toggling the guard also clears earlier throttling, so this client's
-// other requests hit their intended limits again.
+// Tests that an endless script gets throttled. It first turns `runaway-script-guard` off and on,
+// which clears earlier throttling. Otherwise this client's other scripts would stay throttled, and
+// miss the limits that they test. Under rules without the guard, CONFIG SET fails and ends the
+// test.
 void RefusedClient::run_away() {
   first_ = connect();
   const std::vector<std::string> call{rng_.chance(0.7) ? "EVAL" : "EVAL_RO", kEndless, "0"};
@@ -128,15 +130,16 @@ void RefusedClient::run_away() {
 }
 
 void RefusedClient::repeat_endless(const std::vector<std::string>& call, int full_runs) {
-  // The limit is generous, because a delayed CONFIG SET, a snapshot or a clock jump may each allow
-  // three more unthrottled runs.
+  // The most unthrottled runs that are tolerated. The number is generous, because a delayed CONFIG
+  // SET, a snapshot or a clock jump may each allow three more.
   constexpr int kFullRunsMax = 12;
   if (full_runs > kFullRunsMax) throw Monitor::Violation("an endless script is not throttled");
   first_->ask({call}, [this, call, full_runs, asked = world_.now()](const auto& reply) {
     const std::string* error = reply ? error_text(*reply) : nullptr;
     if (error != nullptr && error->contains("throttled")) return await_full_run(call, 0);
     if (error == nullptr || !error->contains("ms of work")) return pause();
-    // A slow call resets the count: it leaves other clients enough time, so no throttling is due.
+    // Restart the count after a slow reply. Calls that are so far apart leave enough time for other
+    // clients, so the store need not throttle them.
     const bool was_slow = world_.now() - asked > std::chrono::milliseconds(50);
     repeat_endless(call, was_slow ? 0 : full_runs + 1);
   });

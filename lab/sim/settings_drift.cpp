@@ -57,7 +57,8 @@ void SettingsDrift::watch(Cluster& cluster) {
   cluster.events().after(kWatchPause, kEvent, [this, &cluster] { watch(cluster); });
 }
 
-// Returns false if the membership changed during the restarts, or a member lacks kDeclaredSettings.
+// Restarts the members one by one, and waits until the cluster has recorded their new settings.
+// Returns false if the membership changed meanwhile, or a member lacks kDeclaredSettings.
 bool SettingsDrift::restart_all(Cluster& cluster) {
   const raft::Membership membership = cluster.membership();
   std::vector<NodeId> left;

@@ -49,7 +49,7 @@ void remove_and_add_back(World& world) {
 }
 
 // Performs one random operator action. With `has_small_memory`, it does not choose to remove a
-// shard, whose keys might not fit into the other shards.
+// shard, because that shard's keys might not fit into the others.
 void change_shards(World& world) {
   if (world.plan().regrows) return remove_and_add_back(world);
   const std::uint64_t draw = world.rng().below(60);
@@ -86,8 +86,8 @@ void operate_shards(World& world) {
     world.run_for(world.rng().between(1ms, 400ms));
   }
   world.await_turn();
-  // Cancel moves that may legitimately be stuck: on a lack of memory, or on clocks that are years
-  // apart.
+  // A move may legitimately be stuck if memory is short or the clocks are years apart. In such
+  // runs, cancel the moves, because await_end() would time out.
   if (plan.has_small_memory || world.keys_may_expire_early()) cancel_all_moves(world);
   world.moves().await_end();
   check_agreement_of_shards(world);

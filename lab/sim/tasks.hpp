@@ -11,8 +11,8 @@
 
 namespace holdfast::sim {
 
-// Runs sequential functions side by side in virtual time. Only one runs at a time, until it waits.
-// The events run on the thread that has made this object.
+// Runs sequential functions ("tasks") side by side in virtual time. Only one runs at a time, until
+// it waits. The simulator's events run on the thread that constructed this object.
 class Tasks {
  public:
   using Condition = std::function<bool()>;

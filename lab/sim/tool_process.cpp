@@ -159,8 +159,9 @@ class ToolProcess::Connection final : public client::Stream, private StreamEnd {
   }
 
  private:
-  // The longer the connection has been idle, the further the wait may extend beyond `until`. This
-  // saves thread switches, which slow down the simulation, when a tool polls.
+  // Waits for activity on the connection, or until `until`. On an idle connection it may oversleep,
+  // by up to half the idle time. Otherwise a tool that polls would slow down the simulation with
+  // thread switches.
   void wait(Instant until) {
     const Duration least = std::min((process_.now() - heard_at_) / 2, kSleepMax);
     waiter_ = process_.running_;
@@ -263,7 +264,8 @@ void ToolProcess::resume_at(Thread& thread, Instant when) {
     if (cluster_.now() < suspended_until_) return resume_at(thread, suspended_until_);
     resume(thread);
     if (is_dead()) return kill(true);
-    // Propagate any exception other than Failure, because it would also end the real program.
+    // A tool reports expected errors as Failure. Any other exception would crash the real program,
+    // so rethrow it to fail the simulation.
     if (threads_.front()->failure) std::rethrow_exception(threads_.front()->failure);
     if (!has_ended()) waited_(*this);
   });
@@ -288,8 +290,9 @@ void ToolProcess::strike(Blow blow) {
   disk_->power_off_at(operations);
 }
 
-// The stacks must be unwound, or their memory would leak. Meanwhile each wait ends with an error,
-// nothing is sent or printed, and the files that the destructors change are thrown away.
+// Kills the tool. Its threads must still run to their end, or the objects on their stacks would
+// leak. To keep that invisible, each wait fails, nothing is sent or printed, and later changes to
+// files are thrown away.
 void ToolProcess::kill(bool loses_power) {
   is_killed_ = true;
   auto survivor = loses_power ? disk_after_power_loss() : copy_of_disk();

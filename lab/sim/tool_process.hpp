@@ -24,9 +24,9 @@ struct Route {
   std::function<void(std::string_view)> received = [](std::string_view) {};
 };
 
-// One run of a tool, on a machine with a disk of its own. It provides the tools::Environment that
-// tools::run_in_process() provides with real sockets, threads and files. The tool takes no virtual
-// time between two waits.
+// One run of a tool, on a simulated machine with its own disk. This is the simulator's counterpart
+// of tools::run_in_process(), which uses real sockets, threads and files. Virtual time passes for
+// the tool only while it waits.
 class ToolProcess {
  public:
   // The function must own its captures, because the tool may outlive the scope that started it.
@@ -38,7 +38,7 @@ class ToolProcess {
     kPowerLoss,
     kPowerLossAtDisk,  // during one of the next few disk operations, if the tool gets that far
   };
-  static constexpr std::uint64_t kClient = 1;  // for Streams::cut()
+  static constexpr std::uint64_t kClient = 1;  // the tool's client number in Streams::cut()
 
   // `waited` is called whenever a task of the tool has begun to wait.
   ToolProcess(Cluster& cluster, Rng rng, std::unique_ptr<VirtualDisk> disk, Router router,

@@ -89,8 +89,8 @@ void Tools::inject(const Fault& fault) {
     strike_ = {.waits_left = rng.below(rng.chance(0.5) ? 20 : 100),
                .blow = static_cast<ToolProcess::Blow>(rng.below(4))};
   }
-  // Never reuse the address of a single-node cluster: a tool would correctly conclude that the
-  // cluster is gone.
+  // Let a foreign cluster answer at one node's address. Skip this fault if that is the only node,
+  // because a tool would correctly conclude that its cluster is gone.
   if (fault.kind == FaultKind::kAddressReused && world_.plan().nodes > 1) {
     reuse_.until = std::clamp(world_.now() + fault.lasts, reuse_.until, world_.calm_at());
     if (rng.chance(0.5)) world_.cluster().streams().break_one();
@@ -148,9 +148,9 @@ client::Endpoints Tools::draw_endpoints(Cluster& cluster) {
   return endpoints;
 }
 
-// A tool adopts the id of the first cluster that answers at an address from its command line
-// (`is_given`). So those addresses lead to the foreign cluster only once the tool knows the right
-// id.
+// Returns the server that a tool reaches at `address`. `is_given` means that the address is from
+// the tool's command line. A tool trusts the first cluster that answers at such an address, so it
+// is routed to the foreign cluster only after the tool has learned the right cluster id.
 std::optional<Route> Tools::route(const Address& address, bool is_given,
                                   const std::shared_ptr<bool>& knows_cluster) {
   if (const auto server = servers_.find(address.to_string()); server != servers_.end())
@@ -174,7 +174,8 @@ std::optional<Route> Tools::route(const Address& address, bool is_given,
   return own;
 }
 
-// The violation is thrown from a separate event, because the tool might catch it on its own stack.
+// Returns a route on which any harmful request is a violation. The violation is thrown from a
+// separate event, because the tool might catch an exception that is thrown on its own stack.
 Route Tools::route_to_foreign_cluster() {
   world_.counters().add("tools: connections to the other cluster");
   Route foreign{.streams = &reuse_.foreign->streams(), .node = NodeId(1)};

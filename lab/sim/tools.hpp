@@ -27,7 +27,7 @@ class Tools {
 
   explicit Tools(World& world) : world_(world) {}
 
-  // Wraps `command` so that it gets a client::Cluster on which accept_shards() was called.
+  // Wraps `command` so that it gets a client::Cluster that may be one shard of a larger store.
   static Command on_store(StoreCommand command);
   // Starts a tool whose endpoints are the nodes of shard `at`. A null `disk` means an empty disk.
   ToolProcess& start(Command command, Disk disk = nullptr, ShardId at = kHomeShard);
@@ -36,17 +36,19 @@ class Tools {
                    ShardId at = kHomeShard);
   void await_end(const std::string& name, ToolProcess& tool);
   void demand_success(const std::string& name, const ToolProcess& tool);
-  // Like demand_success(), for a tool that moves slots and that the caller retries. A move evicts
-  // nothing, so it fails at a full cache. That failure is tolerated for World::kPatience after the
-  // faults, by which time the workloads have removed their caches.
+  // Like demand_success(), but tolerates a slot move that failed because its keys exceed the budget
+  // of a cache at the target. The caller must then retry. The tolerance ends World::kPatience after
+  // the faults, by which time the workloads have removed their caches.
   void demand_moves(const std::string& name, const ToolProcess& tool);
 
-  // The tools reach the node 1 of `streams` at this address.
+  // Adds a server outside the store, such as S3. Connections to `address` go to node 1 of
+  // `streams`.
   void add_server(const Address& address, std::shared_ptr<Streams> streams) {
     servers_[address.to_string()] = std::move(streams);
   }
-  // Calls World::await_turn(), which waits for recovery. Then, the node that receives one of the
-  // next tool requests hangs until wake_hung_node(), provided that a majority remains without it.
+  // Waits for the end of the faults with World::await_turn(), and then arms one more fault: a node
+  // hangs when it receives one of the next few tool requests, until wake_hung_node(). The fault
+  // never hits `spared`, or a node that its cluster needs for a majority.
   void hang_a_node(NodeId spared = {});
 
   // Only World calls the following functions.

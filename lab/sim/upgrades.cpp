@@ -32,9 +32,10 @@ void Upgrades::upgrade_all_but(NodeId node) {
   for (const NodeId other : cluster_.others(node)) upgrade(other);
 }
 
-// The check is skipped where the old node may not be a member: a cluster restored from a backup
-// forms without its absent nodes, and a workload's tool may remove members.
 void Upgrades::check_way_back(Cluster& judged) const {
+  // Only a member keeps the cluster from raising its rules. So skip the runs in which an old node
+  // may not be one: a restored cluster forms without its absent nodes, and a workload may remove
+  // members.
   if (plan_.restored || !plan_.workloads.empty()) return;
   for (const NodeId old : never_upgraded_) {
     if (cluster_.was_to_be_removed(old)) continue;

@@ -7,14 +7,14 @@
 
 namespace holdfast::sim {
 
-// Upgrades and downgrades nodes, and checks that a rollback remains possible as long as one member
+// Upgrades and downgrades nodes. It checks that a downgrade remains possible as long as one member
 // has never been upgraded.
 class Upgrades {
  public:
   // Installs the older version on all nodes if the plan begins with it.
   Upgrades(Cluster& cluster, const Plan& plan);
 
-  // Upgrades the node, or gives it the older version again. It is down afterwards.
+  // Stops the node, and switches it from the older version to the current one, or back.
   void change_version(NodeId node, Rng& rng);
   // Unlike change_version(), these two functions restart the nodes that they upgrade.
   void upgrade(NodeId node);

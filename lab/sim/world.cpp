@@ -186,8 +186,8 @@ void World::schedule_faults() {
     for (Fault& fault : site->plan.faults) fault.at += now() - Events::kStart;
     site->faults.schedule();
   }
-  // Check that a rollback is possible just before the faults end, when all nodes get upgraded. Skip
-  // the check if a shard joins late, because it may bring a newer rules version.
+  // All nodes get upgraded when the faults end. Just before that, check that a downgrade is still
+  // possible. Skip the check if a shard joins late, because it may bring newer rules.
   if (plan_.begins_old && plan_.late_shards == 0 && !plan_.has_faults_at_birth())
     events_.after(plan_.duration - 1ms, kWorldFault, [this] { check_way_back(); });
   for (const Fault& fault : plan_.faults) {
@@ -242,8 +242,8 @@ void World::recover() {
   introduce_lost_shards();
 }
 
-// Waits until all members have caught up. Some runs replicate only one entry at a time, so the wait
-// continues as long as the slowest node makes progress.
+// Waits until all members have caught up. That takes long in runs that replicate one entry at a
+// time, so the timeout is extended as long as the slowest node makes progress.
 void World::await_members(Site& site) {
   constexpr Duration kStallMax = 10s;
   Cluster& nodes = site.cluster;

@@ -26,9 +26,9 @@ class World {
   using Condition = Tasks::Condition;
   using Configure = Plan::Configure;
 
-  // Timeout for anything that is awaited after the faults have ended. The slowest case is an
-  // import's switch-over after `import --follow` was killed: it waits a minute, and perhaps also
-  // for a dead connection to time out.
+  // Timeout for anything that is awaited after the faults have ended. It must cover the slowest
+  // case: after `import --follow` was killed, the switch-over waits a minute, and perhaps also for
+  // a dead connection to time out.
   static constexpr Duration kPatience = std::chrono::seconds(90);
   // Only the clients numbered 1 to kClientsMax may be cut off from nodes.
   static constexpr std::uint64_t kClientsMax = 8;
@@ -41,8 +41,8 @@ class World {
 
   // Starts the nodes, and joins the shards with `holdfast shard add`.
   void begin();
-  // Schedules the plan's faults relative to now. After Plan::duration, nodes that exit are
-  // restarted.
+  // Schedules the plan's faults relative to now. They end after Plan::duration. From then on, any
+  // node that exits is restarted.
   void schedule_faults();
 
   // Time.
@@ -71,7 +71,7 @@ class World {
   void strike(ShardId shard, const Fault& fault);
   // Cuts the shard, or only one of its nodes, off from all other shards for this time.
   void isolate(ShardId shard, Duration lasts, NodeId only = {});
-  // Waits until the faults have ended, and all members have the entries that were committed then.
+  // Waits until the faults have ended, and all members have applied the entries committed by then.
   void recover();
   // Like recover(), but also waits until the members of each shard have equal states. That requires
   // a pause in the writes.
@@ -90,20 +90,20 @@ class World {
   const kv::StateMachine* newest_state(ShardId shard) { return cluster(shard).newest_state(); }
   // Returns whether `feature` is active on all shards throughout the run.
   bool always_has(kv::Feature feature) const;
-  bool keys_may_expire_early() const;  // see Cluster
+  bool keys_may_expire_early() const;  // see Cluster::keys_may_expire_early()
   // Changes the options of all nodes that start from now on.
   void configure(Configure change) { configure_.push_back(std::move(change)); }
 
   // Creates a cluster at new addresses, whose nodes are configured with `--shard`. It is not yet
   // started or part of the store, and the plan's faults do not affect it.
   Cluster& add_cluster(ShardId shard, std::size_t nodes);
-  // Runs `holdfast shard add` until it succeeds, and adopts the cluster.
+  // Runs `holdfast shard add` until it succeeds, and then calls adopt().
   void add_shard(Cluster& added, bool rebalances);
   // Makes `added` the current cluster of its shard. If it replaces another cluster, MoveMonitor
   // stops checking.
   void adopt(Cluster& added);
-  // Records that the shard's removal has begun. The removal may take effect long before the tool
-  // reports it.
+  // Records that the shard may leave the store at any moment. Call this when its removal begins,
+  // because the removal may take effect long before the tool reports it.
   void note_leaving(ShardId shard) { leaving_.insert(shard); }
   // Removes a shard that has left the store from shards(). Its nodes keep running.
   void retire(ShardId shard) { store_.erase(shard); }

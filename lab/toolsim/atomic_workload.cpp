@@ -1,5 +1,5 @@
-// Checks that a transaction never runs with its EVALSHA failing for a missing script, and that a
-// multi-key command which is split by slot is atomic within each slot.
+// Checks two guarantees of atomicity. A transaction must not run in part because a shard lacks the
+// script of its EVALSHA. A multi-key command that is split by slot must be atomic within each slot.
 
 #include <fmt/format.h>
 
@@ -10,7 +10,8 @@ namespace holdfast::sim {
 
 namespace {
 
-// The client sends each script once by EVAL, and then by EVALSHA for the keys of any shard.
+// Runs transactions that increment one counter by INCR and another by EVALSHA, and checks that the
+// two stay equal. Each script is sent only once by EVAL, and is then used at any shard.
 void order_and_debit(Promise& promise) {
   std::string hash;
   for (RoamingClient shop(promise); shop.next_round();) {

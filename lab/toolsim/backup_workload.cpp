@@ -45,8 +45,8 @@ std::uint64_t writes_in_backup(storage::File& file) {
   return writes;
 }
 
-// Checks an overwrite in the bucket. Log files must keep their contents, and the last index in the
-// archive's head object must never decrease.
+// Checks an overwrite of an object in the bucket. Log files must keep their contents. The object
+// "archive" records the last archived log index, which must never decrease.
 void check_replaced_object(const std::string& key, const std::string& old,
                            const std::string& next) {
   if (key.ends_with(".entries") && old != next)
@@ -76,8 +76,8 @@ class ArchiveTrial {
     }
     world_.recover();
     if (bucket_) end_rivalry();
-    // A delayed power loss may still be armed for the archiver's next disk writes, so trigger it
-    // now.
+    // An injected power loss may still be waiting for the archiver's next disk writes. Trigger it
+    // now, so that it can't hit the fault-free part of the run.
     if (archiver_->was_struck()) archiver_->strike(ToolProcess::Blow::kPowerLoss);
     follow();
     world_.tools().hang_a_node();
@@ -128,8 +128,8 @@ class ArchiveTrial {
     start_archiver(nullptr);
   }
 
-  // Ends the rival archiver, and waits until the remaining archiver has run for longer than it
-  // would take to detect a competitor.
+  // Ends the rival archiver. The remaining one may still notice the rival's writes and exit, so it
+  // is restarted until it stays up for 8 s.
   void end_rivalry() {
     if (rival_ != nullptr) {
       world_.run_until([&] { return rival_->has_ended(); }, 10s);
@@ -159,8 +159,8 @@ class ArchiveTrial {
     world_.tools().demand_success("verify", world_.tools().run("verify", in_place(command)));
   }
 
-  // Lets the archiver run for a while, and restarts it if it has ended. Returns the number of
-  // writes at the latest restorable point in time.
+  // Lets the archiver run for a while, restarts it if it has ended, and checks the archive. Returns
+  // how many writes the newest restorable state contains.
   std::uint64_t follow() {
     world_.run_for(world_.rng().between(500ms, 1500ms));
     if (archiver_->has_ended()) {

@@ -117,7 +117,8 @@ bool BucketServer::has_fault(double probability, const std::string& name) {
   return true;
 }
 
-// Writes are rarer than GET requests, so they get a higher fault rate.
+// Answers a request, or injects a fault. Writes are rarer than GETs, so they get a higher fault
+// rate.
 void BucketServer::serve(StreamId id, Request request) {
   const double rate = request.method == "GET" ? fault_rate_ / 2 : 2 * fault_rate_;
   const bool completes = request.method == "POST" && request.query.contains("uploadId");

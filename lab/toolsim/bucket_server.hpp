@@ -10,8 +10,9 @@
 
 namespace holdfast::sim {
 
-// One bucket with the part of S3's API that the tools use. While the world has faults, it has
-// outages, and a request may be refused, be executed late, or lose its answer or a part of it.
+// Simulates one S3 bucket, with the part of the API that the tools use. During the fault phase, the
+// server has outages. It may also refuse a request, execute it late, or lose all or part of a
+// reply.
 class BucketServer final : private Streams::NodeSide {
  public:
   static constexpr const char* kUrl = "s3://saved";

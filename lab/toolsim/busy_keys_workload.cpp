@@ -1,5 +1,5 @@
-// Large keys of all types keep changing while their slot moves. At the end, the same changes are
-// made in database 1, which never moves, and the keys of both must be equal.
+// Large keys of all types keep changing in database 0 while their slot moves. At the end, the same
+// changes are made in database 1, whose keys never move. Both databases must then be equal.
 
 #include "client/replies.hpp"
 #include "toolsim/workloads.hpp"
@@ -11,8 +11,9 @@ constexpr const char* kBusyTag = "{busy}";
 constexpr std::uint64_t kBusyStepsAtOnce = 20;
 constexpr std::uint64_t kBusyFillSteps = 60;
 
-// Applies the numbered edits up to ARGV[2] that are still missing, so a call is idempotent. Edits
-// up to ARGV[3] only add elements. ARGV[4] tells whether JSON paths may use the operator =~.
+// Applies a fixed sequence of edits, up to number ARGV[2]. It skips those already applied, so a
+// call is idempotent. The first ARGV[3] edits only add elements. ARGV[4] tells whether JSON paths
+// may use the operator =~.
 constexpr const char* kBusyEditScript = R"lua(
 local tag, call = KEYS[1], redis.call
 local list, hash, set, zset, stream, text = tag..'l', tag..'h', tag..'s', tag..'z', tag..'x', tag..'t'
@@ -116,8 +117,8 @@ class BusyKeys {
   }
 
  private:
-  // Checks that a search finds the moved document, although the target shard's index first saw it
-  // when only a part of it had arrived.
+  // Checks that a search finds the moved document. The document reaches the target shard in chunks,
+  // so the index there may first have seen it incomplete.
   void check_index() {
     const std::string sum =
         client::text_in(must({"JSON.GET", kBusyTag + std::string("j"), ".sum"}, 1));

@@ -42,7 +42,8 @@ class ClusterImportTrial {
   using Violation = Monitor::Violation;
   enum class Step : std::uint8_t { kFollow, kSwitch, kBoth };
 
-  // The ranges of slots go to the masters in turn, so each master has keys for several shards.
+  // Starts the source's Redis masters. Slot ranges are assigned to them round-robin, so each master
+  // has keys for several of Holdfast's shards.
   void start_masters(std::size_t count) {
     constexpr std::size_t kRangeSlots = 1024;
     std::vector<RedisSource::Range> ranges;
@@ -62,8 +63,8 @@ class ClusterImportTrial {
     }
   }
 
-  // Restarts all running nodes of the shard. Until they elect a leader, they may not have reapplied
-  // the entry that made them a shard, and the import must cope with that.
+  // Restarts all running nodes of the shard. Until they elect a leader and replay their logs, they
+  // may not know that they are part of a sharded store. The import must cope with that.
   void restart(Cluster& shard) {
     for (const NodeId node : shard.nodes()) {
       if (!shard.process(node).is_running()) continue;
@@ -103,9 +104,9 @@ class ClusterImportTrial {
     if (draw > 4) fail_over_between_shards(index);
   }
 
-  // Each master fails over at most once, because the tool can't tell a second failover from a
-  // restart. A standalone source loses no writes in a failover, because the tool would stop
-  // permanently.
+  // Replaces `master` by a replica, but avoids two cases that would stop the import for good. The
+  // first is a second failover, which the tool can't tell from a restart. The second is a loss of
+  // writes at a source that is not a Redis Cluster.
   void fail_over(RedisSource& master, std::uint64_t kept_offset) {
     if (master.has_failed_over()) return;
     master.fail_over(master.is_of_cluster() ? kept_offset : UINT64_MAX);
@@ -170,8 +171,8 @@ class ClusterImportTrial {
     timers_.after(5ms, [this] { check_fences(); });
   }
 
-  // Waits until the import has begun. The tool may still be blocked on a connection that died
-  // silently during the faults.
+  // Waits until the import has begun. That can take long, because the tool may still be blocked on
+  // a connection that died silently during the faults.
   void await_begin() {
     const auto has_begun = [&] {
       const kv::StateMachine* state = world_.newest_state(kHomeShard);

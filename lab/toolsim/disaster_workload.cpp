@@ -26,7 +26,8 @@ class Disaster {
   }
 
   void run() {
-    // Use SADD because it commutes: a retried write of "saved" may still arrive after "later".
+    // A retried write of "saved" may still arrive after "later". Use SADD, so that it overwrites
+    // nothing.
     for (const std::string& key : keys_) world_.insist({"SADD", key, "saved"});
     const Tools::Disk backup = rng_.chance(0.75) ? back_up() : nullptr;
     for (const std::string& key : keys_) world_.insist({"SADD", key, "later"});
@@ -49,7 +50,7 @@ class Disaster {
       const bool must_succeed = !world_.has_faults();
       if (must_succeed) {
         world_.recover();
-        world_.run_for(3s);  // the shards notice which nodes are gone
+        world_.run_for(3s);  // lets the shards notice which nodes are gone
       }
       ToolProcess& tool = world_.tools().run(name, command, nullptr, at);
       if (must_succeed) world_.tools().demand_success(name, tool);
@@ -76,7 +77,8 @@ class Disaster {
 
   Cluster& start_successor(VirtualDisk* backup) {
     Cluster& next = world_.add_cluster(lost_, rng_.chance(0.5) ? 1 : 3);
-    // A new home shard may stop serving until the other shards have accepted it.
+    // A replacement for shard 1 may stop serving until the other shards have accepted it. Tell the
+    // simulator that this is not a failure.
     if (lost_ == kHomeShard) next.expect_shard_stop();
     if (backup != nullptr) {
       const auto file = backup->open(kDisasterBackup, storage::OpenMode::kRead);
@@ -111,8 +113,8 @@ class Disaster {
     }
   }
 
-  // Rolls the shard's disks back to older copies. The pause before the rollback lets the other
-  // shards learn of the newer writes from this shard's reports, so they can detect the loss.
+  // Rolls the shard's disks back to older copies, which loses a write. It first waits until the
+  // shard has reported its progress to the other shards, so that they can detect the loss.
   void put_back(Cluster& shard) {
     // Start the archiver either before or after the writes that the rollback will lose.
     std::optional<StoreCopies> begun;
@@ -130,7 +132,8 @@ class Disaster {
     shard.monitor().give_up();
     for (auto& [node, copy] : copies) shard.process(node).replace_disk(std::move(*copy));
     bring_back(shard);
-    // Suspend the archiver, so that the shard `lost_` may be down when it next polls the store.
+    // Suspend the archiver, so that its next poll of the store can fall into the outage of the
+    // shard `lost_` below.
     archive.suspend_archiver(8s);
     replace(shard, lost_);
     if (rng_.chance(0.5)) interrupt(world_.cluster(lost_));
@@ -178,7 +181,8 @@ class Disaster {
 void prepare_disaster(Plan& plan, Rng& /*rng*/) {
   plan.has_clients = plan.has_moves = false;
   plan.require(kv::feature::kShardRecovery);
-  // Use no spare nodes, so that the returning machines still know a valid address of another shard.
+  // Without spare nodes, no shard can move to new addresses. So the lost machines can still reach
+  // the other shards when they return.
   plan.spares = 0;
 }
 

@@ -1,5 +1,6 @@
 // Deletes the files of running nodes again and again, often those of a leader. The plan's clients
-// check that no write is lost, and Process::delete_files() that a deleted log takes no more writes.
+// check that no write is lost. Process::delete_files() checks that a deleted log takes no more
+// writes.
 
 #include <algorithm>
 

@@ -41,8 +41,8 @@ client::Words append_at_cluster(std::uint64_t number) {
 }
 
 // Tests `import --follow` and its switch-over. The Redis source and Holdfast each have a client
-// that appends to the same key whenever it can. If the source accepts a write after Holdfast has
-// opened for writes, that write is missing from the final value.
+// that appends to the same key whenever it can. This reveals whether both ever accept writes at
+// once, because the source's late writes would be missing from the final value.
 class FollowTrial {
  public:
   explicit FollowTrial(World& world)
@@ -94,7 +94,8 @@ class FollowTrial {
   }
   std::string stored() { return client::text_in(world_.insist({"GET", RedisSource::kKey})); }
 
-  // With `supervises`, the import is started again whenever it has ended.
+  // Lets the import run until `condition` holds. With `supervises`, restarts it whenever it has
+  // ended.
   void follow_until(const World::Condition& condition, bool supervises = true) {
     const Instant calm = std::max(world_.now(), world_.calm_at());
     for (; !condition(); world_.run_for(300ms)) {
@@ -134,8 +135,8 @@ class FollowTrial {
         throw World::Violation("a switch-over has given up, and left the source closed:\n" +
                                tool.errors());
       }
-      // Tolerate one failed attempt after the faults, because a node may begin to hang while the
-      // source's writes are paused.
+      // Tolerate one failed attempt after the fault phase. Tools::hang_a_node() can still make a
+      // node hang in the middle of the switch-over.
       if (is_calm && ++calm_attempts_ > 1) world_.tools().demand_success("switch-over", tool);
     }
   }
@@ -173,7 +174,8 @@ class FollowTrial {
     if (!source_->refuses_writes()) throw World::Violation("both sides take writes");
   }
 
-  // The source restarts empty, so the cluster has the only copy of the data.
+  // Restarts the source empty. Holdfast then has the only copy of the data, and the import must not
+  // overwrite it.
   void lose_source() {
     world_.recover();
     catch_up();
@@ -206,8 +208,9 @@ void prepare_for_follow(Plan& plan, Rng& rng) {
   plan.add_faults(FaultKind::kSourceFails, 3, 4s, rng);
 }
 
-// Sets expiry times that are shifted into the far future, as a killed import leaves them. `holdfast
-// import --end` must restore each original time, even while the slots move.
+// An import keeps keys from expiring by shifting their expiry times far into the future, and a
+// killed import leaves them so. This writes such keys, and checks that `holdfast import --end`
+// restores the original times even while the slots move.
 void end_during_moves(World& world, const client::Words& keys) {
   constexpr std::uint64_t kExpiryMs = 9'000'000'000'000;
   for (int round = 0; round < 4; ++round) {
@@ -221,12 +224,12 @@ void end_during_moves(World& world, const client::Words& keys) {
       if (client::number_in(world.insist({"PEXPIRETIME", key})) != kExpiryMs)
         throw World::Violation("import --end reports success, but holds the expiry of " + key);
     }
-    world.run_for(6s);  // until the tool's block on slot moves has expired
+    world.run_for(6s);  // the tool has blocked slot moves; wait until that expires
   }
 }
 
-// `holdfast import URL` copies the keys once, while their slots move. Without faults, it must
-// succeed although a move has just begun.
+// Runs the one-time copy `holdfast import URL` while the keys' slots move. After the faults, it
+// must succeed even if a move has just begun.
 void copy_during_moves(World& world) {
   const client::Words keys{"a", "b", "c", "d"};
   const auto source = std::make_shared<RedisSource>(world.events(), world.rng().fork(), keys);

@@ -1,6 +1,6 @@
 // Runs an archiver, and kills it at times, while the store adds shards, moves slots and removes a
-// shard. The run ends with FLUSHALL. Each point in time that the archive offers must have all keys,
-// and so must the state just before each log entry of the FLUSHALL.
+// shard. The run ends with FLUSHALL. Restoring an earlier point in time must give all keys. So must
+// restoring to just before the FLUSHALL's log entry, in whichever shard's log it is chosen.
 
 #include <fmt/format.h>
 
@@ -81,8 +81,7 @@ std::uint64_t write_archived_keys(World& world) {
   return part(0) * 1000 + part(1) / 1000 + kClocksApartMs;
 }
 
-// Kills and restarts the archiver until the faults end. Returns the last one, which is still
-// running.
+// Kills and restarts the archiver until the faults end. Returns the archiver that runs then.
 ToolProcess& archive_through_faults(World& world) {
   const Tools::Command keep = [](tools::Environment& own, const client::Endpoints& nodes) {
     return tools::keep_archive(own, nodes, {.dir = kGrowingArchive});
@@ -100,7 +99,7 @@ ToolProcess& archive_through_faults(World& world) {
   }
 }
 
-// Returns exit code 0 if the archive covers all shards up to less than a second ago.
+// Returns exit code 0 if the archive covers all shards, and lags by less than a second.
 int is_archive_whole(tools::Environment& own, const client::Endpoints&) {
   const auto periods = tools::StoreHistory(tools::StoreArchive(own, kGrowingArchive)).periods();
   return !periods.empty() && periods.back().missing.empty() &&
@@ -122,8 +121,8 @@ void run_growth(World& world) {
     if (world.now() > end)
       throw World::Violation("the archive does not catch up:\n" + archiver->errors());
   }
-  // Do not retry FLUSHALL. A second flush would get its own id, and the check would find an empty
-  // state before it.
+  // Give up if FLUSHALL fails. A retry could be archived as a second FLUSHALL, and the check would
+  // fail because the state before that one is empty.
   if (!Talk(world.any_node(world.rng())).ask({{"FLUSHALL"}})) return;
   world.run_for(std::chrono::milliseconds(500));
   archiver->strike(ToolProcess::Blow::kInterrupt);

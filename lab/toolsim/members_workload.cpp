@@ -41,7 +41,8 @@ class MembersTrial {
   }
 
  private:
-  // Waits for a node that knows all entries which are committed now, and returns its members.
+  // Waits until some node knows all entries committed so far, and returns the membership that it
+  // sees.
   raft::Membership committed_members() {
     const Index committed = cluster_.monitor().committed();
     raft::Membership members;
@@ -85,8 +86,8 @@ class MembersTrial {
     if (members.members.size() > 3 && rng.chance(0.5) && cluster_.may_remove(member)) {
       return {.kind = ChangeKind::kRemove, .node = member.value()};
     }
-    // Changing only the port gives a new address, and the simulated machine is still reachable
-    // there.
+    // Move the member to a new address. Only the port changes, so that the address still leads to
+    // the same simulated machine.
     Address address = cluster_.address(member);
     address.port += static_cast<std::uint16_t>(++moves_ % 90);
     return {.kind = ChangeKind::kMove, .node = member.value(), .address = address.to_string()};

@@ -23,8 +23,8 @@ void keep_sending(Promise& promise, const client::Words& command) {
   for (RoamingClient writer(promise); writer.next_round();) writer.ask_all({command, command});
 }
 
-// A producer sends the data of a job and then its name in one pipeline. Whoever gets the name must
-// find the data, if that write is acknowledged.
+// A producer writes the data of a job and then announces the job's name, in one pipeline. If the
+// write of the data is acknowledged, a consumer that receives the name must find the data.
 class JobsWithData {
  public:
   explicit JobsWithData(World& world)
@@ -72,7 +72,8 @@ class JobsWithData {
     });
   }
 
-  // The key's owner is asked, so that the read does not queue behind the write.
+  // Checks whether the job's data exists. It asks the key's shard directly, because a forwarded
+  // read could queue behind a delayed write, and so hide the delay.
   void look_for(const std::string& name) {
     World& world = promise_.world();
     Job& job = jobs_.at(name);
@@ -118,7 +119,8 @@ void check_history(World& world) {
   promise.run({write, write, enter, enter, enter});
 }
 
-// The key goes through a cycle of five commands, so each event tells which one must follow.
+// Checks that keyspace notifications arrive in order and without gaps. The key goes through a cycle
+// of five commands, so each notification determines the next one.
 void check_events(World& world) {
   const std::string script =
       "local k = KEYS[1] local cycle = {{'set', k, 1}, {'append', k, 1}, {'incrby', k, 1}, "

@@ -21,8 +21,9 @@ void Promise::run(std::vector<std::function<void()>> clients) {
   world_.run_together(std::move(clients));
 }
 
-// Injects faults into the shards that own keys_. A leader may stall for longer than its shard is
-// unavailable, so that its stale requests race with new requests of clients that have timed out.
+// Injects faults into the shards that own keys_. Some pauses of a leader outlast both the election
+// of a new one and the clients' timeouts. When the old leader resumes, its stale requests race with
+// the clients' new ones.
 void Promise::disturb_owners() {
   Rng rng = world_.rng().fork();
   const Duration timeout = world_.plan().replica.request_timeout;

@@ -14,7 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// All keys have one slot, so a pipeline keeps its order also with shards.
+// Writes and reads at random nodes, and checks that no read sees an older state than an earlier
+// read. All keys share one slot, so a pipeline keeps its order even in a sharded store.
 class ReadsAtAnyNode {
  public:
   explicit ReadsAtAnyNode(Promise& promise) : promise_(promise) {}
@@ -67,7 +68,8 @@ class ReadsAtAnyNode {
   }
 
   Promise& promise_;
-  // The serial numbers of the last short-lived key that was sent, acknowledged, and seen expired.
+  // The short-lived keys are numbered. These are the numbers of the last key whose SET was sent,
+  // the last whose SET was acknowledged, and the last that a read found expired.
   std::uint64_t last_sent_ = 0;
   std::uint64_t last_set_ = 0;
   std::uint64_t last_gone_ = 0;

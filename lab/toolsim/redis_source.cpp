@@ -73,10 +73,10 @@ std::string RedisSource::snapshot() const {
   return file + documents().in_snapshot() + "\xff" + std::string(8, '\0');
 }
 
-// The import tool recognizes a promoted replica by its replication backlog. So this failover loses
-// writes only if `repl-backlog-size` was raised from its tiny initial value.
 void RedisSource::fail_over(std::uint64_t kept_offset) {
   close_connections();
+  // Lose writes only if `repl-backlog-size` was raised from its tiny initial value. The import tool
+  // needs the backlog to tell a promoted replica from a server that restarted with old data.
   const bool has_large_backlog = settings_.at("repl-backlog-size") != "300";
   while (has_large_backlog && data_.size() > 1 && data_.back().offset >= kept_offset) {
     backlog_.resize(backlog_.size() - (offset_ - data_.back().offset));
@@ -142,8 +142,9 @@ bool RedisSource::refuses_writes() const {
          count_replicas() < std::stoull(settings_.at("min-replicas-to-write"));
 }
 
-// Redis checks `min-replicas-to-write` before CLIENT PAUSE blocks a write, and again when the write
-// resumes. So the model can simply skip writes during a pause.
+// Makes one write of the built-in client, if Redis would accept it now. During CLIENT PAUSE the
+// write is skipped instead of queued. That is equivalent, because Redis checks
+// `min-replicas-to-write` again when a paused write resumes.
 void RedisSource::try_write() {
   if (refuses_writes() || is_paused()) return;
   ++writes_;
@@ -174,7 +175,8 @@ void RedisSource::serve() {
   for (auto& [id, peer] : peers_) {
     while (peer.parser.next() == resp::RequestParser::Event::kCommand) {
       const auto args = peer.parser.args();
-      // A busy server executes writes between any two commands of the tool.
+      // Simulate a busy server, where another client may write between any two commands of the
+      // tool.
       if (!peer.is_replica && rng_.chance(0.5)) try_write();
       const std::string reply = execute(id, Words(args.begin(), args.end()));
       if (!reply.empty()) streams_.send_to_client(id, reply);
@@ -277,7 +279,7 @@ std::string RedisSource::configure(const Words& words) {
   return reply;
 }
 
-// The reply has all sections, whichever one was asked for.
+// Returns the reply to INFO. It always has all sections, whichever one was asked for.
 std::string RedisSource::info() const {
   std::string text = fmt::format(
       "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\nrun_id:{0}\r\n"

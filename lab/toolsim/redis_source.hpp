@@ -48,8 +48,8 @@ class RedisSource final : private Streams::NodeSide {
   void restart();
   // A replica takes over at the same address. It may lack the writes after this offset.
   void fail_over(std::uint64_t kept_offset);
-  // Simulates a slot migration to a master that owns no slots yet, and so is absent from CLUSTER
-  // SLOTS.
+  // Simulates a slot migration to a new master. That master owns no slots yet, so CLUSTER SLOTS
+  // does not list it.
   void set_moving(bool is_moving) { is_moving_ = is_moving; }
   bool is_of_cluster() const { return !ranges_.empty(); }
   std::uint64_t offset() const { return offset_; }

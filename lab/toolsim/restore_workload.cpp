@@ -91,7 +91,8 @@ class RestoreTrial {
       throw World::Violation("after a restore, a revision repeats");
   }
 
-  // Once a client has seen one key of the backup, none may be missing.
+  // Reads random keys during the restore, which must look atomic: once one key of the backup has
+  // been seen, no other may be missing.
   void read_meanwhile() {
     for (bool has_seen_key = false; !is_restored_; world_.run_for(std::chrono::milliseconds(20))) {
       const std::string key = key_of(static_cast<int>(world_.rng().below(kKeys)));
@@ -146,13 +147,13 @@ class RestoreTrial {
   std::uint64_t token_ = 0;  // the highest revision that any of the stores has given out
 };
 
-// Lowers the maximum value size, so that even a small backup takes many requests to restore.
 void prepare_restore(Plan& plan, Rng& rng) {
   plan.has_clients = plan.has_moves = plan.restored = false;
   plan.late_shards = 0;
   plan.require(kv::feature::kLiveRestore);
   plan.require_right_clocks();
   plan.add_faults(FaultKind::kToolKilled, 6, {}, rng);
+  // Lower the maximum value size, so that even a small backup takes many requests to restore.
   plan.configure = [](ShardId, NodeId, auto& options) {
     options.value_bytes_max = options.key_bytes_max = 2048;
   };

@@ -1,4 +1,5 @@
-// Moves busy hashes into a shard whose memory or disk holds only some of them.
+// Moves hashes, while they are being written, to a shard that lacks the memory or disk space for
+// all of them.
 
 #include <fmt/format.h>
 
@@ -58,7 +59,7 @@ class SmallTarget {
     }
   }
 
-  // The bytes are random, so that snapshots are as large as the data.
+  // Returns random bytes. They do not compress, so snapshots are as large as the data.
   std::string new_value() {
     std::string value(kFieldBytes, 0);
     for (char& byte : value) byte = static_cast<char>(rng_.between(0, 255));
@@ -98,8 +99,8 @@ class SmallTarget {
     submit_plan({"SHARD", "PLAN", "100", "1000000"});
   }
 
-  // Retries SHARD PLAN at kHomeShard, the only shard that accepts it. World::insist() would pick
-  // any shard.
+  // Retries SHARD PLAN at kHomeShard, the only shard that accepts it. World::insist() can't be
+  // used, because it picks any shard.
   void submit_plan(const client::Words& words) {
     for (const Instant end = world_.deadline();; world_.run_for(std::chrono::milliseconds(50))) {
       const auto reply = world_.ask(kHomeShard, words);

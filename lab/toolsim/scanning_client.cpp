@@ -38,7 +38,8 @@ const char* draw_color(Rng& rng) {
 
 }  // namespace
 
-// A missing field is empty. Numbers and vectors have one digit, so they sort as their texts do.
+// A document as a scan reads it, with an empty string for each missing field. `number` and `vector`
+// hold a single digit, so sorting them as text gives their numeric order.
 struct ScanningClient::Document {
   std::string key, index, revision, number, color, vector;
   bool operator==(const Document&) const = default;
@@ -89,7 +90,7 @@ bool ScanningClient::write(const Talk::Commands& commands) {
   return are_known;
 }
 
-// Returns a random write. Many of these writes fail because the key has a different type.
+// Returns a random write. Many of them fail, because the key's type does not fit the command.
 client::Words ScanningClient::draw_edit() {
   // {0} and {1} are keys of one slot, {2} and {3} digits, and {4} is a color.
   const std::vector creations{"HSET {0} n {2} color {4} v AA{3}A",
@@ -241,8 +242,9 @@ std::optional<std::string> ScanningClient::search(const std::vector<Question>& q
   return "";
 }
 
-// Writes that are still in flight may create a key and delete it again between the two scans. So
-// with `has_late_writes_`, only two mismatches in a row are a violation.
+// Runs random searches between two scans, and checks the results if the scans agree. A delayed
+// write may create a key, and another delete it, unseen by both scans. So with `has_late_writes_`,
+// only two mismatches in a row are a violation.
 void ScanningClient::compare() {
   const auto documents = scan();
   if (!documents) return;

@@ -28,8 +28,9 @@ constexpr const char* kPadScript = R"lua(
 for i = 1, ARGV[1] do redis.call('json.set', KEYS[1] .. i, '$', '{"version":0}') end
 )lua";
 
-// Clients write and search concurrently. So a search may return any version of a document between
-// the newest one confirmed before the search began and the newest one sent before it ended.
+// Writes rising versions of documents, and checks concurrent searches. A search must return at
+// least the version that was confirmed before it began, and at most the last one sent before it
+// ended.
 class VersionedDocuments {
  public:
   explicit VersionedDocuments(Promise& promise) : promise_(promise) {
@@ -66,7 +67,8 @@ class VersionedDocuments {
   }
 
  private:
-  using Found = std::map<std::string, std::uint64_t>;  // zero stands for a missing document
+  // Maps each key to the version that a search found, or to zero if the document was missing.
+  using Found = std::map<std::string, std::uint64_t>;
   struct Versions {
     std::string key;
     std::uint64_t sent = 0;
@@ -84,8 +86,8 @@ class VersionedDocuments {
       promise_.check(false, fmt::format("the filter {} has lost {}", filter, added));
   }
 
-  // Increments an indexed counter with a plain command. All other writes here are scripts, which
-  // block every local read and so could hide a stale search.
+  // Increments an indexed counter with a plain command. All other writes here are scripts. A
+  // pending script makes every local read wait, so scripts alone might never expose a stale search.
   void raise_tally(RoamingClient& client) {
     const resp::Value reply = client.ask({"HINCRBY", "tally:" + promise_.keys().front(), "n", "1"});
     if (!has_failed(reply)) tally_ = std::max(tally_, client::number_in(reply).value_or(0));
@@ -99,7 +101,8 @@ class VersionedDocuments {
       promise_.check(false, fmt::format("a search misses the tally {}", known));
   }
 
-  // A search that follows a write in a pipeline must see it, too.
+  // Runs a search, and checks the versions that it finds. If `written` is set, a write of that
+  // document precedes the search in the same pipeline, and the search must see it.
   void search(RoamingClient& client, Versions* written) {
     const bool only_odd = client.rng().chance(0.5);
     std::vector<Versions> before = documents_;
@@ -197,8 +200,8 @@ class VersionedDocuments {
   std::uint64_t tally_ = 0;  // the highest acknowledged result of raise_tally()
 };
 
-// Declares ScanningClient's keys a small cache until the faults end. The cache must be removed
-// then, because a full cache blocks slot moves.
+// Puts ScanningClient's keys into a small cache, so that they get evicted. The cache is removed
+// when the faults end, because a full cache blocks slot moves.
 void evict_scanned_keys(World& world) {
   world.insist({"CONFIG", "SET", "caches",
                 fmt::format("prefix={} budget=1kb policy=random", ScanningClient::kPrefix)});
@@ -217,8 +220,8 @@ void check_searches(World& world) {
                                              [&] { ScanningClient(world, tags, database).run(); }};
   if (world.rng().chance(0.2)) clients.emplace_back([&] { evict_scanned_keys(world); });
   if (world.rng().chance(0.4)) return promise.run(std::move(clients));
-  // Run without the extra faults of Promise::run(). A search needs all shards, so far more searches
-  // succeed this way.
+  // In the other runs, avoid the extra faults of Promise::run(). A search fails if any shard is
+  // down, so those faults leave few results to check.
   clients.emplace_back([&] { world.recover(); });
   world.run_together(std::move(clients));
 }
@@ -228,7 +231,7 @@ void prepare_searches(Plan& plan, Rng& rng) {
   plan.require(kv::feature::kIndexes);
   // A small work budget per event-loop turn makes the indexes lag behind the keys.
   if (rng.chance(0.5)) plan.replica.turn_work_max = rng.between(200, 5'000);
-  // With fewer faults, more slots move while searches are answered.
+  // Sometimes drop most faults, so that more slot moves overlap with successful searches.
   if (rng.chance(0.4)) std::erase_if(plan.faults, [&](const Fault&) { return rng.chance(0.8); });
 }
 

@@ -204,8 +204,8 @@ class MoveProbes {
     count("reads at the former owner");
   }
 
-  // Moves a slot under cluster-aware clients. A blocked client must be redirected, and the key's
-  // arrival must cause no keyspace notification at the target.
+  // Moves a slot while cluster-aware clients use it. A blocked client must be redirected, and the
+  // key's arrival must cause no keyspace notification at the target.
   void move_beside_cluster_clients() {
     const std::string key = fresh_key();
     const ShardId from = moves_.owner_of(key), to = world_.other_than(from);

@@ -4,9 +4,9 @@
 
 namespace holdfast::sim {
 
-// Archives and backs up a store while slots move. It checks each backup, and the archive around
-// each slot handover: every slot must have exactly one owner, or be completely copied ("sealed") at
-// the shard to which it was handed over.
+// Archives and backs up a store while slots move. It checks each backup, and the archived states
+// around each slot handover. No slot may have two owners. A slot may have none only during a
+// handover, and the target shard must then have a complete ("sealed") copy of it.
 class StoreCopies {
  public:
   explicit StoreCopies(World& world);

@@ -110,7 +110,8 @@ class SurvivorTrial {
       const bool is_lost = member.votes && 2 * std::ssize(lost) < voters;
       (is_lost ? lost : survivors).push_back(member.id);
     }
-    if (survivors.empty()) return std::exchange(lost, {});  // a single node is always a quorum
+    // A cluster of one node can't lose its quorum and still have a survivor, so keep that node.
+    if (survivors.empty()) return std::exchange(lost, {});
     if (rng_.chance(0.5)) shard.crash(rng_.pick(survivors), false);
     world_.run_for(rng_.between(0ms, 1s));
     const std::uint64_t acknowledged = writer_.acknowledged();
@@ -128,8 +129,8 @@ class SurvivorTrial {
     return survivors;
   }
 
-  // Checks that the backup is at least as recent as `backup --data` on any survivor's disk would
-  // be.
+  // Checks that the backup has the newest log among the survivors: an offline `backup --data` of a
+  // survivor's disk must not reach a later entry.
   void check_newest_log(Cluster& shard, const std::vector<NodeId>& survivors,
                         const ToolProcess& tool) {
     const Saved saved = read_saved(tool);
@@ -181,8 +182,8 @@ void prepare_survivor(Plan& plan, Rng& rng) {
   plan.require(kv::feature::kLiveRestore);
   plan.require_right_clocks();
   prepare_for_tool(plan, rng);
-  // Drop the faults that put a foreign cluster at a node's address. The tool is given all
-  // addresses, and trusts the first cluster that answers.
+  // Drop the faults that put a foreign cluster at a node's address. The tool is given all addresses
+  // and trusts the first cluster that answers, so it might back up the wrong one.
   std::erase_if(plan.faults, [](const Fault& fault) {
     return fault.kind == FaultKind::kWrongDisk || fault.kind == FaultKind::kAddressReused;
   });

@@ -1,5 +1,6 @@
-// Checks the client-side caching recipe of docs/messages.md. If a value is still cached after the
-// reply to any read, it must reflect all writes that were acknowledged before that read.
+// Checks the client-side caching recipe of docs/messages.md. When a client gets the reply to a
+// read, each value still in its cache must reflect all writes that were acknowledged before that
+// read.
 
 #include <fmt/format.h>
 

@@ -54,7 +54,8 @@ class DoubtingWriter {
 
  private:
   struct Append {
-    std::uint64_t connection = 0;  // unchanged by reconnect_after_close()
+    // The connection that sent the write. One made by reconnect_after_close() counts as the same.
+    std::uint64_t connection = 0;
     bool is_acknowledged = false;
     std::string ended_by = {};  // if set, the reason why this write must never execute
   };
@@ -84,8 +85,8 @@ class DoubtingWriter {
                                      : client_.rng().mostly_low(Duration(100), longest / 2);
   }
 
-  // Waits before reconnecting, because the order is guaranteed only once the node has seen the
-  // close.
+  // Closes the connection, waits until the close has reached the node, and reconnects. Only then
+  // does the node guarantee that no old request executes after a new one.
   void reconnect_after_close() {
     client_.close();
     promise_.world().run_for(std::max(promise_.world().plan().stream_conditions.delay_max,
@@ -131,7 +132,8 @@ class DoubtingWriter {
     settle(unknown, client_.ask({"GET", key_}), "a probe");
   }
 
-  // Records that the `unknown` writes which are missing from `value` must never execute later.
+  // Takes the `value` that a read has returned. Each of the `unknown` writes that is missing from
+  // it is marked as one that must never execute.
   void settle(const std::vector<std::size_t>& unknown, const resp::Value& value,
               const std::string& read) {
     if (value.is_error() || unknown.empty()) return;

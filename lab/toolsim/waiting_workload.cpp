@@ -130,7 +130,7 @@ class WaitingScene {
     if (client::number_in(world_.insist({"LLEN", key("list")})) != 1U ||
         client::number_in(client::items_in(pending).at(0)) != 0U)
       throw World::Violation("waiting clients: a stalled node has taken a job");
-    // The stalled workers are first in line, and must not keep the job from others.
+    // A new worker must get the job, although the workers at the stalled node have waited longer.
     waiters_.clear();
     waiters_.emplace_back("BLPOP", owner_.any_node(rng_))
         .second.send({{"BLPOP", key("list"), "0"}});

@@ -18,9 +18,9 @@ class WatchTrial {
   explicit WatchTrial(World& world) : world_(world) {}
 
   void run() {
-    // Often use a very short feed, so that `watch` falls behind and must notice the missed changes.
-    // Always do so if shards are added later, because `shard add` rejects a feed that `watch`
-    // created by itself in an unsharded store.
+    // Often create a very short feed, so that `watch` falls behind and must notice the missed
+    // changes. Otherwise `watch` creates its own feed. `shard add` would reject that one, so always
+    // create the feed here if shards are added later.
     if (world_.rng().chance(0.6) || world_.plan().late_shards > 0) {
       options_.feed = "changes{key}";
       world_.insist(
@@ -47,7 +47,8 @@ class WatchTrial {
   }
 
  private:
-  // Each write changes one key.
+  // Returns the write with this number, which sets or deletes one key, and records the resulting
+  // state.
   client::Words write(std::uint64_t number) {
     states_.resize(number);
     WatchedKeys state = states_.back();

@@ -49,8 +49,8 @@ const Workload* find_workload(std::string_view name) {
   return found == kWorkloads.end() ? nullptr : *found;
 }
 
-// Also turns off low limits, small memory and caches, which would reject the workload's writes,
-// evict its keys or drop its sessions.
+// Adds the workload to the plan. It turns off low limits, small memory and caches, because they
+// would reject the workload's writes, evict its keys or drop its sessions.
 void add_workload(Plan& plan, const Workload& workload) {
   Rng rng(plan.seed ^ 0x546f6f6c);
   plan.workloads.push_back(workload);
@@ -74,10 +74,10 @@ Plan plan_of_seed(std::uint64_t seed, std::string_view workload,
   return plan;
 }
 
-// Doubles the run's duration, because tools have timeouts of several seconds, and a Clerk of only
-// one.
 void prepare_for_tool(Plan& plan, Rng& rng) {
   plan.has_clients = false;
+  // Double the duration, so that a run has time for the timeouts of tools. Those take several
+  // seconds, while an ordinary client (a Clerk) times out after one.
   plan.duration *= 2;
   for (Fault& fault : plan.faults) fault.at *= 2;
   plan.add_faults(FaultKind::kToolKilled, 6, {}, rng);

@@ -27,8 +27,8 @@ void add_workload(Plan& plan, const Workload& workload);
 inline constexpr std::string_view kNoWorkload = "none";
 
 // Returns the plan for a seed. Unless the arguments say otherwise, even seeds have shards, and
-// seeds that end in 2, 3, 8 or 9 have a workload. Another tenth run the workload `search`, and a
-// few run `bucket`. The plan gets at least Workload::shards_min shards.
+// seeds that end in 2, 3, 8 or 9 have a workload. Another tenth of all seeds run the workload
+// `search`, and a few run `bucket`. The plan gets at least Workload::shards_min shards.
 Plan plan_of_seed(std::uint64_t seed, std::string_view workload = {},
                   std::optional<std::size_t> shards = {});
 
