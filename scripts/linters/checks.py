@@ -47,10 +47,11 @@ class TidyCheck(Check):
         return findings
 
     def findings(self, code: int, output: str) -> str:
-        # Code that does not compile is not checked, so that is a failure wherever the error lies.
+        # clang-tidy can't check a unit that does not compile. So report an error even if it is in an unselected file.
         if code:
             return super().findings(code, output)
-        # Drop warnings in other files. clang-tidy reports them despite its filter if a note points to our files.
+        # Keep only the warnings in this unit's files. clang-tidy also reports a warning elsewhere, despite its filter,
+        # if one of the warning's notes points into these files.
         ours = {file.resolve() for file in self.unit.files}
         warnings = re.split(r"^(?=.+:\d+:\d+: warning: )", output, flags=re.MULTILINE)[1:]
         return "".join(text for text in warnings if Path(text.partition(":")[0]).resolve() in ours)

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """Checks the structure and the wording of the manual. scripts/check-docs runs this script.
 
-The users' pages are README.md and those directly in docs/. Every page must be in the index of its folder, every page
-that the code names must exist, every error and check must have its row, and the README may only repeat figures of the
-benchmarks.
+The wording is checked in the users' pages: README.md and the pages directly in docs/. Every page must be in the index
+of its folder, and every page that the code names must exist. Every error code and doctor check must have a row in the
+manual's tables. The README may quote only figures that the benchmark pages have.
 
-A stub page redirects from an old path that a message or the package still names. No index or page may link to it.
+A stub page only says where its topic has moved. It is kept because a message or a packaged file still names the old
+path. No index or page may link to it.
 """
 
 import os
@@ -65,7 +66,7 @@ def visible_waiting_loops() -> Iterator[str]:
 
 
 def missing_pages() -> Iterator[str]:
-    """Reports missing pages and headings that the code names, as in `docs/operating.md, \\"Snapshots\\"`."""
+    """Reports references in the code to a missing page or heading. Example: `docs/operating.md, \\"Snapshots\\"`."""
     found = subprocess.run(["git", "grep", "-IoP", r'(?<![\w-])docs/[\w/-]+\.md(, \\"[^\\"]+\\")?', "--", ":!*.md"],
                            stdout=subprocess.PIPE, text=True, check=True)
     for source, page, heading in re.findall(r'(?m)^(.*?):(\S+\.md)(?:, \\"(.*)\\")?$', found.stdout):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks that the names of code in the documents exist in the sources. scripts/check-docs runs it.
+"""Checks that the identifiers and paths in the documents exist in the sources. scripts/check-docs runs this script.
 
 Only text in backticks counts, outside of fenced blocks:
 
@@ -17,7 +17,7 @@ from collections import defaultdict
 
 # These names belong to other programs.
 FOREIGN = {"GlideClient", "GlideClusterClient", "RedisClusterException"}
-# The program writes this page from its table of commands.
+# This page is not checked, because it is generated from the table of commands.
 GENERATED = "docs/commands.md"
 
 WORD = re.compile(r"\w+")
@@ -34,7 +34,7 @@ class Sources:
         self.words: set[str] = set()
         # Maps the name of a class or namespace to the set of words in each file that defines it.
         self.scopes: dict[str, list[set[str]]] = defaultdict(list)
-        self.paths: set[str] = set()  # every run of consecutive parts of a path
+        self.paths: set[str] = set()  # all subpaths: a/b/c also adds a/b, b/c, b and so on
         self.folders: set[str] = set()
         for path in files:
             self.folders.update(path.split("/")[:-1])
@@ -51,7 +51,7 @@ class Sources:
         code = re.sub(r"(?m)(^|\s)//.*", "", text) if is_cpp else text
         words = set(WORD.findall(code))
         self.words |= words
-        if path.startswith("src/health/"):  # the names of metrics get their prefix when they are printed
+        if path.startswith("src/health/"):  # these files name the metrics without their prefix holdfast_
             self.words |= {f"holdfast_{word}" for word in words}
         for name in set(WORD.findall(" ".join(DEFINITION.findall(code)))) if is_cpp else ():
             self.scopes[name].append(words)

@@ -1,4 +1,4 @@
-"""Joins C++ files into translation units for clang-tidy, which spends most of its time in library headers."""
+"""Joins C++ files into large translation units, so that clang-tidy parses the slow library headers less often."""
 
 import json
 import re
@@ -48,7 +48,8 @@ def read_compilations(build: Path) -> dict[Path, Compilation]:
 def compilation_of(file: Path, compilations: dict[Path, Compilation]) -> Compilation:
     if known := compilations.get(file.resolve()):
         return known
-    # A header, or a source that this build omits, borrows the longest flag list among the nearest sources.
+    # The build has no flags for a header, or for a source that it omits. Use those of the sources in the nearest
+    # folder, and pick the longest list.
     for folder in file.resolve().parents:
         if near := [how for source, how in compilations.items() if source.is_relative_to(folder)]:
             break

@@ -1,4 +1,4 @@
-"""Runs a tier of the tests, and prints its results. scripts/test has the help."""
+"""Runs one tier of the tests, such as the quick or the full one, and prints the results. See `scripts/test --help`."""
 
 import argparse
 import os
@@ -65,7 +65,7 @@ def install(*options: str) -> None:
 
 
 def carry_out(plan: Plan, begin: float) -> None:
-    """Runs the plan. Its first stages need few packages, so they run before the other packages are installed."""
+    """Runs the plan. The first stages need only a few packages, so the rest are installed after those have passed."""
     if plan.first_stages:
         install("--text-checks")
         run_all(plan.first_stages, begin)
@@ -79,7 +79,7 @@ def main() -> int:
     plan = choose_plan()
     # The tests put their temporary folders here, so that they are removed even after an interruption.
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-        os.chmod(folder, 0o711)  # some tests act as another user
+        os.chmod(folder, 0o711)  # some tests run as another user, who must be able to enter the folder
         os.environ["TMPDIR"] = folder
         carry_out(plan, begin)
     stages = plan.first_stages + plan.stages

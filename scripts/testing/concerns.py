@@ -3,7 +3,7 @@
 import subprocess
 from pathlib import Path
 
-# Maps a path to the test directories to run in addition to the module's own. The longest matching path wins.
+# A change in src/NAME always runs tests/NAME. This maps a path to further test directories; the longest match wins.
 FURTHER = {
     "src/cli": "settings admin",
     "src/client": "admin failover",

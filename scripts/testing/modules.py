@@ -1,6 +1,7 @@
 """Runs the C++ tests of a build, and writes one JUnit report. scripts/test calls this.
 
-Most tests take less time than the start of their program, so the light tests of a folder share a few processes.
+Most tests take less time than starting the test program, so the light tests of a folder run in batches, with one
+process for each batch.
 """
 
 import argparse
@@ -18,10 +19,10 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/harness"))
 import weights  # noqa: E402
 
 BATCH_TESTS = 25
-BATCHES_MIN = 5  # so that all cores share a folder with few, slow tests
+BATCHES_MIN = 5  # per folder, so that even a few slow tests are spread over several cores
 SECONDS_MAX = 3600  # a timeout that only a hanging test reaches
-# These tests use threads, sockets and real time, so they run at normal priority. All others only compute, and are
-# niced.
+# The tests in these folders use threads, sockets and real time, so they run at normal priority. Delays can't affect the
+# other tests, which run at the lowest priority.
 IN_REAL_TIME = {"client", "server"}
 
 

@@ -83,7 +83,7 @@ class Stage:
                                   text))
 
     def expensive_tests(self) -> list[str]:
-        """Lists the tests that exceeded `test_seconds_max`. They do not fail, as CPU time depends on the machine."""
+        """Lists the tests that exceeded `test_seconds_max`. That is only a warning, as CPU time varies by machine."""
         return [f"{float(cost.attrib['value']):.1f} s  {test.get('classname')}.{test.get('name')}"
                 for test in (self._tests() if self.counts else ())
                 for cost in test.iterfind("*/property[@name='cpu_seconds']")

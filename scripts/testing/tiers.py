@@ -1,6 +1,6 @@
-"""The stages of each tier of scripts/test.
+"""Defines the stages (commands that build or test) of each tier of scripts/test, such as the quick or the full one.
 
-Only one stage at a time runs servers. It mostly waits, so one other stage compiles or computes meanwhile.
+Only one stage at a time runs servers. Such a stage uses little CPU, so one CPU-bound stage runs alongside it.
 """
 
 import os
@@ -15,9 +15,9 @@ CORES = len(os.sched_getaffinity(0))
 # The tests of whole stores run these programs.
 PROGRAMS = ["holdfast", "holdfast-lab", "clerk_driver"]
 FURTHER_PROGRAMS = ["bench_load", "bench_relay", "clerk", "test_scenarios"]  # only for heavy tests
-# A light test takes at most so much CPU time without optimization, on a Xeon with 2 GHz.
+# The CPU time limits for a light test. They are meant for an unoptimized build on a 2 GHz Xeon.
 LIGHT_MODULE_TEST_SECONDS = 2
-LIGHT_STORE_TEST_SECONDS = 10  # with real or simulated nodes
+LIGHT_STORE_TEST_SECONDS = 10  # for a test that runs real or simulated nodes
 SIMULATED = {"scenarios", "sim", "toolsim"}
 # These heavy tests take too long with sanitizers.
 NOT_SANITIZED = r"ManyClients|ThreadsAndOrder|SeedsWithShards|/LeaderLost\.|Kv/Scenarios\."
@@ -31,12 +31,12 @@ def folders_with(pattern: str) -> set[str]:
 
 
 def module_folders() -> set[str]:
-    """The planted bugs need another build; see scripts/check-release."""
+    """Returns the folders with C++ tests, except `planted`, which needs a special build (see scripts/check-release)."""
     return folders_with("**/*_test.cpp") - {"planted"}
 
 
 def store_folders() -> set[str]:
-    """The other suites need earlier releases, or Go."""
+    """Returns the folders with Python tests, except those that need earlier releases of Holdfast, or Go."""
     return folders_with("*_test.py") - {"upgrade", "machines", "libraries"}
 
 
@@ -63,16 +63,16 @@ def ctest(preset: str, label: str) -> str:
 
 
 def text_checks(*names: str) -> list[Stage]:
-    """Returns the named checks, and that of the mutants, which any change in src/ can outdate."""
+    """Returns a stage for each scripts/check-NAME, plus one that checks that the mutants still apply to src/."""
     named = [Stage(f"check {name}", f"scripts/check-{name}") for name in names]
     return [*named, Stage("check mutants", "scripts/mutants check")]
 
 
 class Plan:
-    """Each function adds the stages of a tier, or of a part of one, behind those that are there."""
+    """The stages of one test run. Each add_ method appends the stages of a tier, or of a part of a tier."""
 
     def __init__(self, shapes: str) -> None:
-        """`shapes` is an option of tests/run, or empty."""
+        """`shapes` is the --shapes option to pass to tests/run, or empty for its default."""
         self.first_stages: list[Stage] = []  # if one of these fails, the others do not run
         self.stages: list[Stage] = []
         self.packages = ["--light-tests", "--prefer-clang"]  # the options of scripts/setup that `stages` need
@@ -109,7 +109,7 @@ class Plan:
         light_stores.test_seconds_max = seeds.test_seconds_max = LIGHT_STORE_TEST_SECONDS
 
     def add_heavy(self, preset: str, options: str) -> Stage:
-        """Returns the stage that builds the programs. The options choose the tests."""
+        """Adds stages that build `preset` and run the tests chosen by `options`. Returns the first build stage."""
         self.packages.append("--tests")
         programs = self.compute(f"build {preset}", build(preset, PROGRAMS + FURTHER_PROGRAMS), yields=False)
         self.serve(f"store tests in {preset}", stores(preset, f"{options} {self._shapes}"), programs)
@@ -119,14 +119,15 @@ class Plan:
         return programs
 
     def add_sanitizers(self) -> None:
-        """The compiler's warnings are errors in this build."""
+        """Adds a build with sanitizers, in which compiler warnings are errors, and runs the light C++ tests in it."""
         self.packages.append("--clang")
         built = self.compute("build with sanitizers", build("sanitized", test_programs(module_folders())))
         self.test_modules("sanitized module tests", modules("sanitized", "--weight=light"), built)
 
     def add_upgrade_and_tidy(self, preset: str, programs: Stage) -> None:
-        """The builds before these stages end with one busy core, so these need not wait for them."""
+        """Adds the tests of an upgrade from the last release, and clang-tidy."""
         self.packages.append("--lint")
+        # Wait only for the last stage with servers, not for the earlier builds, which use just one core near their end.
         self._last_computing = self._last_with_servers
         release = self.compute("build the last release", "tests/upgrade/earlier.py", yields=False)
         self.serve("upgrade", stores(preset, self._shapes, ["upgrade"]), programs, release)
