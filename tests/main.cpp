@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::string_view kFolderPrefix = "test_";
 
-// Returns false if a suite has tests both inside and outside of the folder.
+// Restricts the GoogleTest filter to the suites of one folder; `name` is "test_FOLDER". Returns
+// false if a suite has tests both inside and outside of the folder.
 bool keep_to_folder(const std::string& name, std::string filter) {
   const std::string folder = "tests/" + name.substr(kFolderPrefix.size()) + "/";
   const testing::UnitTest& all = *testing::UnitTest::GetInstance();

@@ -29,7 +29,8 @@ TEST(SplicedText, PartsFromEachOffset_AreTheRest) {
   EXPECT_EQ(std::move(bytes).joined(), all);
 }
 
-// XXH3 has different methods for different lengths, and works in blocks.
+// Tries every length, because XXH3 switches its algorithm by length and hashes long inputs in
+// blocks.
 TEST(ChecksumOfParts, OfAnyLength_IsThatOfTheWhole) {
   std::string all;
   for (std::size_t size = 0; size < 5000; ++size, all += static_cast<char>(size * 7)) {

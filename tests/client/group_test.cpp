@@ -20,7 +20,7 @@ NodeStatus fields_of(const std::vector<std::string>& words) {
   return NodeStatus::of_pairs({pairs});
 }
 
-// Node 1 follows node 3.
+// The statuses of node 1, a follower, and of its leader, node 3.
 const NodeStatus kFollower =
     fields_of({"id", "1", "role", "follower", "leader", "3", "leader_address", "advertised:3"});
 const NodeStatus kLeader = fields_of({"id", "3", "role", "leader", "leader", "3"});

@@ -24,7 +24,7 @@ resp::Value shard_at(const std::string& number, const std::string& host) {
 
 TEST(ShardRouter, AllKnownNodesOfAShardAreReplaced_TheWaitingCommandReachesTheNewOnes) {
   ShardRouter router({Address::parse("home:1").value()}, {});
-  std::map<std::uint64_t, std::string> hosts;  // by link
+  std::map<std::uint64_t, std::string> hosts;  // the host of each connection, by router.link()
   std::string listed = "old";
   Instant now;
   const auto answer = [&](const std::string& command) {

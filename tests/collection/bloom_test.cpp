@@ -59,7 +59,8 @@ TEST(BitPages, ChangeOfACopy_CopiesOnePage) {
     EXPECT_EQ(copy.shares_page(original, page), page != 40) << page;
 }
 
-// BitPages::page() uses the caller's buffer only if it has to merge an overlay into the page.
+// Returns whether the page has an overlay: a separate list of bits that were set while the page was
+// shared. BitPages::page() uses the caller's buffer only in that case.
 bool has_overlay(const BitPages& pages, std::uint64_t page) {
   BitPages::PageBuffer buffer;
   return static_cast<const void*>(pages.page(page, buffer).data()) == buffer.data();

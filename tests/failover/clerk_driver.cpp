@@ -23,7 +23,7 @@ using holdfast::Address;
 using holdfast::client::LeaderCall;
 namespace client = holdfast::client;
 
-// Only a test that fails reaches this limit.
+// The timeout of each call. It is so long that only a failing test reaches it.
 constexpr std::chrono::seconds kPatience(120);
 
 // Checks source compatibility by using the client API of the first release: the old names, and a

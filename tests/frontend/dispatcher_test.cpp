@@ -81,7 +81,7 @@ struct DispatcherOfConnection : testing::Test {
     dispatcher.send_due();
     return std::exchange(router.sent, {});
   }
-  // The requests that have ended, each with the first word of its error or with "ok".
+  // Returns the finished requests, each as its number followed by its error code or "ok".
   Sent done() {
     Sent all;
     while (const auto one = dispatcher.take_done()) {

@@ -1,4 +1,4 @@
-// The order of requests within a connection, and across a close.
+// Tests the order of requests within a connection, and between a closed connection and a later one.
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,8 @@ namespace {
 
 using Requests = std::vector<std::string>;
 
-// `closed` gives up, and `later` goes on at the same node.
+// Two connections to one node. `closed` is closed while its requests are still pending, and the
+// client then sends new requests over `later`.
 struct AfterClose : testing::Test {
   void close(const std::list<std::string>& backlog = {}) {
     closed.note_close(backlog);

@@ -7,7 +7,7 @@
 namespace holdfast::frontend {
 namespace {
 
-// The parts of a connection, without the connection.
+// Tests the components of a client connection directly, without a Connection object to drive them.
 struct ConnectionParts : testing::Test {
   ConnectionParts() { c.client.authenticated = true; }
   std::string output() {

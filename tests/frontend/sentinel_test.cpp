@@ -1,4 +1,4 @@
-// The sentinel port, and what other commands say of nodes that are down or cut off.
+// Tests the sentinel port, and how commands at the data port report nodes that are down or cut off.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@ using testing::IsEmpty;
 using testing::Not;
 using testing::StartsWith;
 
-// A client of the sentinel port of node 1. `data` is the port for data of the same node.
+// A client of node 1's sentinel port. `data` stands for that node's regular client port.
 struct SentinelClient : Client {
   explicit SentinelClient(const std::string& own_password = "", const std::string& of_data = "") {
     settings.password = own_password;

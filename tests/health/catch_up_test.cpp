@@ -5,7 +5,8 @@
 namespace holdfast::health {
 namespace {
 
-// Entries are committed at 100 a second. Returns whether the node has caught up at this second.
+// Reports the node's applied index at time `second`, in a cluster that commits 100 entries a
+// second. Returns whether the node now counts as caught up.
 bool follows(CatchUp& catch_up, std::uint64_t second, std::uint64_t applied) {
   catch_up.update(Instant(std::chrono::seconds(second)), Index(100 * second), Index(applied));
   return catch_up.is_caught_up();

@@ -33,7 +33,7 @@ TEST(JsonDocument, WideObject_FindsMembersByNameAndPlace) {
   }
 }
 
-// The long values give the rope three levels above its leaves.
+// The values are long, so that the tree which stores the text has three levels above its leaves.
 TEST(JsonDocument, WideObjectAfterChanges_HasExactlyItsMembersInEachVersion) {
   const std::string filler = '"' + std::string(300, 'x') + '"';
   std::vector<bool> has(6000, true);

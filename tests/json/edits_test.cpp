@@ -1,4 +1,4 @@
-// Compares random edits of a Document with those of a plain tree.
+// Applies the same random edits to a Document and to a simple reference tree, and compares the two.
 
 #include "json/edits.hpp"
 
@@ -33,7 +33,7 @@ class RandomEditor {
  public:
   explicit RandomEditor(std::uint64_t seed) : random_(seed) {}
 
-  // The result has at most `values` values inside it.
+  // Returns a random JSON value that contains at most `values` nested values.
   PlainValue make(std::uint64_t values) {
     PlainValue value;
     if (values > 0 || is_one_in(5)) {

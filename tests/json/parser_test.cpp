@@ -42,7 +42,8 @@ TEST(JsonParser, RepeatedName_KeepsItsFirstPlaceAndLastValue) {
   EXPECT_EQ(compact_or_error(R"({"a":1)" + others + R"(,"a":2})"), R"({"a":2)" + others + "}");
 }
 
-// Replicated scripts see these error messages, so they must not depend on the version of Boost.
+// Scripts can see these error messages, so all replicas must produce the same text, whichever
+// version of Boost they were built with.
 TEST(JsonParser, BadText_GetsAnErrorThatSaysWhere) {
   expect_parsed({
       {"", "invalid JSON: unexpected end at line 1 column 1"},

@@ -44,7 +44,8 @@ TEST(JsonPattern, EachPartOfTheSyntax_HasItsMeaningInRust) {
   }
 }
 
-// Unicode 15 has added the letter U+1E4D0, and 15.1 the folding of U+1FD3 to U+0390.
+// Patterns must follow Unicode 14 even if the installed libraries know a later version. Unicode 15
+// added the letter U+1E4D0, and 15.1 the case folding of U+1FD3 to U+0390.
 TEST(JsonPattern, NewerUnicode_IsUnknownWithEachLibrary) {
   EXPECT_FALSE(pattern_is_in(R"(\w|\pL)", "\U0001e4d0"));
   EXPECT_FALSE(pattern_is_in("(?i)\u0390", "\u1fd3"));

@@ -18,7 +18,7 @@ class BufferLimitTest : public testing::Test {
     limit_.update(account, usage);
     return account;
   }
-  // Returns for how long a client that never reads holds the node up.
+  // Adds a client that never reads its replies. Returns how long the node waits before closing it.
   Duration stall() {
     const Instant began = now_;
     auto& reader = add(1, {.output = 2 * kLimit, .sending_since = now_});

@@ -6,8 +6,8 @@
 namespace holdfast::node {
 namespace {
 
-// Tests whether `filter` matches the calling client: with SKIPME NO, CLIENT KILL then closes its
-// own connection.
+// Runs CLIENT KILL with `filter` and SKIPME NO. The calling client is closed if the filter matches
+// it, which is how the tests observe a match.
 std::string kill_myself(const std::string& filter) {
   frontend::Client client;
   client.connection->set_local_address("node:1");

@@ -20,7 +20,7 @@ class LongPipeline : public testing::Test, private ClientStream {
     for (std::size_t i = 0; i < count; ++i) all += text;
     return all;
   }
-  // Sends the bytes as long as the node reads. Returns how many it has taken.
+  // Sends `bytes` until the node stops reading. Returns the number of bytes that the node has read.
   std::size_t write(std::string_view bytes) {
     std::size_t taken = 0;
     for (run_turns(); is_open_ && is_reading_ && taken < bytes.size(); run_turns()) {
@@ -38,7 +38,7 @@ class LongPipeline : public testing::Test, private ClientStream {
     }
     return true;
   }
-  // Answers each GET with `value_`.
+  // Runs event-loop turns until the node is idle, and answers each GET with `value_`.
   void run_turns() {
     do {
       while (!node_.submitted.empty() && node_.submitted.front().args[0] == "GET") {

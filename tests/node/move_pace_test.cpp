@@ -11,9 +11,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Simulates ten seconds of a slot move whose target stores one chunk at a time, while a client
-// sends a request every `client_pause`. Returns the percentage of the time that the target spends
-// on chunks.
+// Simulates ten seconds of a slot move, and returns the percentage of that time in which the target
+// is storing chunks. `distance` is the network's round-trip time. A client sends a request every
+// `client_pause`.
 std::int64_t busy_percent(Duration distance, Duration per_chunk, Duration client_pause) {
   MovePace pace;
   std::deque<MovePace::Chunk> under_way;

@@ -30,7 +30,7 @@ struct FirstNode : EmptyNode {
   ClusterFounder birth{context, identity, start};
 };
 
-// A client that never reads its replies, or one that reads them at once.
+// Records what the node sends to a client. If `reads` is false, the client's socket acts as full.
 struct RecordingStream final : ClientStream {
   bool send(std::string bytes) override {
     sent += bytes;

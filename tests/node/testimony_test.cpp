@@ -9,8 +9,8 @@ kv::CommitMark mark_at(std::uint64_t term, std::uint64_t index, std::uint64_t pr
   return {.cluster = 22, .term = Term(term), .index = Index(index), .process = process};
 }
 
-// Returns whether `heard` contradicts the log of a leader in term 5 that has committed entry 30,
-// and does not know the terms of the entries before 10.
+// Returns whether the commit position `heard` contradicts a leader's log. That leader is in term 5,
+// has committed entry 30, and does not know the terms of the entries before 10.
 bool is_proof(const kv::CommitMark& heard) {
   const std::vector<raft::TermRun> terms{{Term(3), Index(10)}, {Term(5), Index(20)}};
   return contradicts(mark_at(5, 30), terms, heard);

@@ -6,7 +6,8 @@
 namespace holdfast::storage {
 namespace {
 
-// A whole simulated cluster seldom loses power just while its log changes to another file.
+// These bugs show only if the power fails just while the log switches to another file. That is rare
+// in a simulation of a whole cluster, so this test drives the log directly.
 TEST(PlantedInLog, BugsOfReusedFiles_AreFoundByPowerCuts) {
   if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
   for (const Bug bug : {Bug::kOldRecordsAccepted, Bug::kReusedHeaderNotSynced}) {

@@ -1,4 +1,4 @@
-// A leader that lacks what a restarted follower has known to be committed.
+// Tests a restarted follower whose leader lacks entries that the follower knows to be committed.
 #include <gtest/gtest.h>
 
 #include "raft/core.hpp"
@@ -19,7 +19,7 @@ class Contradiction : public testing::Test {
              .committed = committed},
             Instant()};
   }
-  // The leader sends this entry with this index, and commits it.
+  // Delivers an AppendRequest from the leader that puts `sent` at `index` and commits it.
   static void send(Core& core, std::uint64_t index, const Entry& sent) {
     const Index prev(index - 1);
     const AppendRequest request{.term = sent.term,
@@ -30,7 +30,7 @@ class Contradiction : public testing::Test {
     core.receive(Instant(), {NodeId(2), NodeId(1), request});
     core.take_effects(Instant());
   }
-  // A snapshot of entry `last`, in whose log term 3 begins with entry `first`.
+  // Describes a snapshot that ends at entry `last`. Its entries from `first` on have term 3.
   static SnapshotMeta snapshot(std::uint64_t first, std::uint64_t last) {
     return {{Index(last), Term(3)},
             {},

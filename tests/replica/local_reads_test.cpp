@@ -41,8 +41,8 @@ class ReadsInZones : public testing::Test {
   bool has_lease(std::uint64_t node) { return cluster.at(node).status().has_lease; }
   bool all_have_leases() { return has_lease(1) && has_lease(2) && has_lease(3); }
 
-  // await(), write() and read() return the latency in ms, not counting the 1 ms of the step that
-  // handles the request.
+  // await(), write() and read() return the latency in ms. They subtract the one simulation step of
+  // 1 ms that every request takes, so an immediate answer gives 0.
   int await(std::uint64_t request) {
     int ms = -1;
     for (; !cluster.answer(request) && ms < 20'000; ++ms) cluster.step();

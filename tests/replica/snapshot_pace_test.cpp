@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 class LogDelayTest : public testing::Test {
  protected:
-  // Returns whether the delay is high after `count` entries that each take `time`.
+  // Simulates `count` log entries that each take `time` to sync, and returns LogDelay::is_high().
   bool is_high_after(int count, Duration time, bool is_making_snapshot) {
     for (; count > 0; --count, ++durable_) {
       delay_.observe(now_, durable_.next(), durable_, is_making_snapshot);
@@ -100,8 +100,8 @@ TEST_F(SnapshotPace, LogIsSlow_GivesWayAndStillEnds) {
   EXPECT_LT(time, 400ms);
 }
 
-// Catches a snapshot that stays throttled until it is so overdue that it needs the disk's whole
-// bandwidth.
+// Once the log has grown a lot, a snapshot must run at its usual rate even if syncs are slow. If it
+// stayed throttled, it would later need the disk's whole bandwidth to finish in time.
 TEST_F(SnapshotPace, LogIsSlowButHasGrown_CopiesAtTheUsualRate) {
   stall_log();
   begin_snapshot();

@@ -142,8 +142,8 @@ TEST_F(SnapshotInTurn, IsRequested_Begins) {
   EXPECT_TRUE(has_begun());
 }
 
-// Catches a snapshot trigger that compares the log's size with the current data size. If all keys
-// are new, the log never exceeds that size.
+// If every write adds a new key, the log never gets larger than the data. A trigger that compared
+// the log with the current data size would then never start a snapshot.
 TEST_F(SnapshotInTurn, StoreOnlyGrows_GetsSnapshotsAtGrowingIntervals) {
   int snapshots = 0;
   for (int i = 0; i < 60; ++i) {

@@ -98,7 +98,7 @@ TEST(Costs, WorkInsideOneInstruction_IsCharged) {
       {kArray, "cmsgpack.pack(t)", 15'000},
       {kArray, "unpack(t)", 2000},
       {kArray, "table.insert(t, 1, table.remove(t, 1))", 10'000},
-      {kArray, "t.a = 1 t[-i] = 1 t[-i] = nil", 300},  // new keys make Lua count the array
+      {kArray, "t.a = 1 t[-i] = 1 t[-i] = nil", 300},  // a new key makes Lua scan the array
       {kArray, "collectgarbage()", 3000},
   };
   for (const auto& [setup, body, least] : cases) {
@@ -171,8 +171,8 @@ int run_with_little_address_space() {
   return 2;
 }
 
-// A failed allocation must throw instead of becoming the script's result, because it may succeed on
-// other replicas.
+// If the process runs out of memory, the run must throw instead of giving the script an error. The
+// allocation may succeed on other replicas, whose results would then differ.
 TEST(Memory, WithLittleAddressSpace_SmallScriptsRunAndLargeOnesThrow) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, which has run no script
   EXPECT_EXIT(std::_Exit(run_with_little_address_space()), testing::ExitedWithCode(0), "");

@@ -18,7 +18,8 @@ SampleIndex padded_numbers(int count) {
   return index;
 }
 
-// Asks the shards in rounds, and calls between(round) after each one but the last.
+// Fetches a page of results at a high offset, which takes several rounds of requests to the shards.
+// Calls between(round) before each round except the first.
 std::string late_page(
     SampleIndex& index, Verb verb, Words words,
     const std::function<void(int)>& between = [](int) {}) {

@@ -50,7 +50,7 @@ class Line {
   std::vector<std::string_view> views_;
 };
 
-// Shows a map in braces, and other aggregates in brackets.
+// Formats a reply as text, with maps in braces and other aggregates in brackets.
 inline std::string shown(const resp::Value& reply) {
   const auto join = [](const std::vector<resp::Value>& items, std::string text, char end) {
     for (const resp::Value& item : items)
@@ -110,8 +110,8 @@ struct SampleIndex {
     const std::vector<std::string_view> views(parts.begin(), parts.end());
     return reply_of([&](resp::ReplyWriter& out) { return merge(views, verb, words, scope, out); });
   }
-  // Queries both the single and the sharded index, and returns both replies if they differ.
-  // `arguments` are those after the index name.
+  // Queries both the single and the sharded index. Returns their common reply, or both replies if
+  // they differ. `arguments` are those after the index name.
   std::string ask(const std::string& arguments, Verb verb = Verb::kSearch) const {
     const Line line("i " + arguments);
     const std::string alone = ask_whole(verb, line.words());

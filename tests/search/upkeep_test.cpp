@@ -73,7 +73,7 @@ TEST(SearchUpkeep, Clone_OutlivesChangesAndTheOriginal) {
   EXPECT_EQ(index.ask(query), before);
 }
 
-// All fields of a document follow from one number.
+// The schema for numbered_fields(), which derives all fields of a document from one number.
 constexpr const char* kNumberedSchema = "SCHEMA g TAG n NUMERIC t TEXT p GEO same NUMERIC";
 std::string numbered_fields(std::uint64_t n) {
   return std::string("n ").append(std::to_string(n)) + " g all," + std::to_string(n % 7) +
@@ -155,7 +155,8 @@ Source hash_with(std::string_view field, std::string_view value) {
   return Source(hash);
 }
 
-// One index is changed in tiny steps and keeps garbage. The other has only seen the final texts.
+// One index is updated many times in tiny steps, so it holds leftovers of old texts. It must answer
+// like a fresh index that has seen only the final texts.
 TEST(SearchUpkeep, LongTextsInSteps_GiveThePhrasesAndScoresOfAFreshIndex) {
   Prng random(1);
   SampleIndex index("SCHEMA t TEXT");

@@ -21,7 +21,8 @@ double distance_between(const std::vector<Element>& a, const std::vector<Element
       .to({reinterpret_cast<const char*>(b.data()), format.bytes()});
 }
 
-// A scalar reference for the dot product. It adds in the order that all processors must use.
+// A scalar reference for the dot product. Rounding depends on the order of the additions, so the
+// real code must use this same order on every CPU.
 template <class Element>
 Element plain_product(const std::vector<Element>& a, const std::vector<Element>& b) {
   std::array<Element, 16> lanes{};

@@ -63,7 +63,7 @@ TEST(CostlyEntries, EntryTakesASecond_IsReported) {
               testing::HasSubstr("entry 7, which has taken 1000 ms"));
 }
 
-// Runs `execute` as log entry 7.
+// Calls `execute` under an EntryMonitor, as if the node were applying log entry 7.
 void execute_watched(const std::function<void()>& execute) {
   const EntryMonitor watch([](const std::string& line) {
     std::cerr << line << "\n";

@@ -9,7 +9,8 @@
 namespace holdfast::server {
 namespace {
 
-// The history of node 1 in a healthy cluster of two. Tests change `sample_`, and then call after().
+// The status page's event history at node 1, in a healthy cluster of two nodes. Tests change
+// `sample_`, and then call after().
 class PageHistory : public ::testing::Test {
  protected:
   using Texts = std::vector<std::string>;

@@ -12,7 +12,7 @@ namespace {
 using namespace std::chrono_literals;
 using resp::Value;
 
-// Three nodes that keep little of their log in memory, and none of it before a snapshot.
+// Three nodes that cache few log entries in memory, and drop all entries that a snapshot covers.
 class EntriesForAClient : public testing::Test {
  protected:
   static constexpr std::size_t kSnapshotLogBytes = 20'000;

@@ -1,5 +1,5 @@
-// Rolling one node's disk back makes a cluster lose committed writes, which then exist only on a
-// stopped node (the `witness`).
+// Tests a cluster that loses committed writes because one node's disk is rolled back. The writes
+// then exist only on a stopped node (`witness`), which must notice the conflict when it returns.
 #include <gtest/gtest.h>
 
 #include "sim/conversation.hpp"
@@ -55,7 +55,8 @@ TEST_P(LostWrites, NodeThatStoppedInOrder_SetsThemAside) {
   cluster.crash(others[0], true);
   cluster.process(others[0]).replace_disk(std::move(*earlier));
   cluster.crash(others[0], false);  // releases the file lock in the cloned disk
-  start({witness});                 // its commit index must survive a restart and a crash
+  // Restart and crash the witness once more, to check that its commit index survives both.
+  start({witness});
   cluster.crash(witness, true);
   start(others);
   for (int n = 0; n < (has_bit(2) ? 20 : 1); ++n) must(others[0], {"INCR", "later"});

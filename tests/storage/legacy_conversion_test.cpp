@@ -1,4 +1,4 @@
-// Converts the folders that the first release has written; tests/releases/record describes them.
+// Tests the conversion of data folders written by the first release; see tests/releases/record.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -175,7 +175,8 @@ TEST_F(RefusedConversion, DamagedSnapshot_ChangesNothing) {
   expect_refused(2, Kind::kDamaged, path);
 }
 
-// A newer format may differ in everything after its version.
+// In a file of a newer format, everything after the version number may be unreadable to this
+// release. That must not be reported as damage.
 TEST(NewerFormat, IdentityOrSegment_IsNotCalledDamaged) {
   const Files newer{
       {identity_path(kDir), "holdfast data folder\nversion 9\nsignature x\n"},

@@ -9,7 +9,7 @@
 
 namespace holdfast::tls {
 
-// A certificate with dates and purposes that Authority does not issue.
+// A test certificate with arbitrary dates and purposes, which tls::Authority can't issue.
 class CustomCertificate {
  public:
   struct Traits {

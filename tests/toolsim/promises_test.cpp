@@ -10,16 +10,17 @@ struct WeaknessOfOldRules {
   const char* name;
   const char* workload;
   const char* complaint;
-  std::uint64_t first_seed = 1;  // set close to a failing seed if those are rare, to save time
+  // The first seed to try. If few seeds expose the weakness, start close to one, to save time.
+  std::uint64_t first_seed = 1;
 };
 
 void PrintTo(const WeaknessOfOldRules& defect, std::ostream* out) {
   *out << defect.name;
 }
 
-// Tests the workloads' checks against known weaknesses of release 0.4.0, where forwarded writes
-// carry neither an epoch nor their scripts. The other workloads are tested with deliberately
-// planted bugs.
+// Tests that the workloads can detect a violation, by running them under the rules of release
+// 0.4.0. Those have known weaknesses: forwarded writes carry neither an epoch nor their scripts.
+// Workloads that are not listed here are tested with planted bugs.
 class CheckersOfPromises : public testing::TestWithParam<WeaknessOfOldRules> {};
 
 TEST_P(CheckersOfPromises, FindTheWeaknessOfOldRules) {

@@ -60,8 +60,8 @@ class IdleWatch : public testing::Test {
     for (const Instant end = world_.now() + time; world_.now() < end;) disturb();
   }
 
-  // `watch` renews its feed every five seconds. The test drops the feed, and detects the renewal by
-  // the feed being recreated.
+  // Checks that `watch` renews its feed every five seconds, even while `disturb` is called
+  // repeatedly. The feed is dropped first, so that a renewal becomes visible by recreating it.
   void expect_renewal_despite(const std::function<void()>& disturb) {
     world_.insist({"FEED", "DROP", feed_});
     repeat(1s, disturb);

@@ -25,7 +25,7 @@ Counters run_seeds(std::uint64_t first, std::uint64_t count,
       .counters;
 }
 
-// These seeds are few enough for a build without optimization.
+// Runs only the first ten seeds, so that it is fast even in a build without optimization.
 class FirstSeeds : public testing::TestWithParam<int> {};
 
 TEST_P(FirstSeeds, BreakNothing) {
@@ -97,7 +97,7 @@ TEST(SeedsWithTools, WithoutShards_BreakNothing) {
 }
 
 TEST(PlanOfSeed, WithShards_HundredHaveEachWorkloadAndThousandEachFault) {
-  std::set<std::string_view> workloads{kFilesWorkload.name};  // it runs only on request
+  std::set<std::string_view> workloads{kFilesWorkload.name};  // no seed picks this workload
   std::set<FaultKind> faults;
   for (std::uint64_t seed = 2; seed <= 2000; seed += 2) {
     const Plan plan = plan_of_seed(seed);

@@ -98,7 +98,8 @@ TEST_F(ServerSettingsTest, SecretInTwoForms_TheSourceDecides) {
   EXPECT_EQ(read("--cluster-secret-file pw").value().cluster_secret, "of a file");
 }
 
-// The byte order mark must stay in the secret, because older nodes with the same file also keep it.
+// The byte order mark must stay in the secret. Older releases keep it, so stripping it would give
+// old and new nodes different secrets from the same file.
 TEST_F(ServerSettingsTest, SecretFileWithAByteOrderMark_KeepsItsBytesAndSaysSo) {
   write("secret", "\xEF\xBB\xBFhunter2\r\n");
   EXPECT_EQ(read("--cluster-secret-file secret").value().cluster_secret, "\xEF\xBB\xBFhunter2");

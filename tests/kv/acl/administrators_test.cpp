@@ -16,9 +16,8 @@ const std::string kSavedPassword = "#" + std::string(64, '2');
 
 class Administrators : public testing::Test {
  protected:
-  Administrators() {
-    machine.memory = MemoryBudget();
-  }  // ACLs are checked only in batches that carry a MemoryBudget
+  // Sets a MemoryBudget, because ACLs are checked only in batches that carry one.
+  Administrators() { machine.memory = MemoryBudget(); }
 
   Reply change(const std::string& name, const Words& rules) {
     Words words{std::string(kSetUser), name, kOwnPassword};

@@ -34,7 +34,7 @@ class BloomCommands : public testing::Test {
     EXPECT_EQ(machine_.state().digest_of_data(), before);
     return error_of(reply);
   }
-  // Adds the numbers below 50, and returns those below 150 about which the filter is wrong.
+  // Adds 0 to 49 to the filter. Returns the numbers below 150 for which BF.MEXISTS answers wrongly.
   std::vector<std::size_t> mistakes_of(const std::string& key) {
     run("BF.MADD " + key, 50);
     const Reply::Array answers = list("BF.MEXISTS " + key, 150);

@@ -6,8 +6,9 @@
 #include "base/checksum.hpp"
 #include "kv/machine.hpp"
 
-// Replies in which Redis 8 and Valkey 9 differ from Redis 7.0. The differential test can check them
-// only where these servers are installed.
+// Tests replies in which Redis 8 and Valkey 9 differ from Redis 7.0. They are spelled out here,
+// because the test that compares with real servers covers them only if those versions are
+// installed.
 
 namespace holdfast::kv {
 namespace {
@@ -52,7 +53,8 @@ class NewerRedis : public testing::Test {
     for (const Reply& row : items_of(rows)) ids += text_of(items_of(row).at(0)) + " ";
     return ids;
   }
-  // Goes on with a scan until it ends, or for `pages` pages. Counts how often each key is returned.
+  // Continues a SCAN from `cursor` for at most `pages` pages, and returns the next cursor. Counts
+  // in `scanned` how often each key was returned.
   std::string scan(const Machine& of, std::string cursor, std::size_t pages) {
     do {
       const Reply page = of.read({"SCAN", cursor, "COUNT", "1"});

@@ -6,7 +6,7 @@
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
 
-// See docs/feeds.md. tests/clients/feed_test.py has the cases that need a cluster.
+// Tests change feeds (docs/feeds.md). tests/clients/feed_test.py has the cases that need a cluster.
 
 namespace holdfast::kv {
 namespace {
@@ -20,7 +20,8 @@ class FeedTest : public testing::Test {
     EXPECT_EQ(machine.run({"FEED", "CREATE", "feed", "p", "MAXLEN", "100", "VALUES", "4"}), n(0));
   }
 
-  // Returns the entries since the last call, with their ids as the field "number".
+  // Returns the feed entries added since the last call. Each gets its id as an extra field
+  // "number".
   std::vector<Fields> new_entries(const std::string& stream = "feed") {
     const auto items = [](const Reply& reply) { return std::get<Reply::Array>(reply.value); };
     const auto text = [](const Reply& reply) {
@@ -144,7 +145,8 @@ TEST_F(FeedTest, StreamIsDeletedTrimmedOrSwapped_NumbersGoOn) {
   EXPECT_EQ(machine.read({"XLEN", "feed"}), n(4));  // SWAPDB has left the stream in its place
   EXPECT_EQ(machine.read({"|db", "1", "EXISTS", "feed"}), n(0));
   EXPECT_EQ(machine.run({"FEED", "DROP", "feed"}), n(1));
-  EXPECT_EQ(machine.run({"FEED", "CREATE", "feed", "p"}), n(number + 1));  // skips a number
+  // A feed that is dropped and created again continues its numbering, after a gap of one.
+  EXPECT_EQ(machine.run({"FEED", "CREATE", "feed", "p"}), n(number + 1));
 }
 
 TEST_F(FeedTest, CommandWouldSpoilTheStream_IsRefused) {
@@ -173,7 +175,7 @@ TEST_F(FeedTest, FeedOfAllKeys_HasNoStreamOfAFeed) {
 }
 
 TEST_F(FeedTest, StepHasMoreEntriesThanFit_KeepsTheNewestAfterAGap) {
-  limit(machine, "max-reply-bytes", 16 << 10);  // less than the script's feed entries take
+  limit(machine, "max-reply-bytes", 16 << 10);  // too small for all of the script's feed entries
   EXPECT_EQ(number_of_next_change(), "1-0");
   EXPECT_EQ(machine.run({"EVAL", "for i = 2, 3000 do redis.call('set', 'p'..i, i) end", "0"}),
             kNull);

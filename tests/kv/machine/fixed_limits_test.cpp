@@ -3,8 +3,8 @@
 
 #include "kv/steps.hpp"
 
-// Tests the errors that undo a whole transaction or script; see resp::ErrorRow::is_fixed_limit. A
-// log written by release 0.3.0 must still replay with its original results.
+// Tests the errors that undo a whole transaction or script; see resp::ErrorRow::is_fixed_limit.
+// Under the rules of release 0.3.0, requests must keep the results that they had in that release.
 
 namespace holdfast::kv {
 namespace {
@@ -33,8 +33,8 @@ TEST_F(FixedLimits, CommandMeetsOne_TransactionIsUndone) {
                 "ERR the name of a consumer can have at most 1024 bytes");
 }
 
-// For a command that a node answers locally, the log has only the reply, so the limit must be
-// recognized from the error text.
+// The client's node answers some commands of a transaction itself, and logs only their replies. So
+// the state machine must recognize from the error text that such a command has hit a limit.
 TEST_F(FixedLimits, LocalCommandMeetsOne_TransactionIsUndone) {
   TransactionWords words(0);
   words.command(views(set));

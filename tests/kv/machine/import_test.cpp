@@ -125,8 +125,8 @@ TEST_F(Importing, StepOfACopy_NamesItsSnapshotButNoPositionToResumeAt) {
   EXPECT_EQ(offset, 70u);
   EXPECT_EQ(only_database, 0u);
   EXPECT_FALSE(into_database);
-  // The import tool of 0.3.0 does not identify the source snapshot that it copies, so the
-  // replication id of the previous snapshot must be cleared.
+  // The import tool of 0.3.0 sends IMPORT STEP without naming the source snapshot that it copies.
+  // Such a step must clear the stored replication id, which belongs to an earlier snapshot.
   ASSERT_FALSE(transaction({{"IMPORT", "STEP", owner, "3", "3", "", "0", "0"}}).is_error());
   EXPECT_EQ(machine_.state().import_state().snapshot.replication_id, "");
 }

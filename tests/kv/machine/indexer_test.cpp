@@ -63,8 +63,8 @@ TEST_F(IndexerTest, WritesDuringTinySteps_AnswerIsRightOrLoading) {
   EXPECT_GT(refusals, 100);
 }
 
-// Each turn writes equally many long texts and short numbers, and gives the indexer far too small a
-// budget to keep up.
+// Each turn writes two documents, and gives the indexer too small a budget to keep up. A search
+// must still finish, and see the state after some turn since the search began.
 TEST_F(IndexerTest, WritesThatOutrunTheIndex_SearchSeesAMomentSinceItsStart) {
   machine.run({"FT.CREATE", "i", "SCHEMA", "n", "NUMERIC", "t", "TEXT"});
   settle();

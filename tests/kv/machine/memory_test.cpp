@@ -20,7 +20,7 @@ class Memory : public testing::Test {
                                    .footprint_max = machine_.state().footprint() + room,
                                    .request_bytes_max = 100'000};
   }
-  // Returns the number of steps.
+  // Compacts all data in small steps, and returns the number of steps.
   int compact_all() {
     const collection::Compaction::IsSparse is_sparse = [](const void* /*block*/) { return true; };
     for (int steps = 1;; ++steps) {

@@ -7,7 +7,8 @@
 #include "kv/machine.hpp"
 #include "kv/request/transaction.hpp"
 
-// Random commands must draw uniformly and independently, on each path that a request can take.
+// Tests that commands with random results draw uniformly and independently, however they are
+// executed: for example alone or in a transaction.
 
 namespace holdfast::kv {
 namespace {
@@ -32,8 +33,8 @@ Words as_script(const std::string& name, const Words& command, std::size_t count
   return words;
 }
 
-// Returns by how many standard deviations the counts are more uneven, or more even, than chance
-// makes them (Pearson's chi-squared test).
+// Compares `counts` with a uniform distribution over `kinds` values (Pearson's chi-squared test).
+// The result is in standard deviations. It is large if the counts are too uneven, or too even.
 double unevenness(const std::map<std::string, int>& counts, std::size_t kinds) {
   double total = 0, squares = 0;
   for (const auto& [kind, count] : counts) {

@@ -30,7 +30,8 @@ TEST(LimitSettings, WithOneWrongValue_ChangeNothing) {
   EXPECT_EQ(machine.state().request_limits(), RequestLimits());
 }
 
-// Both the default work limit and the request sizes are scaled down by a factor of 50.
+// Large but legitimate requests must fit the default limits. To keep the test fast, both the work
+// limit and the requests are scaled down by a factor of 50.
 TEST(DefaultLimits, LieAboveLargeScriptsAndTransactions) {
   Machine machine;
   limit(machine, kWorkSetting, RequestLimits().work_ms / 50);
@@ -237,7 +238,7 @@ TEST_F(RightsInTheLog, UserThatLostARight_CannotUseItInAnyWay) {
 TEST_F(RightsInTheLog, DefaultUser_IsCheckedToo) {
   machine.run({"|set-user", "default", "nopass", "-set"});
   EXPECT_THAT(error_of(machine.run({"SET", "k", "1"})), StartsWith("NOPERM "));
-  machine.memory.reset();  // without a MemoryBudget, a batch carries no users to check
+  machine.memory.reset();  // turns off ACL checks: only batches with a MemoryBudget name users
   EXPECT_EQ(machine.run({"SET", "k", "1"}), kOk);
 }
 

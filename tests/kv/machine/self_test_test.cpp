@@ -12,8 +12,8 @@ TEST(SelfTest, ThisBuild_HasTheKnownResults) {
 }
 
 TEST(SelfTest, ProcessorRoundsOtherwise_IsNoticed) {
-  // Run with normal rounding first, because the first call creates interpreters and tables that
-  // later tests share.
+  // Run with normal rounding first. The first call creates interpreters and tables that later tests
+  // share, and those must not be built with the wrong rounding.
   ASSERT_EQ(self_test(), std::nullopt);
   std::fesetround(FE_UPWARD);
   const auto failed = self_test();

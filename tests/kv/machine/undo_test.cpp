@@ -82,8 +82,8 @@ class RandomChanges {
   Prng prng_;
 };
 
-// Both machines get the same successful transactions. `with` also gets transactions that are
-// undone, and takes snapshots meanwhile.
+// Both state machines get the same successful transactions, and must stay equal. The one named
+// `with` also gets transactions that are undone, and takes snapshots meanwhile.
 TEST(Undo, OfRandomChanges_IsAsIfTheyWereNeverSent) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -242,8 +242,8 @@ TEST(Undo, InOnce_TheRefusalIsTheRecordedReply) {
   EXPECT_EQ(machine.read({"EXISTS", "n"}), n(0));
 }
 
-// Catches an undo that shortens a string while another database still accounts for the longer
-// value.
+// The undo must reverse both an APPEND and a MOVE. If it shortened the string while database 1
+// still counted the longer value, the memory accounting would be off afterwards.
 TEST(Undo, StringThatWasExtendedAndMoved_LeavesTheFootprintAsItWas) {
   Machine machine;
   limit(machine, kWorkSetting, 1);

@@ -50,8 +50,8 @@ void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
   }
 }
 
-// The second call checks the behavior of release 0.6.0. Its total differs because its random draws
-// do.
+// The second call uses the rules of release 0.6.0. Its total differs from the first, because
+// commands with random results draw different values under those rules.
 TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
   expect_work_of_cases(kRules, 60'576'000);
   expect_work_of_cases(feature::kReadTransactions.since, 60'113'341);
@@ -120,8 +120,8 @@ TEST_F(VisitedWork, OneDeletionOfManyIdsInManyGroups_IsRefusedBeforeItBegins) {
   EXPECT_EQ(machine.read({"XLEN", "x"}), n(1000));
 }
 
-// A trimmed sorted set may keep its lookup index and erased members in memory. A snapshot has
-// neither, so the charged work must not depend on them.
+// A trimmed sorted set may keep its lookup index and erased members in memory. A replica that has
+// loaded the set from a snapshot has neither, and must still charge the same work.
 TEST_F(VisitedWork, TrimmedSortedSet_CostsTheSameAfterASnapshot) {
   machine.raise_rules();
   for (const char* kept : {"100", "500"}) {

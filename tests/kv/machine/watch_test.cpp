@@ -80,7 +80,7 @@ TEST_F(WatchOfMissingKey, UndoneRequest_LeavesNoTrace) {
 }
 
 // One replica applies a DEL before kWatchOfMissingKeys is active. The other loads a snapshot, which
-// has no record of that DEL.
+// has no record of that DEL. Their digests must still agree once the feature is active.
 TEST(RemovedKeysOfReplicas, SnapshotsUnderOldAndNewRules_GiveOneDigest) {
   Machine machine;
   machine.raise_rules(feature::kWatchOfMissingKeys.since - 1);

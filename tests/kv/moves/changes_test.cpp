@@ -1,5 +1,5 @@
-// Tests slot moves of large keys that are written meanwhile, of which only the changes are sent
-// again.
+// Tests large keys that are written while their slot moves. After the first copy of such a key,
+// only its changes are sent.
 
 #include <sstream>
 
@@ -10,9 +10,9 @@
 namespace holdfast::kv {
 namespace {
 
-// In these commands, K is the key, N a number below its first size, S a small number, V a value,
-// M a member, J a JSON string, P a JSON path, and I an id above all earlier ones. Semicolons
-// separate commands.
+// The commands that build and edit a key of one type, separated by semicolons. They have these
+// placeholders: K is the key, N a number below the key's initial size, S a small number, V a value,
+// M a member, J a JSON string, P a JSON path, and I an id above all earlier ones.
 struct BusyType {
   std::string name;
   std::string create;

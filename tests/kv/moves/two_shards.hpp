@@ -13,8 +13,8 @@
 
 namespace holdfast::kv {
 
-// The state machines of two shards, and a plan that gives the slot of the tag {m} to the second.
-// The functions make the entries that the two leaders would make.
+// The state machines of two shards, set up to move the slot of the hash tag {m} to the second
+// shard. The methods produce the log entries that the two leaders would propose during the move.
 class TwoShards {
  public:
   static constexpr ShardId kTarget{2};
@@ -75,7 +75,7 @@ class TwoShards {
     return target.run({std::string(kLearnSlots), map});
   }
 
-  // Replaces the state by that of its snapshot. Returns false if the two differ.
+  // Simulates a restart by saving and loading a snapshot. Returns false if that changes the state.
   static bool restart(Machine& machine) {
     auto built = state_from(snapshot_of(machine.state()));
     if (!built || built->digest() != machine.state().digest()) return false;

@@ -1,4 +1,4 @@
-// The forms in which RedisJSON and RedisBloom store their values.
+// Tests the RDB encodings in which RedisJSON and RedisBloom store their values.
 
 #include <gmock/gmock.h>
 

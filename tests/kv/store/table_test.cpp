@@ -17,7 +17,7 @@ std::set<std::string> keys_in(const Table& table) {
   return keys;
 }
 
-// Few distinct hash positions force collisions, so lookups probe many buckets and wrap around.
+// Some runs allow only a few hash values, so that keys collide and probing wraps around the table.
 TEST(Table, RandomInsertionsAndErasures_HasTheKeysOfASet) {
   for (const std::uint64_t positions : {1U, 7U, 1U << 20}) {
     Prng prng(positions);
@@ -55,7 +55,8 @@ TEST(Table, FilledToItsCapacity_MovesNoHandle) {
   EXPECT_EQ(table.capacity(), capacity);
 }
 
-// The lengths lie on both sides of the size-class boundaries and of the limit for short strings.
+// An Entry's memory layout depends on the lengths of its key and value. The test uses lengths on
+// both sides of each boundary: between size classes, and between short and long strings.
 TEST(Entry, RandomChangesOfValueAndExpiry_KeepEverythingElse) {
   Prng prng(1);
   for (const std::size_t key_bytes : {0U, 3U, 16U, 254U, 255U}) {

@@ -53,7 +53,7 @@ std::string read_to_end(tcp::socket& socket) {
 // The test's thread acts as the node's main thread.
 class IoThreadsTest : public testing::Test {
  protected:
-  // The kernel's buffers are small, so that a few bytes fill them.
+  // Opens a connection with small socket buffers, so that tests can fill them quickly.
   Visitor& connect() {
     Visitor& visitor = visitors_.emplace_back(tcp::socket(io_.executor(), tcp::v4()));
     visitor.socket.set_option(tcp::socket::receive_buffer_size(16 << 10));
@@ -178,7 +178,7 @@ TEST_F(IoThreadsTest, CloseLiesBehindUnreadInput_ComesBeforeLaterInputOfAnotherT
   Visitor& closed = connect();
   Visitor& later = connect();
   closed.stream->set_reading(false);
-  closed.stream->read_arrived();  // waits until its thread has stopped reading
+  closed.stream->read_arrived();  // waits until the I/O thread has stopped reading
   asio::write(closed.socket, asio::buffer("paid", 4));
   closed.socket.shutdown(tcp::socket::shutdown_send);
   for (int unacknowledged = 1; unacknowledged > 0;) {
@@ -205,7 +205,7 @@ TEST_F(IoThreadsTest, ResetIsNoticedByAnotherThread_ComesBeforeLaterInput) {
   reset.socket.set_option(tcp::socket::linger(true, 0));
   reset.socket.close();
   asio::write(later.socket, asio::buffer("shipped", 7));
-  reset.stream->read_arrived();  // waits until both threads have reported
+  reset.stream->read_arrived();  // waits until both I/O threads have reported their events
   later.on_input = [&] { EXPECT_TRUE(reset.is_closed); };
   EXPECT_TRUE(reaches([&] { return !later.input.empty(); }));
 }

@@ -1,5 +1,5 @@
-// Tests that creating and removing segments delays a group commit by at most one sync, and not on
-// all nodes at once.
+// Tests that creating and removing segments delays a group commit by at most one sync, and that the
+// nodes of a cluster do not all have this delay at the same time.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -28,7 +28,7 @@ std::uint64_t newest_segment(const sim::VirtualDisk& disk) {
   return newest;
 }
 
-// Returns the entry with which the next segment was created.
+// Commits entries until the log creates a new segment. Returns the index of the last entry.
 std::uint64_t commit_until_new_segment(BusyLog& log, const sim::VirtualDisk& disk) {
   const std::uint64_t before = newest_segment(disk);
   while (newest_segment(disk) == before && log.commit()) {
@@ -134,8 +134,9 @@ TEST(LogChores, GroupDoesNotFitTheSegmentThatHasJustBegun_GetsItsOwn) {
   EXPECT_EQ(log.opened->restored.entries.back(), large);
 }
 
-// Calls `check` with a log whose next commit starts a new segment, once for each disk operation of
-// that commit and the following ones. It covers both a newly created and a reused segment file.
+// Calls `check(log, disk, step)` with fresh logs whose next commit starts a new segment. `step`
+// counts up, and is the disk operation at which `check` should inject its fault. This is done both
+// for a newly created segment file and for a reused one.
 template <class Check>
 void at_each_step_of_a_new_segment(const Check& check) {
   for (const std::uint64_t from : {0U, 105U}) {
@@ -170,13 +171,13 @@ TEST(LogChoresCrash, PowerFailsAtEachStepOfANewSegment_NoAcknowledgedEntryIsLost
   }
 }
 
-// Catches a log that appends to the old segment after the new segment's file already has its final
-// name.
+// Once the new segment's file has its final name, the log must not append to the old segment any
+// more, even if a full disk has interrupted the switch.
 TEST(LogChoresCrash, DiskIsFullAtEachStepOfANewSegment_NoAcknowledgedEntryIsLost) {
   at_each_step_of_a_new_segment([](BusyLog& log, sim::VirtualDisk& disk, std::uint64_t step) {
     disk.fail_operation(step, IoError::Kind::kNoSpace);
     if (!log.commit() && log.wal().sync()) ++log.last;
-    // The vote is small enough to fit into the old segment.
+    // Append a vote, which is so small that a faulty log could still put it into the old segment.
     const bool has_voted = log.wal().append(vote(2, 1)) && (log.wal().sync() || log.wal().sync());
     EXPECT_NE(has_voted, log.wal().failed());
     disk.kill_process();

@@ -8,7 +8,8 @@
 
 namespace holdfast::storage {
 
-// A thread-safe virtual disk that counts sequential syncs. Two concurrent syncs can count as one.
+// A thread-safe virtual disk that counts how many syncs a caller waits for, one after the other.
+// Two syncs that run concurrently after expect_pair() count as one.
 class PairedSyncsDisk final : public Disk {
  public:
   // Makes the next two file syncs wait for each other. If they overlap, they count as one.

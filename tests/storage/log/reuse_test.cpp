@@ -67,7 +67,7 @@ TEST(SegmentReuseCrash, PowerFailsAtEachStep_NoAcknowledgedEntryIsLostAndNoOldOn
 }
 
 TEST_F(SegmentReuse, LogIsIdle_SparesGo) {
-  rest(15);  // this node (id 3) deletes its spare segments after 20 idle checks
+  rest(15);  // spare segments are deleted after 20 idle checks, given this node's id 3
   EXPECT_EQ(spares(), 4);
   rest(5);
   EXPECT_EQ(spares(), 0);

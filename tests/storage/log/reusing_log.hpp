@@ -6,8 +6,8 @@
 
 namespace holdfast::storage {
 
-// A log that has dropped four segments, whose files it can reuse, and whose last segment is full.
-// Each segment after the first holds three entries.
+// A log that is about to reuse a file: its last segment is full, and it has kept the files of four
+// dropped segments. Each segment after the first holds three entries.
 class ReusingLog {
  public:
   static constexpr std::uint64_t kFileBytes = 16 << 10;

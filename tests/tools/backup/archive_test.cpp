@@ -9,7 +9,7 @@ namespace {
 constexpr std::uint64_t kArchivedCluster = 7;
 constexpr std::uint64_t kLastArchived = 16;
 
-// Entry N has the cluster time N seconds.
+// Returns the payload of the log entry `index`, whose timestamp is `index` seconds.
 std::string archived_payload(Index index) {
   std::string payload;
   Writer out(payload);

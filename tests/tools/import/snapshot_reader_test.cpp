@@ -12,7 +12,7 @@ namespace {
 
 using Command = std::vector<std::string>;
 
-// Written by redis-server 7.0.
+// An RDB file that redis-server 7.0 has written, in hex.
 constexpr std::string_view kHex =
     "524544495330303130fa0972656469732d76657206372e302e3135fa0a72656469732d62697473c040fa056374"
     "696d65c25e982a6bfa08757365642d6d656dc2f0d90f00fa08616f662d62617365c000f5404423216c7561206e"
