@@ -70,7 +70,8 @@ Row Aggregation::load(const Loader& loader, const Hit& hit) const {
   return row;
 }
 
-// Loads the remaining properties of `row`. Existing values win, because a step may have set them.
+// Loads the properties that `row` still lacks from its document. Those that it already has are
+// kept, because an APPLY may have changed them.
 void Aggregation::load_rest(const Loader& loader, DocumentId id, Row& row) const {
   Row whole = load(loader, {id, row.score});
   budget_.spend(price::kLookup + row.properties.size() * whole.properties.size() * price::kStep);
@@ -122,8 +123,9 @@ Part Aggregation::run(const Corpus& corpus, const Scope& scope, const Paging& pa
   return part;
 }
 
-// Loads those rows of a cursor's page whose documents are in this shard. Row::order is set to each
-// row's position in the page.
+// Completes the rows of a cursor's page from this shard's documents, and omits the other rows.
+// Row::order gets each row's position in the page, so that the shards' results can be merged in
+// order.
 Part Aggregation::load_page(const Corpus& corpus, const Scope& scope, const Loader& loader,
                             const Part& page) const {
   Part part;
@@ -141,7 +143,8 @@ Part Aggregation::load_page(const Corpus& corpus, const Scope& scope, const Load
 Part Aggregation::run_steps(const Corpus& corpus, const Scope& scope, const Query& query) const {
   const Loader loader = make_loader(corpus, query, Properties::kUsed);
   Hits hits = find_matches(corpus, query, scope, budget_);
-  // Rows go through the steps in the order of their keys, so all nodes round their sums alike.
+  // Process the documents in key order, because their ids differ between nodes. Otherwise
+  // floating-point sums, which depend on the order of addition, would differ too.
   budget_.spend_on_sorting(hits.size(), price::kValue / 2);
   std::ranges::sort(hits, {}, [&](const Hit& hit) { return corpus.key(hit.id); });
 
@@ -179,7 +182,8 @@ void Aggregation::merge(Part& parts, std::uint64_t margin) const {
   const GroupBy* begun = shared_step<GroupBy>(parts);
   if (begun == nullptr) std::ranges::sort(rows, {}, &Row::key);
   parts.keep_nearest();
-  // `parts.total` is the number of rows after the last GROUPBY, before SORTBY or LIMIT drops any.
+  // The reply's total must include the rows that SORTBY or LIMIT drops. So after such a step,
+  // `is_cut` freezes `parts.total` until the next GROUPBY.
   bool is_cut = false;
   for (const Step& step : std::span(pipeline_.steps).subspan(parts.nearest ? 0 : row_steps_)) {
     if (const auto* order = std::get_if<Arrange>(&step)) {

@@ -9,9 +9,10 @@
 
 namespace holdfast::search {
 
-// FT.AGGREGATE. Each shard runs the leading APPLY and FILTER steps, and a partial version of the
-// next step: subtotals for GROUPBY, or its top rows for SORTBY and LIMIT. The rest runs in merge().
-// With KNN, all steps run in merge().
+// Executes FT.AGGREGATE, whose clauses form a pipeline of steps. Each shard runs the leading APPLY
+// and FILTER steps, and prepares the next one: it computes subtotals for GROUPBY, or its top rows
+// for SORTBY and LIMIT. merge() combines the shards' rows, and runs the remaining steps. For a KNN
+// query, merge() runs all steps, because it must first select the nearest rows of all shards.
 //
 // At first, rows have only the properties that the steps use. The other properties are loaded at
 // the end, for the rows that remain.
@@ -42,7 +43,8 @@ class Aggregation {
   // Runs an APPLY or a FILTER, and returns whether the row stays.
   bool transform(const Step& step, Row& row) const;
   void arrange(const Arrange& step, const Window& window, std::vector<Row>& rows) const;
-  // Returns the step that each shard starts and merge() completes, or null unless it is a T.
+  // Returns the first step after the leading APPLYs and FILTERs, which each shard starts and
+  // merge() completes. Returns null if there is no such step, or if its type is not T.
   template <class T>
   const T* shared_step(const Part& part) const {
     return part.nearest || row_steps_ == pipeline_.steps.size()

@@ -56,7 +56,8 @@ std::uint64_t Arguments::count(std::string_view what, std::uint64_t min, std::ui
 
 double Arguments::number(std::string_view what, double min, double max) {
   const auto value = parse_number(word(what));
-  // Subnormal numbers are rejected, because only some versions of the standard library parse them.
+  // Reject subnormal numbers. Only some versions of the standard library parse them, so replicas
+  // could otherwise disagree on whether the command is valid.
   if (value && *value >= min && *value <= max && std::fpclassify(*value) != FP_SUBNORMAL)
     return *value;
   refuse("Bad arguments for ", what,

@@ -26,7 +26,7 @@ std::string excerpt(std::string_view text);
 
 // Compares without regard to the case of ASCII letters.
 bool is_keyword(std::string_view word, std::string_view keyword);
-// Accepts a plus sign and infinities, but not NaN.
+// Parses a double. Accepts a leading plus sign and infinities, but not NaN.
 std::optional<double> parse_number(std::string_view text);
 
 // Reads the arguments of a command from left to right. `what` is the name to use in error messages.

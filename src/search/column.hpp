@@ -8,7 +8,8 @@
 
 namespace holdfast::search {
 
-// The number of a document within one index on one node. No reply depends on it.
+// The number of a document within one index. It may differ between nodes, so no reply may depend on
+// it.
 using DocumentId = std::uint32_t;
 
 // A value whose copies share their memory until one of them is edited.
@@ -18,7 +19,7 @@ class CopyOnWrite {
   explicit operator bool() const { return static_cast<bool>(box_); }
   const T& operator*() const { return box_->value; }
   const T* operator->() const { return &box_->value; }
-  // Creates the value if there is none.
+  // Returns the value for writing. First creates it if there is none, or copies it if it is shared.
   T& edit() {
     if (!box_) box_ = collection::Ref<Box>(new Box());
     if (box_->is_shared()) box_ = collection::Ref<Box>(new Box(box_->value));
@@ -40,7 +41,7 @@ class CopyOnWrite {
 template <class T>
 class Column {
  public:
-  // REQUIRES: this id or a higher one has been edited.
+  // REQUIRES: edit() was called for this id or a higher one, so that the id's page exists.
   const T& operator[](DocumentId id) const { return (*(*pages_)[id / kPageSize])[id % kPageSize]; }
   T& edit(DocumentId id) {
     auto& pages = pages_.edit();
@@ -49,7 +50,8 @@ class Column {
   }
 
   std::uint64_t bytes() const { return pages_ ? pages_->size() * sizeof(Page) : 0; }
-  // Returns false if there is no page.
+  // Frees one page, so that a large column can be destroyed gradually. Returns false if it is
+  // empty.
   bool drop_last_page() {
     if (bytes() == 0) return false;
     pages_.edit().pop_back();
@@ -57,7 +59,8 @@ class Column {
   }
 
  private:
-  // Not 256, so that a page plus its reference count fits into one of the allocator's size classes.
+  // The number of values in a page. With 256, the page's reference count would push it into the
+  // allocator's next size class.
   static constexpr DocumentId kPageSize = 255;
   using Page = std::array<T, kPageSize>;
 

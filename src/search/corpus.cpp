@@ -67,7 +67,8 @@ DocumentId Corpus::add_record(std::string_view key) {
   return id;
 }
 
-// REQUIRES: the id is neither in keys_ nor in erased_ any more.
+// Frees a document's record, and makes its id available for reuse.
+// REQUIRES: the id was already removed from keys_ and erased_.
 void Corpus::free_record(DocumentId id) {
   Record& record = records_.edit(id);
   totals_.key_bytes -= key_memory(record.content->key);

@@ -43,11 +43,13 @@ class Corpus {
   bool is_visible(DocumentId id, const Scope& scope) const {
     return records_[id].state == State::kIndexed && records_[id].is_in(scope);
   }
-  // Whether all indexed documents are certain to be visible: none has a TTL, and no slot is hidden.
+  // Whether a search sees every indexed document, because none has a TTL and `scope` excludes no
+  // hash slot.
   bool hides_none(const Scope& scope) const {
     return totals_.expiring == 0 && (scope.hidden == nullptr || scope.hidden->empty());
   }
-  // The erased documents that may still have postings. This is a set of ids: every term is "".
+  // The ids of the erased documents that clean_up() has yet to process. The Postings object serves
+  // as a plain set of ids here, all stored under the term "".
   const Postings& erased() const { return erased_; }
   bool is_erased(DocumentId id) const { return records_[id].state == State::kErased; }
   std::optional<DocumentId> find(std::string_view key) const;
@@ -100,7 +102,8 @@ class Corpus {
     std::uint64_t expiring = 0;
     std::uint64_t key_bytes = 0;
   };
-  // The incremental work in progress. A copy of the Corpus starts without any.
+  // The state of the tasks that are spread over several calls. It is deliberately not copied, so a
+  // copy of the Corpus has no unfinished task.
   struct Jobs {
     Jobs() = default;
     Jobs(const Jobs&) {}

@@ -97,8 +97,9 @@ VectorFormat take_vector_format(Arguments& outer, Syntax syntax) {
   return format;
 }
 
-// Whether the words start a new field rather than an option. This needs lookahead, because a field
-// may be named like an option, as in `title TEXT weight NUMERIC`.
+// Whether `words` starts with the next field of the schema, rather than with an option of the
+// current field. This needs lookahead: in `title TEXT weight NUMERIC`, "weight" is a field's name
+// and not the option WEIGHT.
 bool begins_field(Words words) {
   const auto is_type = [&](std::size_t at) {
     return at < words.size() && std::ranges::any_of(kFieldTypeNames, [&](std::string_view type) {
@@ -169,7 +170,8 @@ void take_fields(Arguments& in, Definition& definition, IfFieldExists if_exists,
     }
     if (definition.fields.size() > kFieldsMax) refuse("Schema is limited to 1024 fields");
   }
-  // Snapshots store the definition as words_of() returns it, so that form must fit the limit too.
+  // Snapshots store the definition as words_of() returns it, which may be longer than the user's
+  // command. That form must also fit the size limit, or it could not be parsed again.
   check_definition_size(words_of(definition));
 }
 
@@ -230,7 +232,7 @@ void add_field_words(const Field& field, std::vector<std::string>& words) {
       add({"M", std::to_string(format.edges), "EF_CONSTRUCTION",
            std::to_string(format.ef_construction)});
   }
-  // Redis expects type-specific options before the generic ones.
+  // Put SORTABLE, UNF and NOINDEX last, because Redis expects the type-specific options first.
   std::vector<std::string_view> flags = field.flags();
   std::ranges::stable_partition(flags, [](std::string_view flag) {
     return flag != "SORTABLE" && flag != "UNF" && flag != "NOINDEX";

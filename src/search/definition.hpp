@@ -64,7 +64,7 @@ struct Field {
 struct Definition {
   std::string name;
   KeyType on = KeyType::kHash;
-  std::vector<std::string> prefixes;  // never empty; "" covers all keys
+  std::vector<std::string> prefixes;  // at least one key prefix; "" matches all keys
   double score = 1;
   std::optional<std::vector<std::string>> stop_words;  // nullopt means the English defaults
   const char* language = english();                    // see find_language()
@@ -76,7 +76,7 @@ struct Definition {
   // Whether this definition equals `other` with more fields appended, as after FT.ALTER.
   bool extends(const Definition& other) const;
   bool covers(std::string_view key) const;
-  // Returns the position in `fields`.
+  // Returns the index in `fields` of the field with this name.
   std::optional<std::size_t> find(std::string_view field_name) const;
   bool operator==(const Definition&) const = default;
 };

@@ -13,17 +13,19 @@ namespace holdfast::search {
 // Replaces the postings of one document by those of its next version, in short steps. The object
 // can be used again, which saves allocations.
 //
-// The index keeps no list of a document's terms. It keeps the document itself, and this class reads
-// the old values again.
+// The index keeps no list of a document's terms. So to find the postings to remove, this class
+// extracts the terms again from the old version of the document.
 class DocumentUpdate {
  public:
-  // Identifies the first field with an invalid or oversized value. Such a document is not indexed.
+  // Says why a document could not be indexed: `field` is its first field with an invalid or
+  // oversized value.
   struct Failure {
     std::size_t field;
     bool is_too_large;
   };
 
-  // `old` is empty if the document has no postings yet. `now` is empty to remove its postings.
+  // Starts an update from the version `old` to the version `now`. Pass an empty `old` to add a
+  // document, or an empty `now` to remove one.
   void begin(DocumentId id, Source old, Source now);
   bool is_under_way() const { return is_under_way_; }
   // Continues the update, and adds its cost to `work` until that reaches `work_max`. Returns true

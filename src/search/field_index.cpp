@@ -57,8 +57,9 @@ bool FieldIndex::try_recall(DocumentId id, FieldValues& old) const {
   return true;
 }
 
-// Processes one batch of terms. All old terms are removed before new ones are added. But if the old
-// terms fit into a single batch, unchanged postings are left alone.
+// Updates the postings for the next batch of terms. If the old terms fit into one batch, it
+// compares them with the first batch of new terms, and writes only the differences. Otherwise
+// successive calls first remove all old terms, and then add the new ones.
 void FieldIndex::update_terms(Change& change, const FieldValues& old, const FieldValues& now,
                               std::uint64_t& work) {
   const bool is_text = field_.type == FieldType::kText;
@@ -104,7 +105,8 @@ void FieldIndex::post(Terms occurrences, DocumentId id, bool appends, std::uint6
   if (postings_.put(term, id, payload)) update_vocabulary(term, true, work);
 }
 
-// A word is stemmed only when it enters or leaves the vocabulary.
+// Updates the count of distinct words and the map of stems. Called when `term` gets its first
+// posting or loses its last one, so a word is not stemmed again for each document.
 void FieldIndex::update_vocabulary(std::string_view term, bool is_added, std::uint64_t& work) {
   if (field_.type != FieldType::kText) return;
   terms_ = is_added ? terms_ + 1 : terms_ - 1;

@@ -30,13 +30,13 @@ class FieldIndex {
     TermReader new_terms = {};
     std::int64_t words = 0;  // the change in the document's word count so far
   };
-  // Does at most about a millisecond of the change, and adds the nanoseconds to `work`. Returns
-  // true if the change is complete.
+  // Continues the change for at most about a millisecond, and adds its estimated cost in
+  // nanoseconds to `work`. Returns true if the change is complete.
   bool step(Change& change, std::uint64_t& work);
-  // Recovers the values for Change::old from the index itself. Returns false if the caller must
-  // read them from the document instead. REQUIRES: `old` is empty.
+  // Tries to fill `old` with the document's current values from the index itself, for use as
+  // Change::old. Returns false if they must be read from the document. REQUIRES: `old` is empty.
   bool try_recall(DocumentId id, FieldValues& old) const;
-  // Returns false if nothing was left to discard.
+  // Frees some of this object's memory, or hands it to `garbage`. Call it until it returns false.
   bool discard_part(collection::Garbage& garbage);
 
   const Postings& postings() const { return postings_; }
@@ -54,7 +54,7 @@ class FieldIndex {
  private:
   struct Vectors {
     std::string_view bytes;
-    collection::Ref<collection::Blob> copy;  // null if the bytes are in the document's Source
+    collection::Ref<collection::Blob> copy;  // owns `bytes`; null if they point into the document
   };
 
   using Terms = std::span<const Occurrence>;

@@ -16,7 +16,7 @@ struct Reducer {
   enum class Kind : std::uint8_t { kCount, kSum, kAverage, kMin, kMax, kCountDistinct, kToList };
 
   Kind kind;
-  std::string_view source;  // empty for kCount
+  std::string_view source;  // the property to reduce; empty for kCount
   std::string name;
 
   bool keeps_values() const { return kind == Kind::kCountDistinct || kind == Kind::kToList; }

@@ -29,7 +29,8 @@ Hits in_order(Hits hits, const Hits* within, Budget& budget) {
   budget.spend(hits.size() * price::kStep);
   if (!std::ranges::is_sorted(hits, {}, &Hit::id)) {
     budget.spend_on_sorting(hits.size(), price::kStep);
-    // The sort is stable, so that all nodes add a document's scores in the same order.
+    // The sort is stable, so that all nodes add a document's scores in the same order, and thus get
+    // the same floating-point sum.
     std::ranges::stable_sort(hits, {}, &Hit::id);
   }
   std::size_t size = 0;

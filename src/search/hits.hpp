@@ -20,8 +20,8 @@ using Hits = std::vector<Hit>;
 Hits in_order(Hits hits, const Hits* within, Budget& budget);
 // Adds the scores of `other` to the hits with the same ids.
 void add_scores(Hits& hits, const Hits& other, Budget& budget);
-// Rounds the scores to float, so that their sums as doubles are exact. The sums then don't depend
-// on the order of addition, which comes from cost estimates that differ between nodes.
+// Rounds the scores to float precision, so that adding them as doubles is exact in any order. Nodes
+// may evaluate a query's conditions in different orders, but must get the same total scores.
 void round_scores(Hits& hits);
 void remove_hits(Hits& hits, const Hits& unwanted, Budget& budget);
 

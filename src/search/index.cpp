@@ -65,8 +65,9 @@ std::uint64_t Index::size() const {
 std::uint64_t Index::bytes() const {
   std::uint64_t fields = 0;
   for (std::size_t i = 0; i < definition().fields.size(); ++i) fields += corpus_->field(i).bytes();
-  // Exclude the share of erased documents. Otherwise a full cache would keep evicting keys while
-  // the postings of those already evicted are still being freed.
+  // Count the postings of erased documents as already freed, although clean_up() frees them later.
+  // Otherwise evicting a key would not lower this number at once, and too many keys would be
+  // evicted.
   if (const std::uint64_t erased = corpus_->erased().size())
     fields = fields / (size() + erased) * size();
   return corpus_->table_bytes() + fields;

@@ -30,8 +30,8 @@ class Index {
   Index& operator=(Index&&) noexcept;
   ~Index();
 
-  // Takes constant time for each field. Another thread may search and destroy the copy while this
-  // index changes. REQUIRES: !is_busy(), as for a search.
+  // Returns a copy, in constant time per field. Another thread may search and destroy the copy
+  // while this index changes. REQUIRES: !is_busy(), which every search requires too.
   Index clone() const;
 
   // put(), go_on() and clean_up() return their estimated work in nanoseconds. They stop when it
@@ -41,19 +41,19 @@ class Index {
   // wrong KeyType for this index. `expires_ms` is zero for never. REQUIRES: !is_busy().
   std::uint64_t put(std::string_view key, Source source, std::uint64_t expires_ms,
                     std::uint64_t work_max = UINT64_MAX);
-  // Whether put() has left work for go_on().
+  // Whether put() stopped at `work_max` before it was done. If so, call go_on() to continue it.
   bool is_busy() const;
   std::uint64_t go_on(std::uint64_t work_max);
   // Frees the postings of removed documents. Until then they take memory, but affect no result.
   std::uint64_t clean_up(std::uint64_t work_max);
   bool has_garbage() const;
 
-  // Frees some memory, in well under a millisecond, and returns false when none is left.
-  // Afterwards only this function and the destructor may be called.
+  // Destroys the index gradually: each call takes well under a millisecond, and returns false when
+  // nothing is left. After the first call, only this function and the destructor may be used.
   bool destroy_part();
 
   const Definition& definition() const;
-  std::uint64_t size() const;   // all documents, even if expired or in a hidden slot
+  std::uint64_t size() const;   // the number of documents, including those that a Scope hides
   std::uint64_t bytes() const;  // memory usage, excluding garbage and data shared with the keyspace
   const Failures& failures() const;
   const Corpus& corpus() const { return *corpus_; }

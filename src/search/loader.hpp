@@ -31,7 +31,7 @@ class PropertyReader {
   Value read(DocumentId id, Form form) const;
   // Returns the value by which SORTBY orders the document. REQUIRES: is_known().
   Value order(DocumentId id) const;
-  // Returns null unless the property is a numeric field. REQUIRES: is_known().
+  // Returns the property's FieldIndex if it is a NUMERIC field, or else null. REQUIRES: is_known().
   const FieldIndex* numeric_field() const {
     const bool is_numeric = corpus_.definition().fields[*field_].type == FieldType::kNumeric;
     return is_numeric ? &corpus_.field(*field_) : nullptr;
@@ -53,9 +53,10 @@ class Loader {
 
   // Adds a property to load. Rows list their properties in this order. A repeated name is ignored.
   void add(const Selection& selection, PropertyReader::Form form);
-  // Adds all other fields of a hash, or a whole JSON document as `$`.
+  // Makes load() also return the rest of the document: all remaining fields of a hash, or the whole
+  // JSON text as the property `$`.
   void add_rest();
-  // Returns a row without properties.
+  // Like load(), but leaves Row::properties empty.
   Row identify(const Hit& hit) const;
   Row load(const Hit& hit) const;
 

@@ -195,8 +195,8 @@ class Matcher {
     return hits;
   }
 
-  // Like evaluate(), but charges the caller's `held` hits to the memory budget meanwhile, because
-  // each nesting level of a query keeps its own list of hits.
+  // Like evaluate(), but counts `held`, the hits that the caller has so far, against the memory
+  // budget during the call. Each level of a nested query holds such a list, so their sizes add up.
   Hits evaluate_beside(const Hits& held, const Condition& condition, const Hits* within) {
     budget_.hold(held.size() * sizeof(Hit));
     Hits hits = evaluate(condition, within);

@@ -13,10 +13,11 @@
 
 namespace holdfast::search {
 
-// Returns the visible documents that match a query; for KNN only the nearest ones.
+// Returns the documents in `scope` that match the query. For a KNN query, returns the k nearest.
 Hits find_matches(const Corpus& corpus, const Query& query, const Scope& scope, Budget& budget);
 
-// Estimates the nanoseconds for computing the distance to `vectors`. Memory access dominates.
+// Estimates the nanoseconds for computing the distance to `vectors`. Only their size matters,
+// because reading them from memory takes longer than the arithmetic.
 constexpr std::uint64_t distance_work(std::string_view vectors) {
   return price::kValue / 2 + vectors.size() / 10;
 }

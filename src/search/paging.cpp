@@ -28,7 +28,8 @@ Loading::Loading(const Paging& paging, bool is_alone) {
   for (const Row& row : paging.rows.rows) keys_->insert(row.key);
 }
 
-// Writes the total before the rows, so that a page can be read without decoding the other rows.
+// Serializes a cursor's whole result: the total, and then the rows. This layout lets
+// next_cursor_page() read the total and one page without decoding the other rows.
 std::string encode_cursor(const Part& result) {
   std::string bytes;
   Writer out(bytes);

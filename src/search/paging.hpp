@@ -10,21 +10,22 @@
 #include "search/rows.hpp"
 
 // A search first selects the rows of a result page, and only then loads their documents. With
-// several shards or a cursor, the client's node sends several requests for that. Each request
-// carries the client's command and an encoded Paging, which says what to do.
+// several shards or a cursor, these phases may be separate internal requests, sent by the node to
+// which the client is connected. Each request carries the client's command, and a Paging that says
+// which phase to run.
 
 namespace holdfast::search {
 
 struct Paging {
   enum class Kind : std::uint8_t {
     kWhole,       // one request does everything
-    kLatePage,    // the shards load only the documents of `rows`
+    kLatePage,    // for a large LIMIT offset: shards search, but load only the keys in `rows`
     kOpenCursor,  // returns all rows, with only the fields that the pipeline's steps use
     kCursorPage,  // loads the remaining fields of `rows`, which are one page of a cursor
   };
 
   Kind kind = Kind::kWhole;
-  std::uint8_t round = 0;  // for kLatePage, the number of earlier requests
+  std::uint8_t round = 0;  // for kLatePage, how many requests were already sent for this page
   Part rows = {};
 
   std::string encode() const;

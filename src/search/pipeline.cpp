@@ -120,7 +120,8 @@ class PipelineParser {
     return pipeline_.steps.empty() ? nullptr : std::get_if<Arrange>(&pipeline_.steps.back());
   }
 
-  // As in Redis, a LIMIT next to a SORTBY applies to the sorted rows, whichever comes first.
+  // Reads a SORTBY clause. If a LIMIT comes directly before it, both become one step. As in Redis,
+  // that step sorts first and then applies the limit.
   void take_order() {
     const bool has_limit = last_arrange() != nullptr && last_arrange()->keys.empty();
     if (!has_limit) pipeline_.steps.emplace_back(Arrange{});
@@ -149,7 +150,7 @@ class PipelineParser {
   Budget& budget_;
   Pipeline pipeline_;
   std::set<std::string> known_;            // the properties of a row after the steps so far
-  std::optional<std::size_t> last_order_;  // a SORTBY that no LIMIT has followed yet
+  std::optional<std::size_t> last_order_;  // the index of the last SORTBY, until a LIMIT follows
   bool wants_tfidf_ = false;
 };
 

@@ -27,7 +27,8 @@ struct Circle {
   double radius_m = 0;
 
   bool contains(const Place& place) const;
-  // Returns ranges of index terms that cover the circle, each as its first and last term prefix.
+  // Returns the ranges of index terms to scan in order to find all places in the circle. Each pair
+  // is the `first` and `last` argument for Postings::between().
   std::vector<std::pair<std::string, std::string>> cover() const;
 };
 

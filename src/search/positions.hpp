@@ -15,6 +15,7 @@ class Positions {
  public:
   explicit Positions(std::string_view bytes) : rest_(bytes.substr(1)) {}
 
+  // Adds `position` to the encoded list `bytes`.
   // REQUIRES: `last` is the highest position in `bytes`, and position > last.
   static void append(std::string& bytes, std::uint32_t last, std::uint32_t position);
   static std::uint8_t count_in(std::string_view bytes) {
@@ -38,7 +39,7 @@ class Positions {
   std::uint32_t current_ = 0;
 };
 
-// Whether the words follow each other somewhere, in this order.
+// Whether the words occur at consecutive positions, in the given order.
 bool form_phrase(std::span<Positions> words);
 
 }  // namespace holdfast::search

@@ -85,7 +85,8 @@ Postings::Range Postings::between(std::string_view first, std::string_view last)
 
 void Postings::visit_terms(Range range,
                            const std::function<void(std::string_view, Range)>& visit) const {
-  // Most terms have few postings, so scan this many before searching the tree for the next term.
+  // To find the end of a term's postings, first step through up to this many, and only then search
+  // the tree. Most terms have so few postings that stepping is faster.
   constexpr std::uint64_t kStepsMax = 32;
   for (collection::Cursor at = tree_.at(range.begin); range.begin < range.end;) {
     const std::string_view term = decode(*at).term;

@@ -24,7 +24,8 @@ std::string number_term(double number);
 double number_of_term(std::string_view term);
 
 // A set of (term, document) pairs, sorted by term and then by id. A copy takes constant time, and
-// counting a range takes O(log n). REQUIRES: no term has another term plus '\0' as a prefix.
+// counting a range takes O(log n). A zero byte ends each stored term.
+// REQUIRES: no term starts with another term and a zero byte, as "a\0b" does with "a".
 class Postings {
  public:
   // A half-open range of indexes into the sorted postings.
@@ -48,7 +49,8 @@ class Postings {
 
   std::uint64_t size() const { return tree_.count(); }
   std::uint64_t bytes() const { return tree_.bytes(); }
-  // Returns nullopt if the pair is absent. The view is valid until the next change.
+  // Returns the payload of the posting for this term and document, or nullopt if there is no such
+  // posting. The view is valid until the next change.
   std::optional<std::string_view> payload(std::string_view term, DocumentId id) const;
 
   Range of(std::string_view term) const;

@@ -9,10 +9,12 @@
 namespace holdfast::search {
 namespace {
 
-// The dialects differ in how tightly the operators bind, from loose to tight:
+// Parses a search query. A space means AND, and `|` means OR. Their precedence depends on DIALECT.
 //
-//   dialect 1:  space   `|`     `-` and `~`   `@field:`, with its own `|`   a run of plain words
-//   dialect 2:  `|`     space   `-`, `~` and `@field:`
+// In dialect 2, the order from loose to tight is: OR; AND; the prefixes `-`, `~` and `@field:`.
+//
+// In dialect 1, it is: AND; OR; `-` and `~`; `@field:`. There, `@f:a|b` means `@f:(a|b)`, and
+// consecutive plain words bind tightest of all, so `-a b` means `-(a b)`.
 class QueryParser {
  public:
   QueryParser(const QueryText& text, const Definition& definition, const Tokenizer& tokenizer,
@@ -95,7 +97,8 @@ class QueryParser {
         [&] { return !in_.at_end() && !in_.sees(")") && !in_.sees("|") && !in_.sees("=>"); });
   }
 
-  // Skips punctuation that is not query syntax. It only separates words, as it does in documents.
+  // Skips punctuation that is not query syntax. Such characters only separate words, as in
+  // documents.
   void skip_punctuation() {
     while (!in_.at_end() && !in_.sees("=>")) {
       const char c = in_.rest()[0];
@@ -223,7 +226,8 @@ class QueryParser {
     if (has_sign) term.insert(term.begin(), '-');
     HasTerm::Match match = match_for(has_star, in_.take_adjacent('*'));
     if (match == HasTerm::Match::kExact) {
-      // Drop a stop word, unless it came from a parameter, which must never remove a condition.
+      // Drop a stop word from the query, but not if it is the value of a $parameter. Otherwise that
+      // value could remove a condition, and so widen the result.
       if (!is_parameter && tokenizer_.is_stop_word(term)) return std::nullopt;
       if (!text_.is_verbatim) match = HasTerm::Match::kStem;
     }

@@ -22,7 +22,8 @@ using FieldList = std::vector<std::size_t>;
 
 struct Condition;
 
-// With no operands, kAll matches every document, and kAny none. kNot and kOptional are unary.
+// AND (kAll), OR (kAny), `-` (kNot) or `~` (kOptional). The last two have exactly one operand. With
+// no operands, kAll matches every document, and kAny matches none.
 struct Combination {
   enum class Kind : std::uint8_t { kAll, kAny, kNot, kOptional };
 
@@ -30,7 +31,7 @@ struct Combination {
   std::vector<Condition> operands;
 };
 
-// A word or a tag.
+// The condition that one of `fields` contains a word or a tag.
 struct HasTerm {
   enum class Match : std::uint8_t { kExact, kStem, kPrefix, kSuffix, kInfix, kFuzzy, kPattern };
 
@@ -75,7 +76,7 @@ struct Condition {
 struct Query {
   Condition filter;
   std::optional<std::uint64_t> nearest;  // the k of KNN
-  std::vector<NearVector> distances;     // the distances in the results; the KNN distance is last
+  std::vector<NearVector> distances;     // the vector distances to report; that of KNN comes last
   const char* language = nullptr;        // for stemming the query's words
   std::size_t fields_end = 0;            // one past the highest Definition::fields index in use
 };

@@ -12,7 +12,7 @@
 namespace holdfast::search {
 namespace {
 
-// These options tune an approximate search, so an exact one can ignore them.
+// These options tune Redis's approximate vector search. Ours is exact, so it ignores them.
 constexpr std::array<std::string_view, 8> kTuningOptions{
     "EF_RUNTIME",         "EPSILON",
     "BATCH_SIZE",         "HYBRID_POLICY",
@@ -21,12 +21,13 @@ constexpr std::array<std::string_view, 8> kTuningOptions{
 constexpr std::array<std::pair<std::string_view, double>, 4> kUnitsM{
     {{"m", 1}, {"km", 1000}, {"mi", 1609.34}, {"ft", 0.3048}}};
 
-// Makes an exclusive bound inclusive: returns the next double towards `inwards`, or NaN if none.
+// Makes an exclusive bound inclusive, by moving it to the next double towards `inwards`, which is
+// +inf or -inf. If the bound is that infinity already, returns NaN, because the range is empty.
 double next_inside(double bound, double inwards) {
   return bound == inwards ? std::nan("") : std::nextafter(bound, inwards);
 }
 
-// As in Redis, a backslash before a letter or a digit stays.
+// Removes the escaping backslashes from a tag. As in Redis, one before a letter or a digit is kept.
 std::string unescaped_tag(std::string_view text) {
   std::string plain;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -155,7 +156,8 @@ std::string QueryValues::tag_text() {
   return text;
 }
 
-// Clients may pass a tag parameter escaped, as in a query, or verbatim. So both readings match.
+// Reads one tag in `{a|b}`, and appends its condition to `choices`. Some clients escape a tag that
+// they pass as a $parameter, and others don't. So a parameter matches both verbatim and unescaped.
 void QueryValues::add_tag(const FieldList& fields, bool keeps_case,
                           std::vector<Condition>& choices) {
   const auto add = [&](std::string_view text, HasTerm::Match match) {

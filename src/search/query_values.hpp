@@ -12,20 +12,21 @@
 
 namespace holdfast::search {
 
-// Reads the parts of a query that contain no further conditions. A parameter is only looked up
-// where a value is expected, so its text never becomes syntax.
+// Reads the leaves of a query, such as words, tags and ranges. A $parameter is only substituted
+// where a value is expected, so it can't inject query syntax.
 class QueryValues {
  public:
   QueryValues(Scanner& in, const QueryText& query, const Definition& definition, Budget& budget)
       : in_(in), query_(query), definition_(definition), budget_(budget) {}
 
   std::string word_or_parameter();
-  // Reads a name after its `@`. In dialect 1, an unknown field is no error, and matches nothing.
+  // Reads a field's name after the `@`, and returns its index in the schema. For an unknown field,
+  // dialect 1 returns nullopt, so that the condition matches nothing. Dialect 2 throws a Refusal.
   std::optional<std::size_t> field();
-  // Reads `@name`, which must exist.
+  // Reads `@name`, and returns the field's index. Throws a Refusal if the schema has no such field.
   std::size_t known_field();
-  // Whether the field is indexed and has this type. A wrong type throws a Refusal, except for
-  // non-vector conditions in dialect 1.
+  // Whether the field is indexed and has this type. If it has another type, this throws a Refusal
+  // in dialect 2, or if `type` is kVector. Otherwise it just returns false.
   bool check_type(std::size_t field, FieldType type) const;
   std::size_t fields_end() const { return fields_end_; }  // see Query::fields_end
 

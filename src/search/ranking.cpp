@@ -10,8 +10,8 @@
 namespace holdfast::search {
 namespace {
 
-// Keeps the `count` hits with the lowest numbers, and those that tie with them. Comparing plain
-// numbers is much faster than ranking all hits. NaN counts as the highest number.
+// A cheap filter before the full ranking: keeps the `count` hits with the lowest number_of(hit),
+// and any that tie with them. NaN counts as highest. Does nothing if too few hits would be dropped.
 template <class NumberOf>
 void keep_lowest(Hits& hits, std::uint64_t count, Budget& budget, const NumberOf& number_of) {
   if (hits.size() / 2 <= count) return;
@@ -19,8 +19,8 @@ void keep_lowest(Hits& hits, std::uint64_t count, Budget& budget, const NumberOf
   // Fetch the numbers in a separate loop without branches, so that the cache misses overlap.
   std::vector<double> numbers(hits.size());
   for (std::size_t i = 0; i < hits.size(); ++i) numbers[i] = std::min(HUGE_VAL, number_of(hits[i]));
-  // Values such as timestamps tend to be ordered by id. Starting at the end with the lower number
-  // then needs the fewest heap updates.
+  // The heap needs the fewest updates if it sees low numbers first. Values such as timestamps are
+  // often nearly sorted already, so start from whichever end of the list has the lower number.
   const bool is_rising = numbers.front() <= numbers.back();
   Best<double, std::less<>> lowest(count, {}, budget);
   for (std::size_t i = 0; i < hits.size(); ++i)
@@ -98,8 +98,8 @@ std::vector<Ranking::Ranked> Ranking::rank(const Corpus& corpus, const Query& qu
   Best<Ranked, decltype(is_before)> best(count, is_before, budget_);
   std::uint64_t held = 0;
   for (std::size_t i = 0; i < hits.size(); ++i) {
-    // Values such as timestamps tend to grow with the ids, so going backwards for a descending sort
-    // needs the fewest heap updates.
+    // The heap needs the fewest updates if it sees the best hits first. Values such as timestamps
+    // tend to grow with the document id, so go backwards for a descending sort.
     const Hit& hit = hits[is_descending_ ? hits.size() - 1 - i : i];
     Value order = sorter ? sorter->order(hit.id) : Value(-hit.score);
     if (i < count) budget_.check_room(held += sizeof(Ranked) + bytes_in(order));
@@ -108,7 +108,8 @@ std::vector<Ranking::Ranked> Ranking::rank(const Corpus& corpus, const Query& qu
   return best.take_sorted();
 }
 
-// As in Redis, a row lists the vector distances first, and then the SORTBY field.
+// Returns a Loader for the properties that the reply shows. As in Redis, the vector distances come
+// first, and then the SORTBY field.
 Loader Ranking::make_loader(const Corpus& corpus, const Query& query) const {
   using enum PropertyReader::Form;
   Loader loader(corpus, query, budget_);
@@ -143,8 +144,10 @@ Part Ranking::run(const Corpus& corpus, const Scope& scope, const Paging& paging
   std::vector<Ranked> best =
       rank(corpus, query, std::move(hits), query.nearest ? part.total : window_.end());
   if (is_alone) window_.cut(best);
-  // If KNN results are sorted by distance, rows beyond the page need not be loaded. In any other
-  // order, such a row can still move into the page when merge() drops more distant rows before it.
+  // Only the first `possible` rows can end up in the requested page, so only they are loaded. If
+  // KNN results are sorted by distance, these are the rows up to the end of the page. In another
+  // order, any row may move up into the page, because merge() drops rows that are not among the k
+  // nearest.
   const bool is_nearest_first =
       query.nearest && !is_descending_ && (!sort_by_ || *sort_by_ == query.distances.back().name);
   const std::uint64_t possible = is_nearest_first ? window_.end() : best.size();

@@ -29,7 +29,7 @@ void take_query_option(Arguments& in, QueryText& query) {
   } else if (in.take("LANGUAGE")) {
     query.language = take_language(in);
   } else if (in.take("TIMEOUT")) {
-    in.count("TIMEOUT");  // ignored, because results are always complete and counts exact
+    in.count("TIMEOUT");  // the value is ignored, because a search never returns partial results
   } else if (in.take("FORMAT")) {
     if (!in.take("STRING")) refuse_unsupported("FORMAT", in.word("FORMAT"));
   } else if (!in.take("WITHCOUNT") && !in.take("WITHOUTCOUNT")) {

@@ -74,7 +74,7 @@ std::string Scanner::word(std::string_view what) {
 }
 
 void Scanner::fail_at(std::size_t at, std::string_view reason) const {
-  // Like Redis, the error names the word that begins or ends here.
+  // As in Redis, the error message quotes the word around the offset `at`.
   std::size_t begin = at;
   std::size_t end = at;
   while (begin > 0 && is_word_byte(text_[begin - 1])) --begin;

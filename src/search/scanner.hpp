@@ -23,7 +23,7 @@ class Scanner {
   bool take(std::string_view token);
   void expect(std::string_view token);
   bool take_keyword(std::string_view keyword);
-  // Returns the text between two quotes, with its backslashes.
+  // Reads a quoted string, if one comes next. Returns it without the quotes, but still escaped.
   std::optional<std::string_view> take_quoted(char quote);
   std::optional<double> take_number();
 

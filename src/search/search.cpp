@@ -73,8 +73,9 @@ Part join_parts(std::span<const std::string_view> parts, Budget& budget) {
   return all;
 }
 
-// Returns the Paging for a request that loads the page's documents. Writes may shift the page in
-// the meantime, so it includes a margin of rows on each side, which grows with each retry.
+// Returns the Paging for the next request, which repeats the search and loads the page's documents.
+// Writes in between may move other rows into the page, so it also asks for some rows before and
+// after the page. This margin grows with each retry.
 template <class Command>
 Paging next_round(const Command& command, Part all, std::uint8_t round) {
   constexpr std::uint8_t kRoundsMax = 3;
@@ -105,7 +106,8 @@ Unfinished finish(const Command& command, Paging paging, Part result, resp::Repl
   return std::nullopt;
 }
 
-// The work limit of plan_of() and uses_fields_from(), which parse on the node's event loop.
+// The work limit (10 ms) for parsing a command in plan_of() and uses_fields_from(). It is low
+// because they block the node's event loop.
 constexpr Scope kQuickLook{.work_max = 10'000'000};
 
 }  // namespace

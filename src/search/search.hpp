@@ -34,14 +34,15 @@ struct CursorOptions {
 
 // The client's node uses a Plan to decide whether a command needs several requests; see paging.hpp.
 struct Plan {
-  // The documents before the requested page, which a shard would load in vain in a single request.
+  // The number of documents before the requested page (LIMIT's offset). With a single request, each
+  // shard must load that many extra, because it can't know which of its rows fall into the page.
   std::uint64_t skipped_documents = 0;
   std::optional<CursorOptions> cursor = {};
 };
 
 // Limits which documents a search sees, and how much work and memory it may use.
 struct Scope {
-  std::uint64_t now_ms = 0;  // keys and fields that expire at this time or before are absent
+  std::uint64_t now_ms = 0;  // keys and fields that have expired by this time are not found
   const SlotSet* hidden = nullptr;
   std::uint64_t work_max = UINT64_MAX;   // nanoseconds, roughly
   std::uint64_t bytes_max = 512U << 20;  // the memory limit for results that are held at once
@@ -49,8 +50,9 @@ struct Scope {
   std::string_view paging = {};          // an encoded Paging; empty if one request does everything
 };
 
-// Empty if the reply was written. Otherwise it holds the encoded rows of a new cursor, or the
-// encoded Paging for the next request.
+// The state of a command that needs another request: the encoded rows of a new cursor, or the
+// encoded Paging for the next request. nullopt means that the command is done, and its reply
+// written.
 using Unfinished = std::optional<std::string>;
 
 // Runs the command, and writes a RESP2 or RESP3 reply to `out`. Writes no reply if it returns an
@@ -66,7 +68,8 @@ std::expected<std::string, Error> answer_part(const Index& index, Verb verb, Wor
 std::expected<Unfinished, Error> merge(std::span<const std::string_view> parts, Verb verb,
                                        Words words, const Scope& scope, resp::ReplyWriter& out);
 
-// Returns the default Plan (a single request) if the command is invalid or too costly to parse.
+// Parses the command, and returns its Plan. If the command is invalid or too costly to parse,
+// returns the default Plan, which means a single request.
 Plan plan_of(Verb verb, Words words);
 // Whether the command uses a field whose index in `definition.fields` is `first` or higher. Also
 // returns true if the command is invalid or too costly to parse.

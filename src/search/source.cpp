@@ -8,7 +8,8 @@
 namespace holdfast::search {
 namespace {
 
-// Converts the values of one field. Its functions return false as Selector::read() does.
+// Converts a document's values for one field into FieldValues. Its functions return false if a
+// value does not suit the field's type, or if the size budget `bytes_left` is exceeded.
 class FieldReader {
  public:
   FieldReader(const Field& field, FieldValues& values, std::int64_t& bytes_left)
@@ -30,7 +31,9 @@ class FieldReader {
       }
       case FieldType::kVector:
         if (text.size() != field_.vector.bytes()) return false;
-        // Copy a short value: the hash may store it as an integer, and then `text` is a temporary.
+        // A vector is normally referenced in place, but a very short one must be copied. If its
+        // bytes look like an integer, the hash may store it as one, and `text` then points to a
+        // temporary.
         if (text.size() <= sizeof(IntegerText)) return add(std::string(text));
         values_.shared_vector = text;
         return true;

@@ -66,9 +66,11 @@ class Selector {
   // Estimates the nanoseconds that finding the values takes.
   std::uint64_t work(const Source& source) const;
 
-  // Returns the first value as a reply shows it. JSON's null counts as no value.
+  // Returns the first selected value as text for a reply, or nullopt if it is missing or JSON's
+  // null.
   std::optional<std::string> text(const Source& source, bool* is_number = nullptr) const;
-  // Returns false if a value does not suit the field, or if `bytes_left` has become negative.
+  // Reads the selected values into `values`, and subtracts their size from `bytes_left`. Returns
+  // false if a value does not suit the field's type, or if `bytes_left` becomes negative.
   bool read(const Source& source, const Field& field, FieldValues& values,
             std::int64_t& bytes_left) const;
 

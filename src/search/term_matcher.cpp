@@ -82,8 +82,9 @@ TermMatcher::Runs TermMatcher::runs_of(const HasTerm& test) {
   return runs;
 }
 
-// Returns the postings of the words with this stem. As in Redis, that includes the query's own word
-// if it is inflected, so an exact match is scored twice and ranks higher.
+// Returns the postings of the words with this stem, which match() scores in addition to the exact
+// word. They include the query's word unless it is the stem itself. So as in Redis, a search for
+// "walked" scores "walked" twice, and ranks it above "walking".
 TermMatcher::Runs TermMatcher::other_forms(const HasTerm& test, std::string_view stem) {
   Runs runs;
   for (const std::size_t field : test.fields) {
@@ -123,8 +124,8 @@ void TermMatcher::visit(const Run& run, const Hits* within, const Visit& visit) 
   }
 }
 
-// Counts the run's documents, excluding erased ones. Each node removes their postings at its own
-// pace, but all nodes must compute the same scores.
+// Counts the documents that contain the run's term, for scoring. Erased documents are excluded:
+// each node removes their postings at its own pace, so they would make scores differ between nodes.
 std::uint64_t TermMatcher::count_documents(const Run& run) {
   const Postings& erased = corpus_.erased();
   std::uint64_t count = run.range.size();

@@ -10,8 +10,8 @@
 namespace holdfast::search {
 namespace {
 
-// Removes the next term from `text`, but not the separator after it. Returns nullopt if the term
-// is not indexed.
+// Removes the next term from `text` and returns it, but leaves the separator after it. Returns
+// nullopt for a term that is not indexed, such as a stop word.
 std::optional<std::string> take_term(std::string_view& text, const Field& field,
                                      const Tokenizer& tokenizer) {
   if (field.type == FieldType::kText) return tokenizer.take_term(text);

@@ -26,7 +26,8 @@ constexpr const char* kLanguages[] = {
 // Longer words are not stemmed, because they are identifiers rather than natural language.
 constexpr std::size_t kStemmedBytesMax = 64;
 
-// Removes the first character. A byte that is not UTF-8 is returned as a negative number.
+// Removes the first character, and returns its code point. For invalid UTF-8, it removes one byte,
+// and returns the byte's negated value.
 std::int32_t take_character(std::string_view& text) {
   std::int32_t code = 0;
   const auto size =
@@ -47,7 +48,8 @@ std::string with_case(std::string_view text, std::int32_t (*convert)(std::int32_
   return result;
 }
 
-// Greek has two small sigmas, which must be equal in a search.
+// Returns the lower-case letter. The Greek final sigma becomes the ordinary sigma, so that a search
+// treats them as equal.
 std::int32_t small_letter_of(std::int32_t code) {
   return code == 0x3c2 ? 0x3c3 : utf8proc_tolower(code);
 }
@@ -150,7 +152,8 @@ bool is_within_edits(std::string_view a, std::string_view b, unsigned edits) {
   return a == b;
 }
 
-// On a mismatch, this backtracks to the last `*` and lets it consume one more character.
+// Matches from left to right. On a mismatch, it backtracks to the last `*`, and lets that consume
+// one more character.
 bool matches_pattern(std::string_view text, std::string_view pattern) {
   std::optional<std::string_view> after_star;
   std::string_view text_at_star;

@@ -22,11 +22,12 @@ constexpr bool is_word_byte(char c) {
 }
 
 std::string_view trimmed(std::string_view text);
-// Bytes that are not UTF-8 stay as they are.
+// These convert the case of UTF-8 text. Invalid bytes are copied unchanged.
 std::string lower_case(std::string_view text);
 std::string upper_case(std::string_view text);
 
-// A term is a word or a tag as the postings store it. It has no zero bytes.
+// Converts a word or a tag to a term, the form that the index stores. A term has its zero bytes
+// escaped, and is in lower case unless `keeps_case` is set.
 std::string term_of(std::string_view text, bool keeps_case = false);
 std::string text_of_term(std::string_view term);
 
@@ -43,7 +44,7 @@ bool matches_pattern(std::string_view text, std::string_view pattern);
 // Whether at most `edits` insertions, deletions or replacements of characters make the texts equal.
 bool is_within_edits(std::string_view a, std::string_view b, unsigned edits);
 
-// Splits text into terms, and leaves the stop words of an index out.
+// Splits text into terms, and omits the index's stop words.
 class Tokenizer {
  public:
   explicit Tokenizer(const Definition& definition);

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kLanes = 16;
 
-// The running sums, in registers of kWidth bytes.
+// The kLanes partial sums of a distance computation, held in SIMD registers of kWidth bytes.
 template <class Element, Metric kMetric, std::size_t kWidth>
 struct Lanes {
   typedef Element Register __attribute__((vector_size(kWidth)));
@@ -35,7 +35,8 @@ struct Lanes {
     }
   }
 
-  // Adds the upper half of the lanes to the lower half, until one lane is left.
+  // Returns the sum of all lanes. It repeatedly adds the upper half of the lanes to the lower half,
+  // so the order of the additions, and thus the rounding, is the same for every register width.
   [[gnu::always_inline]] static double total(Register* sums) {
 #pragma GCC unroll 8
     for (std::size_t i = kRegisters - 1; i > 0; --i) sums[i - std::bit_floor(i)] += sums[i];
@@ -69,7 +70,7 @@ struct Lanes {
   Register squares[kRegisters] = {};
 };
 
-// Registers of 16 bytes are SSE2 on x86-64, and NEON on arm64.
+// The kernel for any processor. It uses 16-byte registers: SSE2 on x86-64, and NEON on arm64.
 template <class Element, Metric kMetric>
 Distances::Sums portable_sums(const char* a, const char* b, std::size_t bytes,
                               const char* upcoming) {
@@ -114,7 +115,8 @@ double element_at(const VectorFormat& format, const char* vector, std::size_t in
   return format.is_double ? read(0.0) : read(0.0F);
 }
 
-// The slow path, which scales both vectors first, so that their squares stay in range.
+// Computes the cosine for vectors whose squares might overflow or underflow. This slow path scales
+// each vector by its largest element first.
 double scaled_cosine(const VectorFormat& format, const char* a, const char* b) {
   double a_max = 0;
   double b_max = 0;

@@ -14,8 +14,9 @@ class Distances {
  public:
   enum class Instructions : bool { kBest, kPortable };
 
-  // REQUIRES: `origin` has format.bytes() bytes, and outlives this object. `budget` is only charged
-  // for the slow path, which handles vectors of extremely large or small magnitude.
+  // REQUIRES: `origin` has format.bytes() bytes, and outlives this object.
+  // The caller charges `budget` for the normal cost of each distance. This class only adds the cost
+  // of its slow path, for vectors of extremely large or small magnitude.
   Distances(const VectorFormat& format, std::string_view origin, Budget& budget,
             Instructions instructions = Instructions::kBest);
 
