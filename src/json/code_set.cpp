@@ -67,8 +67,9 @@ void CodeSet::add(const CodeSet& other) {
   bounds_ = std::move(kept);
 }
 
-// Several letters may fold to the same letter, so two rounds are needed: the first adds the folded
-// letter, and the second adds the other letters that fold to it.
+// Adds all case variants of the set's letters. The table only maps each letter to its case-folded
+// form, so this takes two rounds. For "K", the first adds the folded form "k", and the second adds
+// the Kelvin sign, which also folds to "k".
 void CodeSet::add_other_cases() {
   for (int round = 0; round < 2 && !bounds_.empty(); ++round) {
     const auto is_near = [&](char32_t first, char32_t length) {

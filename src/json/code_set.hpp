@@ -16,7 +16,8 @@ class CodeSet {
  public:
   CodeSet() = default;
   CodeSet(char32_t first, char32_t last) : bounds_{first, last + 1} {}
-  // `pairs` has the first and the last character of each range, in ascending order.
+  // Makes a set from pairs of a first and a last character, in ascending order: U"09az" is
+  // [0-9a-z].
   static CodeSet of_ranges(std::u32string_view pairs);
   // Each name is a Unicode general category such as "Lu", or a group of categories such as "L".
   static CodeSet of_categories(std::initializer_list<std::string_view> names);
@@ -31,7 +32,8 @@ class CodeSet {
   bool operator==(const CodeSet&) const = default;
 
  private:
-  // REQUIRES: no range begins after `first`, or ends after `last`.
+  // Adds the characters from `first` to `last` at the upper end of the set.
+  // REQUIRES: no existing range begins after `first`, or ends after `last`.
   void append(char32_t first, char32_t last);
 
   std::vector<char32_t> bounds_;

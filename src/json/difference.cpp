@@ -45,7 +45,9 @@ Difference::Difference(const Document& before, Document after) : after_(std::mov
   std::ranges::reverse(gaps_);
 }
 
-// Shared blocks of this level divide the gap into smaller ones, which are searched one level lower.
+// Narrows down `gap`, a pair of ranges in which the two versions may differ. Blocks of this tree
+// level that both versions share are unchanged. The ranges between them are searched one level
+// lower.
 void Difference::search(const Block* before, Gap gap, int level) {
   constexpr std::uint64_t kBlockEffort = 8;
   if (level < 0 || gap.removed.empty() || gap.added.empty()) return add_trimmed(before, gap);
@@ -100,8 +102,9 @@ Difference::Splice Difference::next(std::size_t bytes) {
     gaps_.pop_back();
     return splice;
   }
-  // Inserting a part with an odd number of quotes would make the receiver rescan all later blocks.
-  // So a filler is appended that restores the lexer's state, and the next splice removes it.
+  // The new text is too long for one splice, and the cut may fall inside a string. The unbalanced
+  // quote would make Document::splice() rescan the whole rest of the document. So append a filler
+  // that balances it, which the next splice removes again.
   const std::string filler = bridge(read_prefix(*after_.blocks(), part.end).lexing,
                                     read_prefix(*after_.blocks(), gap.added.end).lexing);
   splice.added += filler;

@@ -23,7 +23,8 @@ class Difference {
   // `before` may be a document without text.
   Difference(const Document& before, Document after);
 
-  // The work that the comparison took, in the unit of TreeDifference::step().
+  // The cost of finding the difference. As for TreeDifference::step(), one unit is about the time
+  // for comparing two elements of a collection.
   std::uint64_t effort() const { return effort_; }
   bool is_done() const { return gaps_.empty(); }
   // Estimates of the splices and bytes that next() has yet to return.

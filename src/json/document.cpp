@@ -12,7 +12,8 @@
 namespace holdfast::json {
 namespace {
 
-// Defragments the subtree of `block`. For Compaction's positions, each byte counts as one cell.
+// Defragments the subtree of `block`. Compaction tracks its progress in cells, which a rope does
+// not have, so each byte of text is reported as one cell.
 void compact_block(BlockRef& block, collection::Compaction& compaction) {
   if (!compaction.enters(*block, block->bytes)) return;
   if (compaction.should_move(block.get())) {
@@ -36,8 +37,9 @@ Document Document::of(std::string_view compact) {
 
 std::expected<Document, std::string> Document::parse(std::string_view text) {
   if (const auto parsed = to_compact(text, {.names_causes = false})) return of(parsed->text);
-  // Parse again to get the detailed error. This pass is not counted, because RESTORE does not show
-  // the error, and must cost the same under all versions of the rules for log entries.
+  // Parse again to get a detailed error. The unread meter keeps this pass out of the counted work:
+  // RESTORE calls this function, and must cost the same as under older rules, which had no such
+  // pass. RESTORE does not show the error text.
   const WorkMeter uncounted;
   return std::unexpected(to_compact(text).error());
 }

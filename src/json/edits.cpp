@@ -8,8 +8,8 @@
 namespace holdfast::json {
 namespace {
 
-// Joins old and new text. Where items were added or removed, it drops the old commas, and puts one
-// between any two items that have become neighbours.
+// Builds the edited document from ranges of the old text and from new text. Where elements or
+// members were added or removed, it repairs the commas, so that exactly one separates neighbours.
 class Joiner {
  public:
   explicit Joiner(const Document& old) : old_(old), place_(old.blocks()) {}
@@ -68,7 +68,8 @@ class Joiner {
   bool is_at_opening_ = false;
 };
 
-// Appends `patch` without its null members, which is the result of merging it into an absent value.
+// Appends `patch` to `out`, but omits members whose value is null. RFC 7396 prescribes this where a
+// merge patch has no existing object to merge into.
 void append_without_nulls(const Value& patch, std::string& out) {
   if (!patch.is_object()) return patch.append_text(out);
   out += '{';
@@ -140,8 +141,10 @@ void Edits::merge(const Value& target, const Value& patch, std::uint32_t depth,
 }
 
 std::expected<Edits::Result, Edits::Error> Edits::apply_to(const Document& document) {
-  constexpr std::uint32_t kNearBytes = 1000;     // roughly the text copied on each side of a change
-  constexpr std::uint64_t kBytesForDepth = 100;  // the cost of each tree level, in bytes of text
+  // These two constants estimate the cost of an edit. About kNearBytes of unchanged text are copied
+  // on each side of a change, and each tree level costs as much as copying kBytesForDepth bytes.
+  constexpr std::uint32_t kNearBytes = 1000;
+  constexpr std::uint64_t kBytesForDepth = 100;
   if (error_) return std::unexpected(*error_);
   // Sort by offset. At the same offset, insertions come first, then removals from longest to
   // shortest. Ties keep the order in which the changes were added.

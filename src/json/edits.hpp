@@ -45,7 +45,7 @@ class Edits {
  private:
   struct Splice {
     Range removed;
-    Range added;  // in `added_`
+    Range added;  // the position of the new text in Edits::added_
     bool has_items = false;
   };
 

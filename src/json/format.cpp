@@ -8,7 +8,7 @@
 namespace holdfast::json {
 namespace {
 
-// Produces the formatted text by calls of put(text, times), which must output `text` that often.
+// Pretty-prints `compact`. All output goes through put(text, n), which must write `text` n times.
 template <class Put>
 void put_formatted(std::string_view compact, const Format& format, const Put& put) {
   std::size_t done = 0, depth = 0;

@@ -15,7 +15,7 @@ struct Format {
   bool is_compact() const { return indent.empty() && newline.empty() && space.empty(); }
 };
 
-// Returns nullopt if the result would have more than `bytes_max` bytes.
+// Pretty-prints compact JSON. Returns nullopt if the result would exceed `bytes_max` bytes.
 std::optional<std::string> formatted(std::string_view compact, const Format& format,
                                      std::size_t bytes_max);
 

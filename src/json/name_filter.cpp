@@ -13,7 +13,8 @@ namespace {
 
 using BlockList = std::vector<const Block*>;
 
-// These loads give about one false positive in 100 for a new filter, and one in 30 for a full one.
+// Member names per 64-bit word of a filter. A new filter is sized for 5, which gives about 1 %
+// false positives. It is rebuilt when it exceeds 8, which gives about 3 %.
 constexpr std::size_t kLabelsInNewWord = 5;
 constexpr std::size_t kLabelsInFullWord = 8;
 
@@ -24,7 +25,8 @@ void add_if_labeled(std::span<const BlockRef> blocks, BlockList& list) {
   }
 }
 
-// Returns the leaves with member names that are in the subtrees of `now`, but not of `known`.
+// Returns the leaves that are below a block of `now`, but not below a block of `known`. Leaves
+// without member names are omitted.
 // REQUIRES: the blocks in both lists have the same level, and are in text order.
 BlockList leaves_beyond(const BlockList& now, const BlockList& known) {
   BlockList added, added_children, removed_children;

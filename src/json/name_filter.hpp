@@ -11,7 +11,8 @@ namespace holdfast::json {
 
 struct Block;
 
-// One probe of a Bloom filter, derived from a member name's checksum: a word, and four bits in it.
+// The place of one member name in a Bloom filter: four bits within a single 64-bit word. Both the
+// word and the bits are derived from the name's checksum.
 struct FilterProbe {
   std::size_t word_among(std::size_t words) const { return place * words >> 32; }
 
@@ -20,8 +21,9 @@ struct FilterProbe {
 };
 
 // A Bloom filter of the labels (member names) in all leaves below a block, so that the search for a
-// member can skip that block. Extra labels only cause false positives. So a new version of the
-// block shares the old filter and adds its labels in place, even while other threads read it.
+// member can skip that block. A new version of the block shares the old version's filter, and adds
+// its labels in place. That is safe even while other threads read the old version, because extra
+// labels only cause false positives.
 class alignas(8) NameFilter : public collection::Shared {
  public:
   // Blocks above this level of the rope have no filter, because rebuilding it would take too long.

@@ -80,8 +80,8 @@ class OpenMembers {
   std::vector<Member> members_;
 };
 
-// Whether `text` is a decimal fraction that is already in canonical form. A double preserves any 15
-// digits, so such a short number need not be parsed and printed again.
+// Whether `text` is a decimal fraction in canonical form, so that it can be copied without being
+// parsed and printed. This accepts at most 15 digits, which always survive a trip through a double.
 bool is_compact_double(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
   return text.size() <= 16 && text.contains('.') && !text.starts_with("0.00000") &&
@@ -130,7 +130,8 @@ class CompactWriter {
     members_.add(out_ += ':', begin);
     return true;
   }
-  // The parser gets all input at once, so only an incomplete number comes in parts.
+  // Boost calls this if the input ends inside a number. It gets the whole text in one call, so no
+  // further part can follow, and there is nothing to store.
   static bool on_number_part(Text, Code&) { return true; }
   bool on_int64(std::int64_t, Text text, Code&) { return add(text == "-0" ? Text("-0.0") : text); }
   bool on_uint64(std::uint64_t, Text text, Code&) { return add(text); }
@@ -174,7 +175,8 @@ class CompactWriter {
     }
     return true;
   }
-  // Returns the offset of the string.
+  // Appends the last part of a string and its closing quote. Returns where the string begins in
+  // out_.
   std::size_t end_string(std::string_view part) {
     add_to_string(part);
     out_ += '"';
@@ -198,7 +200,8 @@ class CompactWriter {
   std::uint32_t deepest_ = 0;
 };
 
-// Scripts see these texts, so they must not be Boost's, which change with its version.
+// Returns our own message for a parse error. Boost's messages change with its version, so a script
+// that reads them could behave differently on different replicas.
 std::string cause_of(const boost::json::error_code& code) {
   using boost::json::error;
   if (!code) return "trailing characters";
@@ -229,7 +232,8 @@ std::expected<Compact, std::string> to_compact(std::string_view text, Rules rule
       return std::unexpected("invalid JSON: " + std::string(error->cause) + " at " +
                              place_after(text.substr(0, error->offset)));
     }
-    // Report the start of an invalid token, because Boost's versions stop at different bytes in it.
+    // Report the error at the start of the invalid token. The byte at which Boost stops within the
+    // token depends on its version, but all replicas must give the same error.
     constexpr std::string_view kWordBytes = "0123456789+-.Eaeflnrstu";
     if (code == boost::json::error::incomplete) {
       read = text.size();

@@ -16,7 +16,8 @@ struct Compact {
   std::uint32_t depth = 0;  // the maximum nesting depth of arrays and objects
 };
 
-// A duplicate member keeps its first position and its last value. An error gives line and column.
+// Parses JSON into the compact form. If an object repeats a name, the last value wins, at the
+// position of the first occurrence. An error message includes the line and column.
 std::expected<Compact, std::string> to_compact(std::string_view text, Rules rules = {});
 
 }  // namespace holdfast::json

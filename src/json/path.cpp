@@ -10,13 +10,14 @@
 namespace holdfast::json {
 namespace {
 
-// As in Redis, an index before the beginning stands for the first element.
+// Resolves an array index, which counts from the end if it is negative. As in Redis, an index
+// before the beginning selects the first element.
 std::uint32_t position_in(const Value& array, std::int64_t index) {
   if (index < 0) index += array.size();
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(index, 0, Document::kBytesMax));
 }
 
-// Containers, and values of different kinds, have no order.
+// Compares two values for a filter. Arrays, objects, and values of different types are unordered.
 std::partial_ordering order_of(const Value& left, const Value& right) {
   if (left.is_number() && right.is_number()) return compare(left.number(), right.number());
   if (left.is_container() || left.kind() != right.kind()) return std::partial_ordering::unordered;
@@ -24,7 +25,8 @@ std::partial_ordering order_of(const Value& left, const Value& right) {
   return left.boolean() <=> right.boolean();
 }
 
-// Evaluates a path. Functions with a visitor return false if the visitor or the limit stopped them.
+// Evaluates a path. The functions that take a `visit` callback return false if they stopped early,
+// because `visit` returned false or the work limit was reached.
 class Evaluation {
  public:
   Evaluation(const Value& root, const WorkLimit& limit, Rules rules)
@@ -80,8 +82,9 @@ class Evaluation {
     return true;
   }
 
-  // An operand may have several values. A test holds if it does for any of them, and != is the
-  // opposite of ==.
+  // Whether the filter condition is true for `current`. An operand such as `@.*` may have several
+  // values, and a comparison is true if it holds for any of them. `a != b` is evaluated as `!(a ==
+  // b)`.
   bool holds(const Condition& condition, const Value& current) const {
     const auto part_holds = [&](const Condition& part) { return holds(part, current); };
     if (condition.test == Test::kAny) return std::ranges::any_of(condition.parts, part_holds);
@@ -113,7 +116,9 @@ class Evaluation {
     return test == Test::kLess || test == Test::kLessOrEqual ? order < 0 : order > 0;
   }
 
-  // Returns the compiled regular expression. An unsupported one from the document matches nothing.
+  // Returns the regular expression on the right of `=~`. A literal was compiled with the path. A
+  // pattern taken from the document is compiled here, and matches nothing if its syntax is
+  // unsupported.
   const Pattern& pattern_of(const Operand& operand, const Value& string) const {
     constexpr std::size_t kCompiledMax = 8;
     if (operand.pattern) return *operand.pattern;

@@ -25,9 +25,9 @@ class Path {
   using Visit = absl::FunctionRef<bool(const Value&)>;
   static constexpr std::size_t kBytesMax = 64 << 10;
 
-  // The error says what is wrong and where. As in Redis, the two functions differ for `$a`: in a
-  // search index (parse) it means the member "a", but in a JSON command (parse_argument) it is a
-  // legacy path to the member "$a".
+  // parse() is for paths in search indexes, and parse_argument() for those in JSON commands. As in
+  // Redis, they differ for a path like `$a`: parse() selects the member "a", and parse_argument()
+  // the member "$a". An error message says what is wrong and where.
   static std::expected<Path, std::string> parse(std::string_view text);
   static std::expected<Path, std::string> parse_argument(std::string_view text, Rules rules = {});
   // Converts a legacy path to JSONPath syntax. A JSONPath is returned unchanged.

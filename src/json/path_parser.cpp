@@ -28,7 +28,8 @@ bool is_json_path(std::string_view text) {
   return text == "$" || text.starts_with("$.") || text.starts_with("$[");
 }
 
-// A recursive-descent parser. It keeps the first error, and discards the rest of the input.
+// A recursive-descent parser. At the first error, it records the message and skips to the end of
+// the input, so that all its functions return.
 class PathParser {
  public:
   PathParser(std::string_view text, std::size_t begin, Rules rules)
@@ -47,7 +48,7 @@ class PathParser {
   static constexpr int kFiltersMax = 4;
   static constexpr int kPatternsMax = 8;  // a compiled regular expression may take megabytes
 
-  // The first name needs no dot.
+  // Reads a sequence of steps such as `.a[0]..b`. The dot before the first name is optional.
   Steps steps() {
     Steps result;
     while (true) {
@@ -200,7 +201,7 @@ class PathParser {
     return {kLiteral, {}, literal ? Document::of(literal->text) : Document()};
   }
 
-  // Spaces may stand between all tokens.
+  // Skips spaces, and returns the next byte without consuming it, or '\0' at the end.
   char peek() {
     while (rest_.starts_with(' ')) skip(1);
     return rest_.empty() ? '\0' : rest_.front();

@@ -45,7 +45,7 @@ struct Condition {
   std::vector<Operand> operands;
 };
 
-// Negative numbers count from the end of the array.
+// The selector `[begin:end:stride]`. A negative bound counts from the end of the array.
 struct Slice {
   std::int64_t begin = 0;
   std::int64_t end = INT64_MAX;
@@ -57,7 +57,7 @@ struct Wildcard {};
 using Selector = std::variant<std::string, std::int64_t, Slice, Wildcard, Condition>;
 
 struct Step {
-  bool descends = false;  // the selectors also apply to all descendants
+  bool descends = false;  // set for `..`, which applies the selectors to all descendants too
   std::vector<Selector> selectors;
 };
 

@@ -11,7 +11,8 @@
 namespace holdfast::json {
 namespace {
 
-// The bytes that RE2's \b treats as word characters. Only they and the newline are special to RE2.
+// The bytes that RE2's \b treats as word characters. In the text that RE2 searches, all other bytes
+// except the newline have no special meaning, so other_symbols() may hand them out freely.
 constexpr std::string_view kWordSymbols =
     "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz";
 
@@ -24,9 +25,9 @@ std::string other_symbols() {
   return symbols;
 }
 
-// Appends a character class. It always includes the byte 0, which never occurs in the translated
-// text. So the class is never empty, and RE2 can't reduce it to a literal, which different versions
-// of RE2 optimize differently.
+// Appends an RE2 character class that matches `symbols`. The byte 0, which never occurs in the
+// searched text, is added as a dummy member. Otherwise the class could be empty, or RE2 could
+// reduce it to a literal, which its versions optimize differently.
 void append_class(const std::bitset<256>& symbols, std::string& out) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   out += "[\\x00";
@@ -39,7 +40,8 @@ void append_class(const std::bitset<256>& symbols, std::string& out) {
 }  // namespace
 
 std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text) {
-  // RE2's memory limit is twice what the largest pattern (1000 classes of 128 ranges) compiles to.
+  // RE2's memory limit. It is twice the compiled size of the largest pattern that parse_pattern()
+  // accepts (1000 classes of 128 ranges), so compiling never hits it.
   constexpr std::int64_t kMemoryBytes = 6 << 20;
   count_work(Effort::kCompilation, 20 * std::min<std::size_t>(text.size(), 1024));
   const auto parsed = parse_pattern(text);
@@ -57,8 +59,9 @@ std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text)
   return pattern;
 }
 
-// Maps each character to a byte, its symbol. Characters that belong to exactly the same sets of the
-// pattern share a symbol. Returns false if there are not enough symbols.
+// Maps each Unicode character to a byte, called its symbol. Characters that the pattern can't tell
+// apart share a symbol: for `[a-z]x`, all small letters but "x" do. Returns false if there are not
+// enough symbols.
 bool Pattern::choose_symbols(const ParsedPattern& parsed) {
   const CodeSet words = parsed.has_word_boundary ? word_characters() : CodeSet();
   starts_ = {0, '\n', '\n' + 1};
@@ -106,7 +109,8 @@ std::string Pattern::translate(const ParsedPattern& parsed) const {
   return out;
 }
 
-// Charges for RE2's worst case, in which each character takes a step for each part of the pattern.
+// Searches `text` for the pattern. The work is counted in advance, for RE2's worst case: the length
+// of the text times the size of the pattern.
 bool Pattern::is_in(std::string_view text, const WorkLimit& limit) const {
   if (matcher_ == nullptr) return false;
   count_work(Effort::kJsonParsing, 100 + text.size() * (10 + 2 * size_));

@@ -25,7 +25,8 @@ struct ParsedPattern;
 // work depends only on the sizes of the pattern and the text.
 class Pattern {
  public:
-  // The error names what is not supported. As in Redis, a malformed pattern matches nothing.
+  // Fails if the pattern uses a feature that Holdfast does not support, and names that feature. A
+  // malformed pattern is not an error: as in Redis, it just matches nothing.
   static std::expected<Pattern, std::string_view> compile(std::string_view text);
 
   // Whether the pattern matches anywhere in `text`. Returns false if matching would exceed `limit`.

@@ -12,7 +12,7 @@ namespace {
 using namespace std::string_view_literals;
 
 constexpr std::size_t kPatternBytesMax = 1024;
-constexpr std::uint64_t kPatternSizeMax = 1000;  // RE2 refuses more repetitions
+constexpr std::uint64_t kPatternSizeMax = 1000;  // RE2's limit for n in `x{n}`
 constexpr int kPatternDepthMax = 32;
 
 // clang-format off
@@ -29,8 +29,8 @@ CodeSet space_characters() {
   return set;
 }
 
-// A recursive-descent parser. It keeps the first error, and discards the rest of the input. The
-// functions that parse a subexpression return its size, as defined by ParsedPattern::size.
+// A recursive-descent parser. At the first error, it records the cause and skips to the end of the
+// input. The functions that parse a subexpression return its size; see ParsedPattern::size.
 class PatternParser {
  public:
   explicit PatternParser(std::string_view text) : rest_(text) {}
@@ -63,7 +63,8 @@ class PatternParser {
     return size;
   }
 
-  // Reads the quantifiers after an atom. Lazy ones become greedy, which matches the same texts.
+  // Reads the quantifiers after an atom. A lazy one such as `*?` is treated as greedy, because that
+  // only changes the extent of a match, and not whether there is one.
   std::uint64_t repetitions(std::size_t begin, std::uint64_t size) {
     while (!rest_.empty() && "*+?{"sv.contains(rest_.front())) {
       std::string sign(1, rest_.front());
@@ -118,7 +119,8 @@ class PatternParser {
     return put(cased(CodeSet(single, single)));
   }
 
-  // A flag group such as `(?i)` applies until the end of the enclosing group. Its size is zero.
+  // Reads a group after its `(`, and returns its size. A group like `(?i)` has size zero: it only
+  // sets flags, which apply until the end of the enclosing group.
   std::uint64_t group() {
     const Flags outer = flags_;
     if (take("?P<") || take("?<")) {
@@ -274,7 +276,8 @@ std::expected<ParsedPattern, std::string_view> parse_pattern(std::string_view te
   return PatternParser(text).parse();
 }
 
-// The extra ranges are the zero-width joiner and non-joiner, and the circled and squared letters.
+// Besides five Unicode categories, \w matches the ranges listed here: the zero-width non-joiner and
+// joiner, and the circled and squared letters.
 CodeSet word_characters() {
   CodeSet set = CodeSet::of_categories({"L", "M", "Nd", "Nl", "Pc"});
   set.add(

@@ -14,14 +14,14 @@ namespace holdfast::json {
 struct ParsedPattern {
   static constexpr char kHole = '%';
 
-  std::string operators;      // in the syntax of RE2, with a kHole for each set
-  std::vector<CodeSet> sets;  // in the order of the holes
+  std::string operators;      // the pattern in RE2's syntax, with kHole as the placeholder
+  std::vector<CodeSet> sets;  // the characters that each placeholder matches, from left to right
   std::uint64_t size = 0;     // the number of sets and operators, with each {n,m} expanded
   bool has_word_boundary = false;
 };
 
-// The syntax is that of Rust's crate `regex`, which RedisJSON uses. The error names what Holdfast
-// does not support. It is empty for a malformed pattern.
+// Parses the syntax of Rust's crate `regex`, which RedisJSON uses. On failure, the error is the
+// name of a feature that Holdfast does not support, or an empty string if the pattern is malformed.
 std::expected<ParsedPattern, std::string_view> parse_pattern(std::string_view text);
 
 CodeSet word_characters();  // the characters that \w matches

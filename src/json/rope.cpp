@@ -82,7 +82,9 @@ class LeafSurvey {
 
   std::string_view text_;
   Nesting nesting_;
-  std::size_t item_ = 0;  // the offset after the last punctuation if that was a comma; otherwise 0
+  // The offset at which a member name may begin, just after a comma. Zero if the last punctuation
+  // seen was not a comma.
+  std::size_t item_ = 0;
   std::size_t label_count_ = 0;
   std::array<std::uint64_t, Block::kLeafBytesMax / 2> labels_;
 };

@@ -54,9 +54,10 @@ using BlockRef = collection::Ref<Block>;
 // versions of a document share them. Each stores the Nesting of its text, so that a search for the
 // n-th element or the end of a container can skip whole blocks, as in a range min-max tree.
 //
-// In memory, a parent is followed by its children and a NameFilter, and a leaf by a Bloom filter
-// and its text. A leaf's filter serves member lookups. It contains each label (`"name":`) that
-// follows a comma at the leaf's lowest nesting depth.
+// In memory, a parent's header is followed by its children and a reference to a NameFilter. A
+// leaf's header is followed by a Bloom filter and its text. Both filters let the search for a
+// member skip the block. A leaf's filter contains each label (`"name":`) that follows a comma at
+// the leaf's lowest nesting depth.
 struct Block : collection::Shared {
   static constexpr std::size_t kLeafBytesMax = 2000;
   static constexpr std::size_t kChildrenMax = 32;
@@ -78,8 +79,9 @@ struct Block : collection::Shared {
   const collection::Ref<NameFilter>& names() const {
     return reinterpret_cast<const collection::Ref<NameFilter>*>(this + 1)[words];
   }
-  // REQUIRES, for the next three functions: is_leaf().
-  void append_labels(std::vector<std::uint64_t>& checksums) const;  // the labels in the filter
+  // Appends the checksum of each member name that is in the leaf's Bloom filter.
+  // REQUIRES, for this function and the next two: is_leaf().
+  void append_labels(std::vector<std::uint64_t>& checksums) const;
   std::string_view text() const {
     return {reinterpret_cast<const char*>(this + 1) + sizeof(std::uint64_t) * words, bytes};
   }
@@ -108,7 +110,8 @@ struct Block : collection::Shared {
   std::uint64_t factor = 1;  // the base of the polynomial to the power of `bytes`
 };
 
-// An offset in a rope, with a pointer into the leaf there. At the end of the text, byte() is zero.
+// A position in a rope's text. It caches a pointer into the leaf, so that reading on needs no
+// search from the root. At the end of the text, byte() is zero.
 class Place {
  public:
   explicit Place(const Block* root, std::uint32_t offset = 0);
@@ -135,10 +138,10 @@ class Place {
   std::uint32_t offset_ = 0;
 };
 
-// REQUIRES: the range is in the text.
+// Appends a range of the rope's text to `out`. REQUIRES: the range lies within the text.
 void append_range(const Block* root, Range range, std::string& out);
 
-// The result of reading a text up to an offset.
+// The lexer's state, and the value of Block::escape_bytes, for the first bytes of a text.
 struct Prefix {
   Lexing lexing;
   std::uint32_t escape_bytes = 0;

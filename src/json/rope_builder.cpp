@@ -9,8 +9,8 @@ constexpr std::size_t kLeafBytesMin = 700;
 constexpr std::size_t kLeafBytesUsual = 1536 - sizeof(Block);
 constexpr std::size_t kChildrenMin = Block::kChildrenMax / 4;
 
-// Chooses where to end the next leaf. It prefers the comma before a member, because a leaf that
-// ends inside a member name can't be skipped by its Bloom filter.
+// Returns how many bytes of `text` go into the next leaf. It tries to cut at the comma before a
+// member. A name that is cut in two is in no Bloom filter, so every lookup would scan the leaf.
 std::size_t first_leaf_bytes(std::string_view text) {
   constexpr std::size_t kSearched = 256;
   const std::size_t most = std::min(kLeafBytesUsual, text.size() - kLeafBytesMin);
@@ -34,8 +34,9 @@ void RopeBuilder::append(std::string_view text) {
   }
 }
 
-// Shares whole blocks of `rope`, with two exceptions that are rebuilt: a block at the very end of
-// the range, because it may be nearly empty, and the root, because it has no NameFilter.
+// Appends a range of `rope`, and shares the blocks inside the range instead of copying them. A
+// block that ends exactly where the range ends is not shared, because it may be nearly empty. The
+// root is not shared either, because it lacks the NameFilter that an inner block needs.
 void RopeBuilder::append(const BlockRef& rope, Range range) {
   if (range.empty() || range.begin >= rope->bytes) return;
   if (rope->is_leaf()) return append(rope->text().substr(range.begin, range.size()));
@@ -67,7 +68,8 @@ void RopeBuilder::add_leaf(std::string_view text) {
 }
 
 // Appends `block` without copying it. Returns false if that would leave an undersized block before
-// it, or if the lexer's state at its start has changed.
+// it. Also returns false if the block was scanned from a different lexer state (such as inside a
+// string) than it would start in now.
 bool RopeBuilder::try_share(const BlockRef& block) {
   if (!text_.empty()) {
     if (text_.size() < kLeafBytesMin) return false;
@@ -95,9 +97,9 @@ void RopeBuilder::note_opened(const Block& block) {
   if (opened.empty() || opened.back() != &block) opened.push_back(&block);
 }
 
-// Groups the last `count` blocks under new parents of equal size. The new parents reuse the
-// NameFilters of the old ones if the number of parents is unchanged. The root needs no filter,
-// because no search skips it.
+// Distributes the last `count` blocks evenly among new parents. If these replace the same number of
+// parents in the old rope, they reuse their NameFilters. The root gets no filter, because a filter
+// only serves to skip a block, and no search skips the root.
 void RopeBuilder::give_parents(std::size_t count, bool is_root) {
   const std::size_t level = blocks_.back()->level;
   const bool has_names = level < opened_.size() && !is_root;

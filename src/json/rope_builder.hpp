@@ -18,9 +18,10 @@ class RopeBuilder {
   RopeBuilder() { text_.reserve(Block::kLeafBytesMax); }
 
   void append(std::string_view text);
-  // REQUIRES: the range is in the text.
+  // Appends a range of the text of `rope`. REQUIRES: the range lies within that text.
   void append(const BlockRef& rope, Range range);
-  // Appends the text of `rope` from `offset` on, and returns the new root, or null if it is empty.
+  // Appends the text of `rope` from `offset` on. Returns the root of the finished rope, or null if
+  // that rope has no text.
   BlockRef finish(const BlockRef& rope = {}, std::uint32_t offset = 0);
 
  private:
@@ -33,7 +34,8 @@ class RopeBuilder {
 
   std::vector<BlockRef> blocks_;  // the blocks without a parent yet, by descending level
   std::string text_;              // the text after blocks_ that is not in a leaf yet
-  // For each level with NameFilters, the old blocks whose filters the next new parents can reuse.
+  // The parents in the old rope that are being rebuilt, by level. The new parents that replace them
+  // can reuse their NameFilters.
   std::array<std::vector<const Block*>, NameFilter::kLevelMax> opened_;
 };
 

@@ -7,7 +7,7 @@ namespace holdfast::json {
 struct Rules {
   bool names_causes = true;      // parse errors are specific; if false, most say "syntax error"
   bool has_patterns = true;      // path filters support regular expressions (=~)
-  bool has_name_filters = true;  // caps the work that a member lookup counts in a large object
+  bool has_name_filters = true;  // the work counted for a lookup in a large object is capped
 };
 
 }  // namespace holdfast::json

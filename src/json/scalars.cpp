@@ -21,7 +21,9 @@ std::errc read_whole(std::string_view text, T& value) {
   return end == text.end() ? error : std::errc::invalid_argument;
 }
 
-// Boost 1.81 refuses exponents near 2^31. A lower limit makes all versions agree.
+// Returns the exponent after a number's "e", or zero if there is none. Returns nullopt beyond
+// kExponentMax. Only some versions of Boost, such as 1.81, refuse exponents near 2^31, so this
+// stricter limit makes all replicas accept the same numbers.
 std::optional<int> exponent_of(std::string_view text) {
   constexpr int kExponentMax = 999'999'999;
   const auto* letter = std::ranges::find_if(text, [](char byte) { return (byte | 0x20) == 'e'; });
@@ -43,7 +45,8 @@ std::optional<Number> read_double(std::string_view text) {
   const std::optional<int> exponent = exponent_of(text);
   if (!exponent) return std::nullopt;
   if (error == std::errc()) return value;
-  // The number is either too large, or so small that it becomes zero.
+  // The number is outside the range of a double. Reject it if it is too large, and round it to zero
+  // if it is too small.
   const auto point = static_cast<std::int64_t>(std::min(text.find_first_of(".eE"), text.size()));
   const auto first = static_cast<std::int64_t>(text.find_first_of("123456789"));
   if (point - first + *exponent > 0) return std::nullopt;
@@ -79,7 +82,9 @@ double to_double(const Number& number) {
 std::partial_ordering compare(const Number& left, const Number& right) {
   if (std::holds_alternative<double>(left) || std::holds_alternative<double>(right))
     return to_double(left) <=> to_double(right);
-  return left <=> right;  // the variant orders uint64_t (always > INT64_MAX) after int64_t
+  // Both are integers. A variant orders every uint64_t after every int64_t, which is correct here,
+  // because Number uses uint64_t only above INT64_MAX.
+  return left <=> right;
 }
 
 void append_number(std::string& out, const Number& number) {

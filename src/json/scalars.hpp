@@ -19,7 +19,8 @@ double to_double(const Number& number);
 // Two integers are compared exactly, and other numbers as doubles.
 std::partial_ordering compare(const Number& left, const Number& right);
 
-// A double gets the fewest digits that keep its value, and always a point or an exponent.
+// Appends the number in canonical form. A double is printed with the fewest digits that preserve
+// its value, and always with a point or an exponent, as in "1.0".
 // REQUIRES: the number is finite.
 void append_number(std::string& out, const Number& number);
 void append_escaped(std::string& out, std::string_view bytes);

@@ -26,7 +26,7 @@ class Scanner {
 
   explicit Scanner(Lexing lexing) : lexing_(lexing) {}
 
-  // Reads the window at the beginning of `rest`, which must not be empty.
+  // Scans the first 64 bytes of `rest`, or all if there are fewer. REQUIRES: `rest` is not empty.
   [[gnu::always_inline]] Marks read(std::string_view rest) {
     std::array<char, kWindowBytes> padded;
     const char* bytes = rest.data();
@@ -41,7 +41,7 @@ class Scanner {
     for (std::size_t at = 0; at < kWindowBytes; at += sizeof(Lanes)) {
       Lanes lanes;
       std::memcpy(&lanes, bytes + at, sizeof(lanes));
-      const Lanes folded = lanes | 0x20;  // turns brackets into braces
+      const Lanes folded = lanes | 0x20;  // maps [ to { and ] to }, to test for both at once
       quotes |= bits_of(lanes == '"') << at;
       backslashes |= bits_of(lanes == '\\') << at;
       marks.commas |= bits_of(lanes == ',') << at;
@@ -51,7 +51,8 @@ class Scanner {
     }
     if (backslashes != 0 || lexing_.is_escaped)
       quotes &= ~escaped_in(rest.substr(0, kWindowBytes), backslashes);
-      // Each bit becomes the parity of the quotes up to it.
+      // A prefix XOR sets the bits from each odd quote up to the next quote, which marks the
+      // strings.
 #pragma GCC unroll 6
     for (unsigned shift = 1; shift < 64; shift *= 2) quotes ^= quotes << shift;
     const std::uint64_t outside = lexing_.is_in_string ? quotes : ~quotes;

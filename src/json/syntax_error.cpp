@@ -120,7 +120,8 @@ class SyntaxCheck {
     return true;
   }
 
-  // Fails with `cause`, unless the next bytes show a more specific mistake, such as a comment.
+  // Records the error `cause`. If the next bytes show a well-known mistake, such as a comment in
+  // the JSON text, it records that mistake instead.
   bool expected(std::string_view cause) {
     for (const std::string_view mark : {"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"}) {
       if (rest_.starts_with(mark)) return fail("byte order mark (BOM)");

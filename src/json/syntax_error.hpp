@@ -11,9 +11,9 @@ struct SyntaxError {
   std::size_t offset = 0;
 };
 
-// Explains why the parser rejected a text. Scripts see the result, so it can't come from Boost,
-// whose errors change with its version. Returns nullopt if it finds no error before the text ends
-// or is nested deeper than kDepthMax.
+// Explains why the parser rejected a text. Scripts see the result, so it must be equal on all
+// replicas, whereas Boost's errors change with its version. Returns nullopt if it reaches the end
+// of the text, or a nesting depth above kDepthMax, without finding an error.
 std::optional<SyntaxError> find_syntax_error(std::string_view text);
 
 }  // namespace holdfast::json

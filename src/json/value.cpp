@@ -10,8 +10,9 @@
 namespace holdfast::json {
 namespace {
 
-// A search is charged for the distance that it covers, up to this many bytes. The bytes that it
-// really reads depend on the block layout, which must not affect the counted work.
+// The work counted for a search is the distance from its start to its result, capped at this many
+// bytes. The bytes that it really reads can't be used: they depend on how the text is divided into
+// blocks, which may differ between replicas.
 constexpr std::uint32_t kSearchedBytesMax = 2000;
 
 bool has_prefix(Place place, std::string_view text) {
@@ -35,8 +36,9 @@ Place after_label(Place place) {
   return place;
 }
 
-// Scans forward from the start of an element or member, within its container. It stops at the
-// `number`-th comma, at the comma before `label`, or at the end of the container.
+// Scans forward through an array or object, from the start of one of its items. It stops at the
+// first of these: the container's `number`-th comma from there, the comma before the member named
+// by `label`, or the closing bracket.
 class CommaSearch {
  public:
   CommaSearch(const Place& from, std::uint32_t number, std::string_view label = {})
@@ -108,8 +110,9 @@ class CommaSearch {
     return false;
   }
 
-  // Skips `depth_` bytes and only counts their brackets, because the search can't return to depth
-  // zero any sooner. Returns a mask of the window's bytes after the skipped ones.
+  // A shortcut for deeply nested text. Getting back to depth zero takes at least `depth_` bytes, so
+  // the search can't end within them. This skips these bytes, and updates depth_ from their
+  // brackets all at once. Returns the mask of the bytes that remain in the 64-byte window.
   std::uint64_t leap(const Scanner::Marks& marks, std::uint64_t brackets) {
     const int end = std::countr_zero(brackets) + depth_;
     const std::uint64_t after = end < 64 ? UINT64_MAX << end : 0;
@@ -247,12 +250,12 @@ std::string Value::text() const {
 void Value::append_text(std::string& out) const {
   const Range range{begin(), end()};
   count_work(Effort::kCopy, std::uint64_t{4} * range.size());
-  out.reserve(out.size() + range.size() + 1);  // the caller often appends a bracket
+  out.reserve(out.size() + range.size() + 1);  // + 1 for a bracket that the caller may append
   if (range.size() > place_.rest().size()) return append_range(place_.root(), range, out);
   out += place_.rest().substr(0, range.size());
 }
 
-// Uses the buffer only if the text is in several leaves.
+// Returns the value's text. If it spans several leaves, it is copied into `buffer` first.
 std::string_view Value::view(std::string& buffer) const {
   const Range range{begin(), end()};
   count_work(Effort::kCopy, std::uint64_t{8} * range.size());

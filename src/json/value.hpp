@@ -39,7 +39,8 @@ class Value {
   // Returns the number of array elements, object members, or string bytes. Takes O(log n).
   std::uint32_t size() const;
 
-  // A child is an element of an array, or the value of a member. Other kinds have none.
+  // Returns the array element, or the value of the object member, at `index`. Returns nullopt if
+  // there is none, or if this value is a scalar.
   std::optional<Value> child(std::uint32_t index) const;
   // Returns the sibling `distance` positions after this value. REQUIRES: distance > 0.
   std::optional<Value> next(std::uint32_t distance = 1) const;
@@ -51,7 +52,7 @@ class Value {
   std::string label() const;
   std::string name() const;
 
-  // The compact text.
+  // These return or append the value as compact JSON text.
   std::string text() const;
   void append_text(std::string& out) const;
 
