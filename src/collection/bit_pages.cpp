@@ -19,14 +19,16 @@ constexpr unsigned kBranchBits = 5;
 constexpr std::size_t kBranchSize = 1U << kBranchBits;
 constexpr std::array<std::uint64_t, BitPages::kPageWords> kZeroPage{};
 
-// The digest is the sum of this hash over all words. Zero hashes to zero, so new pages add nothing.
+// Returns one word's contribution to the digest, which is the sum over all words. A zero word
+// contributes zero, so allocating a page does not change the digest.
 std::uint64_t digest_of_word(std::uint64_t index, std::uint64_t word) {
   word = (word ^ word >> 32) * kMixing;
   word = (word ^ word >> 29) * (2 * index + 1);
   return (word ^ word >> 32) * kMixing;
 }
 
-// The 16 bytes are the Block header and the reference to the page.
+// Returns the size of an overlay that lists this many bits. The fixed 16 bytes are the Block header
+// and the reference to the page.
 std::size_t overlay_bytes(std::size_t bits) {
   return 16 + sizeof(std::uint16_t) * bits;
 }
@@ -53,7 +55,7 @@ Ref<BitPages::Block> BitPages::Block::make(Block* original, Kind kind, std::size
   return block;
 }
 
-// The result has room for one more bit.
+// Makes an overlay that lists `bits` as set in `page`. It has capacity for at least one more bit.
 Ref<BitPages::Block> BitPages::Block::make_overlay(Ref<Block> page,
                                                    std::span<const std::uint16_t> bits) {
   Ref<Block> block(new (::operator new(allocated_for(overlay_bytes(bits.size() + 1)))) Block());
@@ -93,7 +95,8 @@ BitPages::Block* BitPages::find_page(std::uint64_t number) const {
   return block;
 }
 
-// Copies the shared branches on the path to a page, and returns the slot that points to the page.
+// Prepares page `number` for a change, by copying each shared branch on the path from the root.
+// Returns the tree's pointer to the page, which the caller may replace.
 Ref<BitPages::Block>& BitPages::own_path(std::uint64_t number) {
   Ref<Block>* place = &root_;
   for (unsigned bits = path_bits_; bits > 0; bits -= kBranchBits) {
@@ -139,9 +142,11 @@ void BitPages::add_to_overlay(Ref<Block>& place, std::uint64_t number, std::uint
   *after = bit;
 }
 
-// Skips an overlay whose page is still shared. It stays until that page is written again.
+// Merges the overlays listed in overlaid_ into their pages. A page that is still shared can't be
+// changed, so it keeps its overlay at least until the next write to it.
 void BitPages::merge_new_overlays() const {
-  // Write nothing in this case, because several threads may copy an unchanged object at once.
+  // Return without writing to overlaid_. The copy constructor calls this function, and several
+  // threads may copy an unchanged object at once.
   if (overlaid_.empty()) return;
   for (const std::uint32_t number : std::exchange(overlaid_, {})) {
     Ref<Block>* place = &root_;
@@ -220,7 +225,8 @@ void BitPages::write(std::uint64_t offset, std::string_view bytes) {
   }
 }
 
-// Moves only the root. A full page fills a whole 4 KiB memory page, so moving it frees nothing.
+// Defragments memory. Only the root block is considered for a move: a full page occupies a whole 4
+// KiB page of the operating system, so it causes no fragmentation.
 void BitPages::compact(Compaction& compaction) {
   merge_new_overlays();
   if (!root_ || root_->is_shared() || root_->kind == Block::Kind::kOverlay) return;

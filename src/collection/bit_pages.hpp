@@ -16,10 +16,10 @@ class Compaction;
 // A fixed number of 64-bit words, which are zero at first. They are stored in a radix tree of
 // pages. A copy shares all pages, and a change copies only the path to its page.
 //
-// A Bloom filter writes at random positions, so a few thousand writes would copy all of its pages.
-// A shared page therefore gets an overlay instead: a list of the newly set bits. The overlay is
-// merged once the page is no longer shared. If the overlay grows to half the page's size before
-// that, it is merged into a copy of the page.
+// A Bloom filter writes at random positions, so with plain copy-on-write, a few thousand writes
+// would copy all of its pages. A write to a shared page therefore goes into an overlay: a list of
+// the newly set bits. The overlay is merged into the page once that is no longer shared. If the
+// overlay first grows to half the page's size, the page is copied after all.
 class BitPages {
  public:
   static constexpr std::size_t kPageWords = 511;  // with its header, a page fills 4 KiB
@@ -29,7 +29,8 @@ class BitPages {
 
   // Each page is allocated when it is first written, or by allocate().
   explicit BitPages(std::uint64_t words);
-  // First merges the recent overlays of `original` into its pages, while they are still unshared.
+  // The copy shares all pages with `original`. Shared pages can't be changed, so this first merges
+  // the recent overlays of `original` into their pages.
   BitPages(const BitPages& original);
   BitPages& operator=(const BitPages& original) { return *this = BitPages(original); }
   BitPages(BitPages&&) noexcept = default;
@@ -57,8 +58,8 @@ class BitPages {
   void compact(Compaction& compaction);
 
  private:
-  // The header of a tree node. In memory, it is followed by a page's words, by a branch's children,
-  // or by an overlay's reference to its page and the sorted indexes of its bits.
+  // The header of a tree node. Its contents follow it in memory. A page has words, and a branch has
+  // children. An overlay has a reference to its page, and then the sorted indexes of the set bits.
   struct alignas(8) Block : Shared {
     enum class Kind : std::uint8_t { kBranch, kPage, kOverlay };
 
@@ -74,7 +75,7 @@ class BitPages {
     }
 
     Kind kind = Kind::kBranch;
-    std::uint16_t size = 0;  // in words, children or bits
+    std::uint16_t size = 0;  // the number of words, children or bits, depending on `kind`
   };
 
   std::size_t words_of_page(std::uint64_t number) const;

@@ -19,8 +19,8 @@ namespace {
 constexpr double kBloomLn2 = 0.693147180559945;
 constexpr double kBloomLn2Squared = 0.480453013918201;
 
-// The maximum number of layers, and of hashes per layer. Each halves the error rate, and a double
-// reaches zero after fewer halvings than this.
+// The maximum number of layers, and of hash functions per layer. No real filter reaches it: each
+// further layer or hash function halves an error rate, and a double halved this often is zero.
 constexpr std::uint64_t kHalvingsMax = 1100;
 // This limit keeps the total items and capacity of all layers below 2^63.
 constexpr std::uint64_t kLayerItemsMax = std::uint64_t{1} << 48;
@@ -153,7 +153,7 @@ bool Bloom::write(std::uint64_t offset, std::string_view bytes) {
   return true;
 }
 
-// The headers of the pages and the branches add about 0.5 %.
+// Estimates the memory usage. The last term, 0.5 %, is for the headers and branches of BitPages.
 std::uint64_t Bloom::bytes() const {
   constexpr std::uint64_t kRoundingBytes = 24;
   return sizeof(Bloom) + (sizeof(Layer) + kRoundingBytes) * count() + bit_bytes_ + bit_bytes_ / 200;
@@ -186,7 +186,8 @@ void Bloom::put_head(Writer& out) const {
   }
 }
 
-// A piece consists of its offset, the metadata (only at offset zero), and bytes of the layers.
+// Serializes about `bytes` bytes of the layers, from the offset `next` on. The piece starts with
+// that offset. In the first piece, the filter's metadata comes between the offset and the bytes.
 std::uint64_t Bloom::put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const {
   Writer out(piece);
   out.put(next);

@@ -16,8 +16,8 @@ namespace holdfast::collection {
 class Garbage;
 
 // A scalable Bloom filter: items go into the last layer, and a full layer is followed by a larger
-// one with half the error rate. Sizes and hash functions match RedisBloom's, because an imported
-// filter can't be rebuilt without its items.
+// one with half the error rate. Sizes and hash functions must match RedisBloom's, because an import
+// from Redis gets only a filter's bits, and not the items to hash again.
 class Bloom {
  public:
   static constexpr std::uint64_t kLayerBytesMax = 512 << 20;
@@ -29,7 +29,7 @@ class Bloom {
     std::uint64_t hashes = 0;
     std::uint64_t bits = 0;  // a multiple of 64
 
-    // The caller must check the result with is_valid().
+    // Computes the size of a layer. Bad arguments give a result whose is_valid() is false.
     static LayerSize of(std::uint64_t capacity, double error_rate);
     static LayerSize get(Reader& in);
     void put(Writer& out) const;
@@ -50,7 +50,8 @@ class Bloom {
   };
 
   Bloom() = default;
-  // The filter has no layer yet. Each layer has `expansion` times the capacity of the one before.
+  // Makes a filter without layers; see add_layer(). `expansion` is the factor by which the capacity
+  // grows from one layer to the next.
   Bloom(std::uint32_t expansion, bool scales) : expansion_(expansion), scales_(scales) {}
 
   std::uint32_t expansion() const { return expansion_; }
@@ -62,12 +63,12 @@ class Bloom {
   std::uint64_t hashes() const { return hashes_; }
   std::uint64_t bit_bytes() const { return bit_bytes_; }
 
-  // Adds the number of bits that it has tested to `probes`.
+  // Whether the item may be in the filter. Increases `probes` by the number of bits tested.
   bool contains(const Item& item, std::uint64_t& probes) const;
   // The next three functions use the last layer. REQUIRES: the filter has a layer.
   std::uint64_t room() const;
   LayerSize next_layer() const;
-  std::uint64_t add(const Item& item);  // returns the number of bits that were not set yet
+  std::uint64_t add(const Item& item);  // returns how many bits it changed from 0 to 1
 
   // Returns false if the layer is invalid, or if there are too many layers. The layer's memory is
   // allocated as it is written, or by BitPages::allocate().
@@ -82,7 +83,8 @@ class Bloom {
   [[nodiscard]] bool write(std::uint64_t offset, std::string_view bytes);
 
   // The common interface of collections; see List. weight() is the size that RedisBloom reports.
-  // The first serialized piece has all metadata, and bits are zero until their piece is added.
+  // When a filter is deserialized, the first add_piece() creates all layers, filled with zeros.
+  // Each piece then fills in its range of the bits.
   std::uint64_t count() const { return layers_.size(); }
   std::uint64_t weight() const { return 32 + 64 * count() + bit_bytes_; }
   std::uint64_t bytes() const;

@@ -18,7 +18,8 @@ class Compaction {
   Compaction(const IsSparse& is_sparse, std::uint64_t blocks)
       : is_sparse_(is_sparse), blocks_max_(blocks) {}
 
-  // The address may be anywhere in the block.
+  // Whether the block is in a sparsely used page, so that the caller should move it. `block` may
+  // point anywhere into the block.
   bool should_move(const void* block) {
     const bool is_sparse = is_sparse_(block);
     ++seen_;
@@ -31,16 +32,18 @@ class Compaction {
   std::uint64_t seen() const { return seen_; }
   std::uint64_t moved() const { return moved_; }
 
-  // Starts or resumes a collection, which may take several steps. Its trees must be passed to
-  // compact_tree() in a fixed order, because `position` is a cell index across all of them.
+  // Starts to defragment a collection, or resumes at the `position` that end_collection() returned
+  // in the previous step. The position counts cells across all trees of the collection, so each
+  // step must pass these trees to compact_tree() in the same order.
   void begin_collection(std::uint64_t position) {
     first_ = position;
     passed_ = 0;
     has_stopped_ = false;
   }
   void compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin);
-  // A tree that can't use compact_tree() calls enters() to ask whether to descend into a node, and
-  // pass() with the number of cells after each leaf that it has entered.
+  // These two functions are for other kinds of trees, which do their own traversal. Call enters()
+  // before each node, and skip the node if it returns false. Call pass() after each visited leaf.
+  // `cells` is the number of cells in the subtree or leaf.
   bool enters(const Shared& node, std::uint64_t cells);
   void pass(std::uint64_t cells) { passed_ += cells; }
   // The position at which the next step must go on, or zero if the collection is done.

@@ -98,7 +98,9 @@ ConsumerGroup& ConsumerGroups::operator[](std::string_view name) {
 }
 
 void ConsumerGroups::erase(std::string_view name) {
-  (*this)[name];  // subtracts the group from others_, and unshares the lists that lead to it
+  // Called for its side effects: it subtracts the group from the totals in others_, and copies the
+  // two lists that are changed below if they are shared.
+  (*this)[name];
   edited_ = nullptr;
   const auto [number, index] = place_of(name);
   Runs& runs = runs_->value;
@@ -108,8 +110,9 @@ void ConsumerGroups::erase(std::string_view name) {
   if (--size_ == 0) runs_ = {};
 }
 
-// A group may be shared, so a clone of it hands the trees to `garbage`. Resetting this object then
-// leaves `garbage` as their last owner.
+// Hands the trees of all groups to `garbage`, which frees them later. A group may be shared with a
+// copy of the stream and must stay intact, so a cheap clone of it is discarded in its place.
+// Resetting this object then drops its own references to the trees.
 void ConsumerGroups::discard(Garbage& garbage) {
   // This work is not counted: whether discard() is called depends on the stream's memory usage,
   // which may differ between replicas.

@@ -14,8 +14,8 @@
 namespace holdfast::collection {
 
 // The consumer groups of a stream, sorted by name, with copy-on-write. A change copies at most one
-// group and two short lists of pointers. So a command pays nothing for the groups that it does not
-// touch, even if a copy is kept for rollback.
+// group and two short lists of pointers. So keeping the old version to undo a command is cheap,
+// however many groups the stream has.
 class ConsumerGroups {
  public:
   using Named = std::pair<std::string, ConsumerGroup>;

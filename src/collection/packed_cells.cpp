@@ -45,12 +45,14 @@ StreamId take_id(std::string_view& bytes) {
   return {take_number(bytes), take_number(bytes)};
 }
 
-// Returns how much a text adds to the weight of a plain cell. A long text needs a Blob as well.
+// Returns the weight of a text of this length in an unpacked cell. A long text is stored in a
+// separate Blob, which adds a pointer and a header.
 std::size_t plain_text_weight(std::size_t bytes) {
   return bytes + (bytes > NewCell::kShortMax ? sizeof(Blob*) + sizeof(Blob) : 0);
 }
 
-// REQUIRES: there are at most four numbers.
+// Makes a cell with `numbers` as varints, followed by the name. If `blob` is set, it holds the
+// name. REQUIRES: there are at most four numbers.
 NewCell numbers_and_name(std::initializer_list<std::uint64_t> numbers, std::string_view name,
                          const Ref<Blob>& blob) {
   std::array<char, 40> bytes;
@@ -138,7 +140,8 @@ EntryCell::Parts EntryCell::parts(const Cell& cell) {
   return {id, list, head / 4 + names.size(), rest, names};
 }
 
-// Also writes the id into `buffer`, before the fields, because plain_digest() needs both.
+// Returns the entry's fields in the plain form. A packed entry is unpacked into `buffer`. Its id is
+// written there too, before the fields, because plain_digest() hashes both from that buffer.
 std::string_view EntryCell::plain_fields(const Cell& cell, Buffer& buffer) {
   if (!cell.mark) return cell.text(kIdBytes);
   Parts entry = parts(cell);

@@ -13,10 +13,12 @@
 #include "collection/stream_id.hpp"
 #include "collection/text.hpp"
 
-// Many cells (the elements in a tree's leaves) have two encodings. The plain form defines a cell's
-// digest and weight, which are part of the replicated state. The packed form takes less memory and
-// is local to a node, so replicas may choose differently. A packed cell has Cell::mark set, which
-// plain_digest() and saved_bytes() require; see Leaf::Notes.
+// Many cells (the elements in a tree's leaves) have two encodings: plain, and packed to save
+// memory. A packed cell has Cell::mark set. Replicas may differ in which cells they pack, so a
+// cell's digest and weight are always those of its plain form.
+//
+// In the classes below, plain_digest() returns that digest, and saved_bytes() returns how much less
+// the cell weighs than its plain form; see Leaf::Notes. Both require that Cell::mark is set.
 
 namespace holdfast::collection {
 
@@ -44,7 +46,7 @@ class FieldCell {
   static std::size_t saved_bytes(const Cell& cell) {
     return is_packed(cell) ? HashPosition::kBytes : 0;
   }
-  // Returns the hash position.
+  // Returns the cell's sort key in the tree, which is the HashPosition of the entry's key.
   static std::uint64_t key(const Cell& cell) {
     if (is_packed(cell)) return position_of_packed(cell).number();
     std::uint32_t position = 0;
@@ -86,8 +88,9 @@ class MemberCell {
     if (!cell.mark) return Text(cell.text(kScoreBytes));
     return PackedText::unpack(cell.bytes.substr(name_begin(cell)), saved_in_name(cell) > 0);
   }
-  // Compares the cell's name with `name` without unpacking it.
-  // REQUIRES: `packed` is the packed form of `name`, and `wanted` was made from its bytes.
+  // Whether the cell's name equals `name`. To avoid unpacking the cell, the caller also passes
+  // `name` in packed form. REQUIRES: `packed` was made from `name`, and `wanted` from the bytes of
+  // `packed`.
   static bool has_name(const Cell& cell, std::string_view name, const PackedText& packed,
                        const Wanted& wanted) {
     if (!cell.mark) return cell.text(kScoreBytes) == name;
@@ -101,8 +104,9 @@ class MemberCell {
   static std::size_t saved_in_name(const Cell& cell) { return head(cell) >> 4; }
 };
 
-// An entry of a stream. Its "fields" are one byte that selects one of the stream's lists of field
-// names (zero for none), followed by strings.
+// An entry of a stream. The stream keeps numbered lists of field names ("name lists"), so that its
+// entries need not repeat them. Below, "fields" means one byte with the number of the entry's name
+// list (zero for none), followed by the entry's strings.
 //
 //   plain   the id in 16 bytes, then the fields. A string begins with its length in one byte, or
 //           with kLong and the length in four bytes
@@ -112,9 +116,9 @@ class MemberCell {
 //           4. for each string, the varint 2 * length and the bytes, or for a non-negative
 //              integer only the varint 2 * value + 1
 //
-// Without a name list, the strings alternate between names and values. Such an entry can be packed
-// with its values alone. A blob that several entries share then holds a base time in 8 bytes, to
-// which the id is relative, and the names.
+// Without a name list, the strings alternate between names and values. Packing may move these names
+// into a blob that several entries share. The blob holds a base time in 8 bytes, and then the
+// names. The cell then stores only the values, and its id.ms is relative to the base time.
 class EntryCell {
  public:
   static constexpr unsigned char kLong = 255;
@@ -131,7 +135,8 @@ class EntryCell {
   // REQUIRES: `fields` is in the plain form. If the blob `names` is given, `fields` omits the field
   // names, and is not longer than NewCell::kShortMax.
   static NewCell make(StreamId id, std::string_view fields, Ref<Blob> names = {});
-  // REQUIRES: `names` are plain strings with at most kNamesBytesMax bytes.
+  // Makes the blob in which entries share their field names, with first.ms as its base time.
+  // REQUIRES: `names` is a sequence of strings in the plain form, at most kNamesBytesMax in total.
   static Ref<Blob> make_names(StreamId first, std::string_view names);
   static std::string_view names_in(const Blob& names) {
     return names.view().substr(sizeof(std::uint64_t));
@@ -151,8 +156,9 @@ class EntryCell {
   static Text take_packed(std::string_view& strings);
 };
 
-// A pending entry in the index by consumer: the two parts of the id as varints, and the consumer's
-// name. A long name is stored once, in a blob that all entries of that consumer share.
+// A cell of the index that lists a group's pending entries by consumer. It holds id.ms and id.seq
+// as varints, and then the consumer's name. A long name is stored once, in a blob that all entries
+// of that consumer share.
 struct OwnerCell {
   static constexpr std::size_t kShortNameMax = sizeof(Blob*);
 
@@ -164,7 +170,8 @@ struct OwnerCell {
   static std::uint64_t key(const Cell& cell) { return read(cell).consumer.size(); }
 };
 
-// A pending entry of a consumer group. It is always packed.
+// A pending entry of a consumer group. It is always stored packed; the plain form only defines its
+// digest and weight.
 //
 //   plain   id.ms, id.seq, delivered_ms and deliveries in 8 bytes each, then the consumer's name
 //   packed  as OwnerCell, with two more varints after the id: delivered_ms XOR id.ms, deliveries

@@ -8,9 +8,9 @@
 
 namespace holdfast::collection {
 
-// Tracks the field names of recent stream entries that use none of the stream's name lists. Names
-// that recur are stored once, in a shared blob that lives as long as its entries. This only affects
-// the packed form of an EntryCell, so it is not part of the replicated state.
+// Saves memory for stream entries that would otherwise each store their own field names. If recent
+// entries have the same names, they share one blob with these names, which lives as long as they
+// do. This only affects the packed form of an EntryCell, so it is not part of the replicated state.
 class RecentNames {
  public:
   // Records that an entry has these field names. Returns their shared blob, or null if they are too

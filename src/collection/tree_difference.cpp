@@ -12,10 +12,10 @@ namespace holdfast::collection {
 namespace {
 
 constexpr int kCellLevel = -1;
-// The maximum number of nodes or cells of each version that one step compares.
+// One call of step() compares at most this many nodes or cells from each of the two trees.
 constexpr std::uint64_t kComparedAtOnce = 1 << 15;
 
-// A node, or a cell.
+// The unit in which two trees are compared: either a whole node, or one cell of a leaf.
 struct TreeItem {
   const void* identity = nullptr;  // the node, or the cell's blob
   std::string_view bytes = {};
@@ -54,7 +54,8 @@ std::uint64_t bytes_before(const Node& node, std::uint64_t index) {
   return bytes;
 }
 
-// Appends the nodes or cells of `level` in `range` to `items`. Returns false if there are too many.
+// Appends to `items` the nodes at `level` that cover `range`, or the cells if `level` is
+// kCellLevel. Returns false if that makes more than kComparedAtOnce items.
 // REQUIRES: the range begins and ends at boundaries between nodes of that level.
 bool add_items(const Node& node, CellRange range, int level, std::vector<TreeItem>& items) {
   if (node.level == level) {
@@ -73,7 +74,8 @@ bool add_items(const Node& node, CellRange range, int level, std::vector<TreeIte
   return items.size() <= kComparedAtOnce;
 }
 
-// Short cells of a list are often equal by chance, so several of them are hashed together.
+// Hashes the first few items, so that next_match() can find the same position in the other tree.
+// One item alone would give false matches, because short elements of a list are often equal.
 std::uint64_t hash_of_front(TreeItems items) {
   constexpr std::size_t kEnoughBytes = 48;
   std::uint64_t hash = 0;
@@ -86,7 +88,8 @@ std::uint64_t hash_of_front(TreeItems items) {
   return hash;
 }
 
-// Returns the indexes of the earliest pair of equal items, or both sizes if there is no such pair.
+// Finds where the two sequences agree again after a difference. Returns that index in `before` and
+// in `after`, or their sizes if they never agree.
 std::pair<std::size_t, std::size_t> next_match(TreeItems before, TreeItems after) {
   std::unordered_map<std::uint64_t, std::size_t> in_before, in_after;
   for (std::size_t i = 0; i < std::max(before.size(), after.size()); ++i) {
@@ -106,7 +109,7 @@ std::pair<std::size_t, std::size_t> next_match(TreeItems before, TreeItems after
   return {before.size(), after.size()};
 }
 
-// The items of one version that are still to be matched.
+// The items of one tree that have not been compared with the other tree yet.
 struct UnmatchedItems {
   TreeItems items;
   std::uint64_t index = 0;  // the index in the tree of the first item's first cell
@@ -172,8 +175,8 @@ std::uint64_t TreeDifference::step() {
   return effort;
 }
 
-// Trims equal cells off both ends of the ranges, and returns their number. This is often enough,
-// because most leaves have only one change.
+// Shrinks the removed and the added range by their common prefix and suffix, and returns the number
+// of cells trimmed. Most leaves have only one change, so often no further comparison is needed.
 std::uint64_t TreeDifference::trim_equal_cells(Splice& cells) const {
   auto& [removed, added] = cells;
   std::uint64_t trimmed = 0;

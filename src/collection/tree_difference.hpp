@@ -22,8 +22,8 @@ std::uint64_t bytes_of_cells(const Node* root, CellRange range);
 // Finds the cells in which two versions of a tree differ. It skips the nodes that they share, level
 // by level, so its time depends on the number of changed leaves and not on the size of the trees.
 //
-// The result is always correct, but not always minimal: a long range without shared nodes counts as
-// replaced, and so does an equal blob at a different address.
+// The result includes every changed cell, but may also include unchanged ones. That happens in a
+// long range without shared nodes, and for equal blobs at different addresses.
 class TreeDifference {
  public:
   // Some cells of the older version were replaced by some of the newer one. One range may be empty.
