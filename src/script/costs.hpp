@@ -10,7 +10,7 @@
 
 namespace holdfast::script::cost {
 
-// The cost of processing a number of bytes, or of other small units.
+// A cost that grows linearly with a number of units, such as bytes. Both fields are nanoseconds.
 struct Rate {
   std::int64_t fixed;
   std::int64_t per_64_units;
@@ -32,23 +32,23 @@ constexpr std::int64_t cache_miss(std::size_t bytes) {
 inline constexpr Rate kRun = {400, 1};          // units: bytes of the Arena::Image that is restored
 inline constexpr Rate kCommand = {40, 64 * 6};  // units: arguments; excludes the command's own work
 inline constexpr std::int64_t kReplyElement = 22;
-inline constexpr Rate kResultElement = {45, 16};  // bytes
+inline constexpr Rate kResultElement = {45, 16};  // units: bytes
 inline constexpr Rate kLogLine = {20, 4};
 
 // Memory
 inline constexpr std::int64_t kAllocation = 10;
-inline constexpr Rate kFreshMemory = {0, 24};  // the operating system must provide the pages
+inline constexpr Rate kFreshMemory = {0, 24};  // units: bytes newly taken from the operating system
 inline constexpr Rate kCopy = {2, 2};
 inline constexpr std::int64_t kCollectedBlock = 12;  // per block, in each garbage collection
-inline constexpr Rate kCollectedSlots = {100, 4};    // bytes of tables and stacks
+inline constexpr Rate kCollectedSlots = {100, 4};    // units: bytes of tables and stacks
 
 // Tables
 inline constexpr std::int64_t kElementRead = 5;
 inline constexpr std::int64_t kElementWrite = 7;
-inline constexpr Rate kLength = {2, 64};              // steps of the binary search
-inline constexpr Rate kNext = {14, 36};               // slots that are skipped
-inline constexpr Rate kCountedArray = {20, 32};       // slots
-inline constexpr Rate kRehashedArray = {20, 64 * 2};  // slots
+inline constexpr Rate kLength = {2, 64};              // units: steps of the binary search for `#t`
+inline constexpr Rate kNext = {14, 36};               // units: empty slots that next() skips
+inline constexpr Rate kCountedArray = {20, 32};       // units: array slots
+inline constexpr Rate kRehashedArray = {20, 64 * 2};  // units: array slots
 inline constexpr std::int64_t kRehashedNode = 18;
 inline constexpr std::int64_t kMetamethod = 8;
 
@@ -78,13 +78,13 @@ inline constexpr Rate kByteScan = {0, 100};
 inline constexpr std::int64_t kIntegerText = 34;
 inline constexpr std::int64_t kFractionText = 100;
 inline constexpr std::int64_t kShortestText = 220;
-inline constexpr Rate kPrint = {95, 64};                // characters
-inline constexpr Rate kPrintFraction = {130, 64 * 19};  // characters
+inline constexpr Rate kPrint = {95, 64};                // units: characters
+inline constexpr Rate kPrintFraction = {130, 64 * 19};  // units: characters
 inline constexpr Rate kReadNumber = {25, 64 * 4};
 inline constexpr Rate kSkipDigits = {0, 44};
-inline constexpr Rate kRemainder = {5, 64 * 2};  // bits of the quotient
+inline constexpr Rate kRemainder = {5, 64 * 2};  // units: bits of the quotient
 
-// Correctly rounded functions
+// Math functions, which are correctly rounded so that all machines get the same results
 inline constexpr std::int64_t kAcos = 3300;
 inline constexpr std::int64_t kAsin = 100;
 inline constexpr std::int64_t kAtan = 2700;
@@ -101,11 +101,13 @@ inline constexpr std::int64_t kTanh = 1400;
 inline constexpr std::int64_t kPow = 3000;
 
 // The next three constants apply only under Rules::kSearches and later versions.
-inline constexpr std::size_t kFreeLinks = 8;  // this many nodes of a hash chain cost nothing
-inline constexpr Rate kChain = {0, 96};  // units: further nodes, or nodes of any other linked list
+inline constexpr std::size_t kFreeLinks = 8;  // a lookup passes this many colliding keys for free
+// The cost of walking a linked list. The units are its nodes, or in a hash chain only the nodes
+// beyond kFreeLinks.
+inline constexpr Rate kChain = {0, 96};
 inline constexpr Rate kStackSlots = {0, 24};
 
-// Formats
+// Parsing and writing Lua source, JSON and binary formats
 inline constexpr Rate kSource = {200, 64 * 5};
 inline constexpr std::int64_t kToken = 26;
 inline constexpr Rate kJsonText = {30, 170};

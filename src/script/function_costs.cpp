@@ -36,8 +36,8 @@ constexpr auto kFunctionCosts = std::to_array<FunctionCost>({
     {"bit", "band", {0, 64 * 3}},
     {"bit", "bor", {0, 64 * 3}},
     {"bit", "bxor", {0, 64 * 3}},
-    // These prices also cover a coroutine's instructions after its last sample (see
-    // instructions.cpp), which are not charged otherwise.
+    // Instructions are only charged about every hundredth one (see instructions.cpp), so the last
+    // ones of a coroutine would be free. These prices include an allowance for them.
     {"coroutine", "create", {150, 0}},
     {"coroutine", "wrap", {150, 0}},
     {"coroutine", "yield", {40, 128}},
@@ -73,7 +73,7 @@ void add_function_cost(lua_State* lua) {
   } else {
     lua_getfield(lua, -1, kCost.library);
     lua_getmetatable(lua, -1);
-    lua_getfield(lua, -1, "__index");  // the table behind the read-only view
+    lua_getfield(lua, -1, "__index");  // a library is a read-only proxy; get the real table
     lua_replace(lua, -3);
     lua_pop(lua, 1);
   }
@@ -86,8 +86,8 @@ void add_function_cost(lua_State* lua) {
     } else if constexpr (kCost.unit == Unit::kBytesOfFirstArgument) {
       arena.charge(kCost.rate(bytes_at(caller, 1)));
     }
-    // A call that raises an error has no result to charge for. So the size of the first argument is
-    // charged in advance, and refunded on success.
+    // A function that is priced by the size of its result would be free if it raised an error. So
+    // the size of its first argument is charged in advance, and refunded on success.
     const auto deposit =
         static_cast<std::int64_t>(kCost.unit == Unit::kBytesOfResult ? bytes_at(caller, 1) : 0);
     if (deposit > 0) arena.charge_search(deposit);

@@ -1,6 +1,6 @@
-// Counts the work inside Lua and cjson that an instruction or a function can repeat any number of
-// times. The linker puts these wrappers around the functions that do the work; see CMakeLists.txt
-// and cjson_symbols.txt.
+// Charges for work inside Lua and cjson. A fixed price per instruction or library call can't cover
+// it, because a single one may do any amount of this work. The linker redirects calls of the
+// internal functions to these wrappers; see CMakeLists.txt and cjson_symbols.txt.
 
 #include <algorithm>
 #include <cstring>
@@ -36,12 +36,14 @@ void charge_jumps(const LuaPrototype& function, int first) {
   charge_search(cost::kChain(2 * jumps));
 }
 
-// The collector visits strings in the order of their hashes, so each may miss the cache.
+// Charges for one sweep of the garbage collector over all strings. It visits them in hash order
+// rather than in memory order, so each may be a cache miss.
 void charge_strings(const LuaGlobals& globals) {
   charge_real(cost::cache_miss(std::size_t{globals.string_count} * 64) * 4 * globals.string_count);
 }
 
-// A cycle of the collector visits all objects, and all slots of tables and stacks.
+// Charges for a cycle of the garbage collector, which visits all objects, and all slots of tables
+// and stacks.
 void charge_collection(const LuaGlobals& globals) {
   const Arena& arena = Arena::get();
   const Arena::ObjectCounts& census = arena.census();
@@ -71,13 +73,14 @@ void __wrap_luaC_step(lua_State* lua) {
 
 void __real_luaC_fullgc(lua_State* lua);
 void __wrap_luaC_fullgc(lua_State* lua) {
-  // A full collection sweeps the strings once more before it begins.
+  // A full collection does an extra sweep before its cycle, so the strings are charged once more.
   charge_collection(*thread_of(lua).globals);
   charge_strings(*thread_of(lua).globals);
   __real_luaC_fullgc(lua);
 }
 
-// Lua uses luaD_call for calls made by library functions, to metamethods, and by the generic `for`.
+// Charges for a call that Lua makes from C code: a callback of a library function, a metamethod, or
+// the iterator of a generic `for`.
 void __real_luaD_call(lua_State* lua, LuaValue* function, int results);
 void __wrap_luaD_call(lua_State* lua, LuaValue* function, int results) {
   charge_real(cost::kCallFromC);
@@ -115,7 +118,8 @@ void __wrap_luaX_next(void* lexer) {
   __real_luaX_next(lexer);
 }
 
-// The compiler calls luaK_concat to extend a jump list for each `elseif` and `break`.
+// Charges for the compiler's walk over a list of jumps, which it repeats for each `elseif` and
+// `break`.
 void __real_luaK_concat(LuaPrototype** compiled, int* list, int added);
 void __wrap_luaK_concat(LuaPrototype** compiled, int* list, int added) {
   charge_jumps(**compiled, *list);
@@ -129,8 +133,8 @@ void __wrap_luaK_infix(LuaPrototype** compiled, int operation, LuaExpression* le
   __real_luaK_infix(compiled, operation, left);
 }
 
-// Charges for scanning the chunk name for an error message. After loadstring(), that name is the
-// whole source.
+// Charges for scanning the name of a Lua chunk, which Lua does for each error message. The name can
+// be long, because loadstring() uses the whole source as the name.
 void __real_luaO_chunkid(char* out, const char* name, std::size_t room);
 void __wrap_luaO_chunkid(char* out, const char* name, std::size_t room) {
   if (*name != '=')
@@ -147,7 +151,8 @@ int __wrap_lua_getstack(lua_State* lua, int level, lua_Debug* found) {
   return __real_lua_getstack(lua, level, found);
 }
 
-// Charges for the search in the list of open upvalues, made for each variable a closure captures.
+// Charges for a linear search in the list of open upvalues. Lua does one for each variable that a
+// new closure captures.
 LuaUpvalue* __real_luaF_findupval(lua_State* lua, LuaValue* variable);
 LuaUpvalue* __wrap_luaF_findupval(lua_State* lua, LuaValue* variable) {
   LuaUpvalue* const found = __real_luaF_findupval(lua, variable);

@@ -20,12 +20,12 @@ namespace {
 constexpr int kSampleDistanceMin = 96;
 constexpr int kSampleDistanceBits = 6;
 
-// An operand that makes an instruction more expensive.
+// Says which of a Lua instruction's operands, called A and B, can add to its base cost.
 enum class Operand : std::uint8_t {
   kNone,
   kTableInA,
   kTableInB,
-  kValuesIfNoB,  // B is zero if the instruction takes all values up to the top of the stack
+  kValuesIfNoB,  // if B is zero, the number of values is variable, and each costs extra
 };
 
 struct InstructionCost {
@@ -33,8 +33,8 @@ struct InstructionCost {
   Operand operand = Operand::kNone;
 };
 
-// The index is the operation code. Allocations, strings and metamethods are charged where they are
-// made or called.
+// The base cost of each Lua instruction, indexed by opcode. It excludes allocations, new strings
+// and calls of metamethods, which are charged separately.
 constexpr std::array<InstructionCost, 38> kInstructionCosts = {{
     {26},                          // MOVE
     {26},                          // LOADK
@@ -78,11 +78,13 @@ constexpr std::array<InstructionCost, 38> kInstructionCosts = {{
 
 std::int64_t tenths_of_lookup(const LuaValue& value) {
   if (value.type != LUA_TTABLE) return 0;
-  // Counts two cache misses, in tenths: one for the key and one for the table's node.
+  // A lookup has two cache misses: the key, and the table's node. The other factor, 10, converts to
+  // tenths of a nanosecond.
   return 20 * cost::cache_miss(value.table->node_count() * sizeof(LuaNode));
 }
 
-// REQUIRES: Lua has called a hook for the instruction.
+// Returns the cost of the current instruction, in tenths of a nanosecond.
+// REQUIRES: this is called from a Lua hook.
 std::int64_t tenths_of_instruction(const LuaThread& thread) {
   constexpr std::int64_t kTenthsOfValue = 15;
   const std::uint32_t instruction = thread.next_instruction[-1];
@@ -103,8 +105,9 @@ std::int64_t tenths_of_instruction(const LuaThread& thread) {
   return tenths;
 }
 
-// Returns how many stack slots the instruction touches, or zero if it can only touch a few. A
-// return is charged for the whole frame, which the matching call had to clear.
+// Returns how many stack slots the current instruction touches, or zero for opcodes that never
+// touch more than a few. A call clears the new function's whole frame; those slots are counted when
+// the function returns.
 std::int64_t slots_of_instruction(const LuaThread& thread) {
   constexpr std::uint32_t kLoadNil = 3, kConcat = 21, kTailCall = 29, kReturn = 30, kVararg = 37;
   const std::uint32_t instruction = thread.next_instruction[-1];
@@ -133,7 +136,7 @@ void charge_sample(lua_State* lua, lua_Debug* /*where*/) {
   if (slots > 0)
     arena.charge_search(cost::kStackSlots(static_cast<std::size_t>(slots * lua_gethookcount(lua))));
   std::uint64_t mixed = static_cast<std::uint64_t>(arena.steps_used()) * kMixing;
-  mixed = (mixed ^ mixed >> 32) * kMixing;  // mixing only once leaves a pattern in the samples
+  mixed = (mixed ^ mixed >> 32) * kMixing;  // without a second round, the distances show a pattern
   const int distance = kSampleDistanceMin + static_cast<int>(mixed >> (64 - kSampleDistanceBits));
   lua_sethook(lua, charge_sample, LUA_MASKCOUNT, distance);
 }

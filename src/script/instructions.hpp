@@ -6,10 +6,12 @@ struct lua_State;
 
 namespace holdfast::script {
 
-// Before Rules::kRealCost, instructions are charged in batches of this size.
+// Under rules older than Rules::kRealCost, all instructions cost the same, and are charged in
+// batches of this size.
 inline constexpr int kStepsPerCharge = 1000;
 
-// Makes a new interpreter charge its instructions, and those of its coroutines, to the arena.
+// Installs the hook that charges the instructions of a new interpreter, including its coroutines,
+// to the script's work budget in the Arena.
 void count_instructions(lua_State* lua, Rules rules);
 
 }  // namespace holdfast::script

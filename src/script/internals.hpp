@@ -56,7 +56,8 @@ struct LuaGlobals {
   int bucket_count;  // a power of two
   lua_Alloc allocate;
   void* allocator_data;
-  // The collector has two marks for objects that it has not reached, and swaps them in each cycle.
+  // The garbage collector marks unreached objects as "white". It alternates between two white bits,
+  // one per cycle, to tell new objects from dead ones. This field has the bit for new objects.
   std::uint8_t current_white;
 };
 inline constexpr std::uint8_t kBothWhites = 3;

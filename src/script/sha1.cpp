@@ -7,7 +7,8 @@
 
 namespace holdfast::script {
 
-// OpenSSL allocates from the process's heap, so a script's arena and its costs are not affected.
+// This is safe to call from a script: OpenSSL allocates from the process's heap and not from the
+// script's arena, so it does not affect the script's counted memory or work.
 Sha1Hex::Sha1Hex(std::string_view bytes) {
   // Looking up the algorithm takes longer than hashing a short script, so it is done once.
   static const EVP_MD* const kAlgorithm = EVP_MD_fetch(nullptr, "SHA1", nullptr);

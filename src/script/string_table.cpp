@@ -67,7 +67,7 @@ extern "C" LuaString* __wrap_luaS_newlstr(lua_State* lua, const char* bytes, std
   const std::string_view text(bytes, size);
   const std::uint32_t hash = hash_of(text);
   const LuaGlobals& globals = *thread_of(lua).globals;
-  constexpr std::size_t kBytesOfBucket = 64;  // a bucket plus the beginning of its string
+  constexpr std::size_t kBytesOfBucket = 64;  // the memory that a lookup touches per string
   const std::int64_t miss = cost::cache_miss(globals.string_count * kBytesOfBucket);
   arena.charge(miss);
   for (LuaString* string = bucket_of(globals, hash); string != nullptr; string = string->next) {

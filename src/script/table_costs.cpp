@@ -1,8 +1,9 @@
 // Counts the work inside Lua's tables, with wrappers like those of inner_costs.cpp.
 //
-// Keys with the same hash form a chain. The hash of a number is the sum of its two halves, so keys
-// such as a * 2^32 + b make long chains. A better hash would change the order of pairs(). Instead,
-// this file does the lookups itself, and charges for long chains.
+// Keys with the same hash form a chain. Lua hashes a number by adding its two 32-bit halves, so
+// keys such as a * 2^32 + b make long chains and slow lookups. We can't use a better hash, because
+// that would change the order of pairs(). So this file reimplements the lookups, in order to charge
+// for the length of each chain.
 
 #include <bit>
 #include <climits>
@@ -55,12 +56,14 @@ bool is_same_key(const LuaValue& one, const LuaValue& other) {
   return one.type == LUA_TBOOLEAN ? one.boolean == other.boolean : one.table == other.table;
 }
 
-// Returns null if the table lacks the key. The cost of the lookup is charged `searches` times.
+// Returns the value of `key`, or null if the table lacks it. The cost is multiplied by `searches`,
+// for callers that let this lookup stand for several.
 [[gnu::always_inline]] inline LuaValue* search_table(const LuaTable& table, const LuaValue& key,
                                                      std::size_t searches = 1) {
   if (key.type == LUA_TNIL) return nullptr;
   if (key.type == LUA_TNUMBER) {
-    // NaN is not looked up, because its bits, and thus its hash, differ between processors.
+    // NaN is never a key. Return before the search, whose cost would differ between replicas: the
+    // bits of a NaN, and thus its hash, depend on the processor.
     if (key.number != key.number) return nullptr;
     if (key.number >= 1 && key.number <= table.array_size) {
       const auto index = static_cast<unsigned>(key.number);
@@ -91,8 +94,9 @@ void charge_moved_keys(const LuaTable& table) {
   }
 }
 
-// Charges for finding a table's length beyond its array part. Lua doubles an index until it finds
-// nil, and then bisects. If the index overflows, Lua scans linearly from 1.
+// Charges for the lookups of `#t` if the sequence may continue in the table's hash part. Lua
+// doubles an index until it finds nil, and then bisects. If the index overflows, Lua scans linearly
+// from 1.
 void charge_search_for_end(const LuaTable& table, std::size_t length) {
   std::uint64_t index = std::uint64_t{table.array_size} + 1;
   for (; index <= INT_MAX; index *= 2) {
@@ -170,7 +174,9 @@ int __real_luaH_getn(LuaTable* table);
 int __wrap_luaH_getn(LuaTable* table) {
   const int length = __real_luaH_getn(table);
   const auto size = static_cast<unsigned>(length);
-  // A full array part needs no search. Searching the hash part costs more: it hashes each index.
+  // Estimate the steps of Lua's binary search for the length. There are none if the array part is
+  // exactly full. Steps in the hash part count more than those in the array, because each hashes an
+  // index.
   const std::size_t steps = size == table->array_size  ? 0
                             : size < table->array_size ? std::bit_width(table->array_size)
                                                        : 12 * std::bit_width(size);
