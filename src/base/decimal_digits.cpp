@@ -34,7 +34,7 @@ struct PowerOfTen {
   int decimal_exponent = 0;
 };
 
-// Every eighth power of ten, rounded to 64 bits.
+// Returns every eighth power of ten (1e-348, 1e-340, and so on), each with a 64-bit significand.
 std::vector<PowerOfTen> make_powers_of_ten() {
   static_assert(std::numeric_limits<long double>::digits >= 64);
   std::vector<PowerOfTen> powers;
@@ -42,16 +42,17 @@ std::vector<PowerOfTen> make_powers_of_ten() {
     int binary = 0;
     const std::string text = "1e" + std::to_string(decimal);
     const long double fraction = std::frexp(std::strtold(text.c_str(), nullptr), &binary);
-    // If long double has more than 64 bits of precision, this rounds a second time. For these
-    // powers, double rounding does not change the result.
+    // If long double has more than 64 bits of precision, the value is rounded twice: by strtold(),
+    // and here. For these powers, that gives the same result as rounding once.
     const long double significand = std::round(std::ldexp(fraction, 64));
     powers.push_back({{static_cast<std::uint64_t>(significand), binary - 64}, decimal});
   }
   return powers;
 }
 
-// Returns a power of ten whose product with a normalized number of this binary exponent has 32 to
-// 60 bits after the binary point. If two powers qualify, the one nearer to `guess` is chosen.
+// Returns the power of ten by which to multiply a normalized WideFloat with this exponent, so that
+// the product has 32 to 60 bits after the binary point. If two powers qualify, the one nearer to
+// the estimate `guess` is chosen.
 const PowerOfTen& scale_for(int exponent) {
   static const std::vector<PowerOfTen> kPowers = make_powers_of_ten();
   constexpr double kLogOfTwo = 0.30102999566398114;
@@ -73,13 +74,15 @@ struct ReadBackInterval {
     const WideFloat exact = biased == 0 ? WideFloat{bits, -1074}
                                         : WideFloat{bits % kHiddenBit + kHiddenBit, biased - 1075};
     const WideFloat high = WideFloat{2 * exact.significand + 1, exact.exponent - 1}.normalized();
-    // Below a power of two, the next double is only half as far away.
+    // The interval ends halfway to each neighbouring double. At a power of two, the lower neighbour
+    // is twice as close as the upper one, so the lower end needs one more bit.
     const int finer = exact.significand == kHiddenBit ? 2 : 1;
     const std::uint64_t low = ((exact.significand << finer) - 1)
                               << (exact.exponent - finer - high.exponent);
     const PowerOfTen& scale = scale_for(high.exponent);
     const std::uint64_t factor = scale.value.significand;
-    // Both ends move inwards by one unit, because the products are rounded.
+    // The products are rounded, so narrow the interval by one unit at each end. Otherwise it might
+    // include a number that parses to a different double.
     top = rounded_product(high.significand, factor) - 1;
     width = top - (rounded_product(low, factor) + 1);
     value_below_top = top - rounded_product(exact.normalized().significand, factor);
@@ -91,11 +94,12 @@ struct ReadBackInterval {
   std::uint64_t width;
   std::uint64_t value_below_top;
   int fraction_bits;
-  int decimal_exponent;  // undoes the scaling
+  int decimal_exponent;  // multiplying by 10^decimal_exponent undoes the scaling
 };
 
-// Decrements the last digit while that brings the number closer to the double. `below_top` is the
-// number's distance from the top of the interval, and `unit` is the place value of its last digit.
+// Decrements the last of `digits` while that brings their value closer to the double being printed.
+// `below_top` is the distance of that value from the top of the interval, and `unit` is the place
+// value of the last digit.
 void approach_value(const ReadBackInterval& interval, std::uint64_t below_top, std::uint64_t unit,
                     std::string& digits) {
   const std::uint64_t wanted = interval.value_below_top;

@@ -4,7 +4,7 @@
 
 namespace holdfast {
 
-// The number d.ddd * 10^exponent. The digits read back as the double that they were made from.
+// A double in decimal form, d.ddd * 10^exponent. Parsing this form gives exactly the same double.
 struct DecimalDigits {
   std::string digits;
   int exponent = 0;
@@ -12,7 +12,7 @@ struct DecimalDigits {
 
 // REQUIRES, for both functions: the number is finite and above zero.
 
-// Returns as few digits as possible.
+// Returns the fewest digits that parse back to the same double.
 DecimalDigits shortest_digits(double positive);
 
 // Returns the digits of the algorithm Grisu2, which Redis and Valkey use (Loitsch, "Printing

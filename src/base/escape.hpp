@@ -6,8 +6,9 @@
 
 namespace holdfast {
 
-// Returns printable ASCII. The bytes in `named` are written as in C, such as \n and \". Those in
-// `unwanted`, and all others that are not printable, are written as \xNN.
+// Escapes `bytes`, so that the result is printable ASCII. A byte listed in `named` is written as in
+// C, such as \t or \". Any other byte is written as \xNN if it is unprintable or listed in
+// `unwanted`.
 inline std::string with_escapes(std::string_view bytes, std::string_view named = {},
                                 std::string_view unwanted = {}) {
   constexpr std::string_view kDigits = "0123456789abcdef";

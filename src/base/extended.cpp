@@ -13,7 +13,8 @@ namespace {
 
 using LongDouble = std::numeric_limits<long double>;
 
-// The 80-bit format. MPFR counts exponents for significands from 0.5 to 1.
+// The limits of x86's 80-bit floating-point format. The exponents follow MPFR's convention, in
+// which a significand lies between 0.5 and 1.
 constexpr int kSignificandBits = 64;
 constexpr int kExponentMin = -16444;  // the exponent of the smallest subnormal number
 constexpr int kExponentMax = 16384;
@@ -35,11 +36,12 @@ class Emulated {
   mpfr_ptr get() { return value_; }
 
   // Returns the number, rounded into the exponent range of the 80-bit format. `direction` is the
-  // ternary value of the MPFR call that computed it, and prevents double rounding of subnormals.
+  // return value of the MPFR call that computed the number, and says which way that call rounded.
+  // MPFR needs it to avoid an error from rounding a subnormal twice.
   long double finish(int direction) {
     const mpfr_exp_t usual_min = mpfr_get_emin();
     const mpfr_exp_t usual_max = mpfr_get_emax();
-    mpfr_set_emin(kExponentMin);  // for this thread only
+    mpfr_set_emin(kExponentMin);  // MPFR's exponent range is thread-local
     mpfr_set_emax(kExponentMax);
     mpfr_subnormalize(value_, mpfr_check_range(value_, direction, MPFR_RNDN), MPFR_RNDN);
     mpfr_set_emin(usual_min);

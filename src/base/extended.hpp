@@ -1,8 +1,8 @@
 #pragma once
 
-// Arithmetic in the 80-bit format that `long double` has on x86-64, on which the results of
-// INCRBYFLOAT depend. On arm64, `long double` has more bits. It can hold every number of that
-// format, but each result must be rounded as on x86-64.
+// Arithmetic in the 80-bit format that `long double` has on x86-64. INCRBYFLOAT uses it to get the
+// same results on every processor. On arm64, `long double` is wider, so these functions round each
+// result to the 80-bit format in software.
 //
 // REQUIRES, for all functions: the 80-bit format can hold the arguments exactly.
 

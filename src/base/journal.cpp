@@ -8,8 +8,8 @@
 
 namespace holdfast {
 
-// A process whose stderr was redirected still inherits JOURNAL_STREAM. So the device and inode in
-// that variable are compared with those of stderr.
+// systemd sets JOURNAL_STREAM to the device and inode of the journal's stream. They must be
+// compared with those of stderr, because the variable stays set when stderr is redirected.
 bool is_stderr_journal() {
   const char* stream = std::getenv("JOURNAL_STREAM");
   struct stat status {};

@@ -2,8 +2,8 @@
 
 namespace holdfast {
 
-// Whether the standard error leads to systemd's journal. A line that begins with a priority of
-// syslog, such as "<3>", then gets this priority; see sd-daemon(3).
+// Whether stderr is connected to systemd's journal. If so, a prefix such as "<3>" sets the syslog
+// priority of a line; see sd-daemon(3).
 bool is_stderr_journal();
 
 }  // namespace holdfast

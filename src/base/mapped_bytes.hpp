@@ -5,8 +5,8 @@
 
 namespace holdfast {
 
-// The bytes that all PageBuffers hold. They come directly from the operating system, so the
-// allocator does not count them. Like the allocator's count, this one belongs to the whole process.
+// The total size of all PageBuffers in this process. Their memory comes directly from the operating
+// system, so it is missing from the allocator's statistics.
 inline constinit std::atomic<std::size_t> mapped_bytes{0};
 
 }  // namespace holdfast

@@ -4,8 +4,8 @@
 
 namespace holdfast {
 
-// Tests with real processes set this environment variable in order to pass on a slow machine. It
-// holds the factor for those built-in timeouts that go through stretched().
+// This environment variable holds the factor by which stretched() multiplies built-in timeouts.
+// Tests with real processes set it, so that they pass on a slow machine.
 inline constexpr const char* kPatienceVariable = "HOLDFAST_TEST_PATIENCE";
 
 // Returns a built-in timeout, multiplied by the factor from stretch_patience(). Not for intervals,

@@ -5,9 +5,9 @@
 
 namespace holdfast {
 
-// Calls visit(element) for each element of a sorted map whose key is a prefix of `text`, longest
-// first, until `visit` returns false. It takes one lookup per match, and one per position at which
-// keys diverge from `text`. So unrelated keys cost almost nothing.
+// Finds the keys of the sorted `map` that are prefixes of `text`. Calls visit(element) for each,
+// longest first, until `visit` returns false. The map is not scanned: the cost is one lookup per
+// match, plus one per position in `text` at which some key begins to differ.
 template <class Map, class Visit>
 void for_each_prefix_of(std::string_view text, Map& map, const Visit& visit) {
   for (auto at = map.upper_bound(text); at != map.begin(); at = map.upper_bound(text)) {

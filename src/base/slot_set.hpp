@@ -23,7 +23,7 @@ struct SlotSpan {
   std::string text() const;  // for example "7" or "0-99"
 
   void encode(Writer& out) const;
-  // Marks `in` as failed if the span is malformed, or includes a slot that is not below `slots`.
+  // Reads a span. Marks `in` as failed if the span is malformed, or if `last` >= `slots`.
   static SlotSpan decode(Reader& in, std::size_t slots = kSlotCount);
   bool operator==(const SlotSpan&) const = default;
 };

@@ -18,13 +18,13 @@ class SplicedText {
 
   // The buffer's own bytes, without the pieces. Bytes appended here follow all earlier pieces.
   std::string& text() { return text_; }
-  // Appends `piece` without copying it. REQUIRES: its bytes stay valid and unchanged for the
-  // lifetime of `owner`, or of this object if `owner` is null.
+  // Appends `piece` without copying it. REQUIRES: its bytes stay valid and unchanged as long as
+  // `owner` lives. If `owner` is null, they must stay so as long as this object lives.
   void splice(std::string_view piece, std::shared_ptr<const void> owner = nullptr) {
     pieces_.push_back({text_.size(), piece, std::move(owner)});
     piece_bytes_ += piece.size();
   }
-  // Appends the bytes of `more`, and copies none of its pieces.
+  // Appends the contents of `more`. Its text() is copied, but its pieces are only referenced.
   void append(const SplicedText& more);
   // Empties the buffer, but keeps its capacity.
   void clear() {
@@ -36,7 +36,7 @@ class SplicedText {
   std::size_t size() const { return text_.size() + piece_bytes_; }
   bool empty() const { return size() == 0; }
   bool has_pieces() const { return !pieces_.empty(); }
-  // All bytes from `offset` on, in order. No part is empty.
+  // Returns the contents from `offset` on as a list of non-empty views, for a gather write.
   std::vector<std::string_view> parts_from(std::size_t offset) const;
   std::string joined() &&;
 

@@ -58,7 +58,7 @@ std::expected<std::string, std::string> read_small_file(const std::string& path)
 
 bool is_utf16(std::string_view bytes) {
   if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) return true;
-  // Without a byte order mark, every second byte of a Latin text is zero.
+  // There is no byte order mark, so guess: in UTF-16, every second byte of a Latin text is zero.
   const auto is_zero = [&](std::size_t at) { return bytes[at] == '\0'; };
   return bytes.size() >= 4 && is_zero(0) != is_zero(1) && is_zero(0) == is_zero(2) &&
          is_zero(1) == is_zero(3);

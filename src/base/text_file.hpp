@@ -9,7 +9,7 @@ namespace holdfast {
 
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 
-// Returns all bytes of a file or a pipe, up to 16 MiB. The error is the reason, without the path.
+// Reads a whole file or pipe of up to 16 MiB. An error message gives the cause, but not the path.
 [[nodiscard]] std::expected<std::string, std::string> read_small_file(const std::string& path);
 
 // Whether the bytes begin like a text in UTF-16, which some programs of Windows write.

@@ -2,8 +2,9 @@
 
 namespace holdfast {
 
-// Each price is close to the best-case time of its operation, with all data in the CPU caches. So
-// no request is stopped before it has really used up its time. bench/work checks the prices.
+// Each price is close to the best-case time of its operation, with all data in the CPU caches. The
+// counted work thus errs on the low side, so a work limit never stops a request too early.
+// bench/work compares the prices with measured times.
 constexpr std::array<EffortPrice, kEffortCount> kEffortPrices = [] {
   std::array<EffortPrice, kEffortCount> prices{};
   const auto set = [&](Effort effort, std::uint32_t fixed_ns, std::uint32_t per_unit_ps) {

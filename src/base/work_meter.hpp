@@ -14,22 +14,24 @@
 
 namespace holdfast {
 
-// The operations whose work is counted. Each comment says what the `units` of count_work() are for
-// that operation. A tree depth is an estimate, such as that of depth_of().
+// The operations whose work is counted. Each has a fixed price and a price per unit, and its
+// comment says what the `units` of count_work() are. A tree depth is not the real depth, but an
+// estimate from the number of elements, such as depth_of().
 enum class Effort : std::uint8_t {
   // Keys
   kKeySearch,  // bytes of the key
   kKeyChange,  // tree depth of the keyspace
-  kKeyCopy,    // consumer groups, if the key is a stream
+  kKeyCopy,    // units: consumer groups, if the key is a stream
   kKeyVisit,   // keys
   kSlotVisit,  // slots
-  // A request's first change of a key. Units: tree depths of the keyspace and of its expiry times.
+  // Counted when a request changes a key for the first time. The units add up the depths of two
+  // trees: the keyspace, and the index of expiry times.
   kFirstChange,
   kUndoCopy,    // bytes
   kFeedSearch,  // tree depth
   kEvent,
-  kDatabaseSwap,  // feeds
-  kDatabaseSums,  // databases
+  kDatabaseSwap,  // units: change feeds
+  kDatabaseSums,  // units: databases
   // Collections
   kVisit,          // elements
   kPick,           // tree depth
@@ -59,18 +61,18 @@ enum class Effort : std::uint8_t {
   kGlobMatch,
   // Others
   kBitField,   // bits
-  kRegisters,  // registers of a HyperLogLog, or runs of them
+  kRegisters,  // units: registers of a HyperLogLog, or runs in its sparse encoding
   kPlace,
   kRoughDistance,
   kDistance,
   kAccessRules,  // ACL rules or users
   kOwnReply,
   kCompilation,  // bytes of the source
-  kCodeIndex,    // functions
+  kCodeIndex,    // units: functions
   // JSON
   kJsonStep,     // bytes that a search reads
   kJsonNames,    // object members that a search skips
-  kJsonParsing,  // bytes of text with escapes; the fixed price is for one value
+  kJsonParsing,  // counted once per value; units: bytes of input, if it contains escapes
   kJsonDouble,   // digits
   kJsonPath,     // bytes
   kJsonChange,   // bytes of new blocks
@@ -84,8 +86,9 @@ struct EffortPrice {
 };
 extern const std::array<EffortPrice, kEffortCount> kEffortPrices;
 
-// Measures the work that this thread counts during the meter's lifetime, and hides it from any
-// outer meter. Code whose work differs between replicas must run under its own, unread meter.
+// Measures the work that this thread counts during the meter's lifetime. Meters nest, and only the
+// innermost one sees the work. So a meter that is never read excludes code from the count, which is
+// required for code whose work differs between replicas.
 class WorkMeter {
  public:
   WorkMeter() : outer_ps_(std::exchange(counted_ps_, 0)) {}
@@ -104,8 +107,8 @@ class WorkMeter {
   std::uint64_t outer_ps_;
 };
 
-// Checks the work that this thread counts from now on against a limit, for a command whose work
-// can't be estimated in advance. All amounts are nanoseconds.
+// Tells whether the work that this thread has counted since this object was created has reached a
+// limit. A command polls it if its work can't be estimated in advance. All amounts are nanoseconds.
 // REQUIRES: when the limit is queried, no WorkMeter that was created after it is still alive.
 class WorkLimit {
  public:
