@@ -89,7 +89,8 @@ static_assert(std::ranges::all_of(kErrorRows, [](const ErrorRow& row) {
   return &row == &kErrorRows[std::to_underlying(row.code)];
 }));
 
-// If `text` matches `pattern`, returns the substring for each {}. Each is as short as possible.
+// Matches `text` against `pattern`, in which each {} is a non-greedy wildcard. Returns the
+// substring that each {} matched, or nullopt if the text does not match.
 std::optional<std::vector<std::string_view>> details_in(std::string_view text,
                                                         std::string_view pattern) {
   std::size_t gap = pattern.find(kDetail);

@@ -69,7 +69,8 @@ enum class ErrorCode : std::uint8_t {
 };
 
 struct ErrorRow {
-  // Whether the failed attempt may have been executed. This says nothing about earlier attempts.
+  // Whether a request that got this error may still have been executed. If the request was a retry,
+  // this says nothing about its earlier attempts.
   enum class Executed : std::uint8_t { kNo, kPerhaps };
   enum class Repeat : std::uint8_t {
     kUseless,    // do not retry: every node would answer the same
@@ -81,8 +82,9 @@ struct ErrorRow {
   std::string_view text;  // each {} is a placeholder; see error_text()
   Executed executed = Executed::kNo;
   Repeat repeat = Repeat::kUseless;
-  // The error reports a limit that Redis does not have, so it rolls back the whole transaction or
-  // script. Changing this flag needs a new version of the rules for log entries.
+  // Set if the error reports a limit that Holdfast has and Redis does not. Unlike other errors, it
+  // aborts and undoes the whole transaction or script. Changing this flag needs a new version of
+  // the rules for log entries.
   bool is_fixed_limit = false;
 
   bool is_passing() const { return repeat == Repeat::kLater; }
@@ -102,13 +104,14 @@ const ErrorRow& classify_error(std::string_view text);
 // Like classify_error(), but for an EXECABORT that quotes another error, classifies the quoted one.
 const ErrorRow& cause_of_error(std::string_view text);
 
-// The error that an EXECABORT quotes. In an import, the EXECABORT also says which command failed.
+// The error that aborted a transaction, as quoted in the text of EXECABORT. For the transactions of
+// an import, that text also says which command failed.
 struct QuotedError {
   std::string_view text;
   std::optional<std::size_t> command = {};  // its position in the transaction, counted from 1
 };
 std::string exec_abort_text(const QuotedError& cause);
-// Returns the text itself if it quotes no error.
+// Extracts the quoted error from an EXECABORT. Returns `text` itself if it quotes no error.
 QuotedError quoted_error(std::string_view text);
 
 // Returns the part of an error text that fills the {} placeholder at `position`, counted from 0.
