@@ -33,8 +33,9 @@ std::vector<CertificateReloader::Notice> CertificateReloader::check(WallTime now
   return news;
 }
 
-// Compares the contents of the files, because modification times do not always change. Rejected
-// files are checked again next time, because a renewal replaces the files one by one.
+// Switches to the certificate files on disk if they have changed and are acceptable. It compares
+// their contents, because a change may keep the modification time. A rejection is not final: a
+// renewal replaces the files one by one, so the next call may find a matching set.
 std::optional<CertificateReloader::Notice> CertificateReloader::reload(WallTime now) {
   const auto keep = [](const std::string& reason) {
     return Notice{Notice::Level::kWarning,

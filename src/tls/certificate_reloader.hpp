@@ -12,7 +12,8 @@
 namespace holdfast::tls {
 
 // Reloads a TLS context when its files change, and reports problems with its certificate. A new
-// certificate is rejected only if it has a kind of fault that the current one does not have.
+// certificate is rejected only if it adds a new kind of fault. For example, an expired certificate
+// may replace an expired one, but not a valid one.
 class CertificateReloader {
  public:
   struct Notice {
@@ -40,8 +41,8 @@ class CertificateReloader {
   Files files_;
   Demand demand_;
   Use use_;
-  // The last files read and the context made from them, so that rejected files are decoded only
-  // once, although each check() examines them.
+  // The contents of the files that were last decoded, and the result. This cache saves check() from
+  // decoding the same rejected files again at every call.
   Contents decoded_contents_;
   std::expected<Context, std::string> decoded_;
   std::map<std::string, WallTime> told_at_;  // when each current notice was last reported

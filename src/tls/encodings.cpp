@@ -21,7 +21,8 @@ void replace_all(std::string& text, std::string_view old, std::string_view fresh
   }
 }
 
-// Undoes what happens to PEM when it is saved on Windows, pasted, or joined with `cat`.
+// Repairs PEM text that was mangled by saving it on Windows, pasting it, or joining files with
+// `cat`.
 std::string tidy_pem(std::string_view bytes) {
   std::string text = plain_text(bytes);
   replace_all(text, kByteOrderMark, "");
@@ -33,7 +34,7 @@ std::string tidy_pem(std::string_view bytes) {
     const std::size_t end = std::min(text.find('\n', begin), text.size());
     const auto line = without_edge_blanks(std::string_view(text).substr(begin, end - begin));
     if (!line.empty()) tidy.append(line).append("\n");
-    // An empty line must follow the header of an encrypted key.
+    // Empty lines were dropped above, but PEM requires one after the header of an encrypted key.
     if (line.starts_with("DEK-Info:")) tidy += "\n";
     begin = end + 1;
   }

@@ -7,11 +7,12 @@
 
 #include "tls/openssl.hpp"
 
-// Decodes certificate and key files in DER or PEM, including PEM that an editor has mangled. An
-// error says what the file holds instead, and how to convert it. It never quotes the file.
+// Decodes certificate and key files in DER or PEM, including PEM that an editor has mangled. If a
+// file has the wrong kind of content, the error names that kind, and says how to convert it. Errors
+// never quote the file, which may be secret.
 namespace holdfast::tls {
 
-// Returns at least one certificate.
+// Decodes all certificates in a file. It is an error if there is none.
 [[nodiscard]] std::expected<std::vector<Certificate>, std::string> decode_certificates(
     std::string_view bytes);
 

@@ -38,14 +38,16 @@ X509* own_certificate(const Context& context) {
   return certificate;
 }
 
-// The certificates that the context sends after its own. May be null.
+// Returns the intermediate certificates that a handshake sends after the context's own. May be
+// null.
 STACK_OF(X509) * intermediates_of(const Context& context) {
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(context.shared()->ssl.get(), static_cast<void*>(&chain));
   return chain;
 }
 
-// A verify callback that ignores validity dates. examine_dates() checks them, and names the date.
+// An OpenSSL verify callback that ignores validity dates. examine_dates() checks them separately,
+// so that its message can include the date.
 int overlook_dates(int is_good, X509_STORE_CTX* verification) {
   const int error = X509_STORE_CTX_get_error(verification);
   const bool is_date =
@@ -152,7 +154,8 @@ std::vector<Finding> examine(const Context& context, const Use& use, WallTime no
 bool has_lost_its_chain(const Context& renewed, const Context& earlier) {
   const X509_NAME* issuer = X509_get_issuer_name(own_certificate(renewed));
   X509* sent = X509_find_by_subject(intermediates_of(earlier), issuer);
-  // A self-signed root need not be sent, so dropping it from the chain is harmless.
+  // The chain is lost if `earlier` sent the issuer's certificate, and `renewed` can't find it. An
+  // issuer that is a self-signed root does not count, because a root need not be sent.
   return sent != nullptr && X509_NAME_cmp(X509_get_issuer_name(sent), issuer) != 0 &&
          build_chain(renewed, wall_time_now()).links.size() == 1;
 }

@@ -40,8 +40,8 @@ inline constexpr std::chrono::days kWarningTime{28};
 // REQUIRES: the context has a certificate.
 std::vector<Finding> examine(const Context& context, const Use& use, WallTime now);
 
-// Whether both certificates have the same issuer, but only the chain of `earlier` includes that
-// issuer's certificate. REQUIRES: both contexts have a certificate.
+// Detects a renewal that forgot the intermediate certificate: the chain of `earlier` includes the
+// issuer of `renewed`, but the new chain does not. REQUIRES: both contexts have a certificate.
 bool has_lost_its_chain(const Context& renewed, const Context& earlier);
 
 // Returns the common name and the expiry time of each certificate in the context's chain, from the
