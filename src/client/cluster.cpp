@@ -8,8 +8,8 @@ namespace {
 
 using resp::ErrorCode;
 
-// The timeout for detecting a hung node doubles up to this limit while no node responds, because
-// the network may be slow, or all nodes may be executing a long command.
+// The maximum timeout for detecting a hung node. The timeout doubles while no node responds in
+// time, because the cause may be a slow network or a long command rather than a hang.
 constexpr Duration kHangTimeMax = std::chrono::seconds(16);
 // The user is only told about a wait after this long, so that a normal failover stays silent.
 constexpr Duration kQuietTime = std::chrono::seconds(2);
@@ -26,7 +26,8 @@ void Cluster::admit(Node& node, std::optional<std::uint64_t> cluster) {
   throw LinkLost(node.link.name() + ": " + Group::describe(verdict));
 }
 
-// A subcommand that got NOPERM is not sent again, because each refusal is recorded in ACL LOG.
+// Fills in node.status and node.members with RAFT STATUS and RAFT MEMBERS. A subcommand that got
+// NOPERM is never sent again, so that the refusals do not fill the server's ACL LOG.
 void Cluster::ask_about_cluster(Node& node) {
   for (const std::string& question : std::vector(questions_)) {
     const resp::Value reply = node.link.call({"RAFT", question});
@@ -61,7 +62,8 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   node.link.notice_hangs(hang_time_, {});
   try {
     node.link.log_in(access_);
-    // Tests group_.shard rather than `shard`, because a starting node may not report its shard yet.
+    // SHARD ONLY stops the node from forwarding our requests to other shards. The condition uses
+    // the remembered group_.shard, because a node that is starting may not report its shard yet.
     if (group_.shard) node.link.call({"SHARD", "ONLY"});
     if (asks || !cluster) ask_about_cluster(node);
   } catch (const Failure& failure) {
@@ -94,7 +96,8 @@ Cluster::Search Cluster::begin_search(Attempts attempts) {
 
 Cluster::Node& Cluster::find_node(Choice choice) {
   if (node_ && choice == Choice::kLeader && !node_->status.leads()) node_.reset();
-  // Refresh the member list regularly: during a long connection, all known members may be replaced.
+  // Refresh the member list regularly; open() does that as a side effect. Otherwise all members
+  // that we know might have been replaced by the time this connection fails.
   if (node_ && environment_.now() >= members_due_) {
     members_due_ = environment_.now() + kMembersInterval;
     open(node_->link.address());

@@ -41,7 +41,8 @@ class Cluster {
     // The replies to RAFT STATUS and RAFT MEMBERS at connect time. Empty if the ACL forbids them.
     NodeStatus status = {};
     std::vector<NodeStatus> members = {};
-    bool is_used = false;  // the callback of run() may set this, to recognize a new connection
+    // False on a new connection. The callback of run() may set it, to do its setup only once.
+    bool is_used = false;
   };
 
   Cluster(Environment& environment, const Endpoints& endpoints)
@@ -54,7 +55,8 @@ class Cluster {
   // Calls work(node), and returns its result. If `work` throws LinkLost, it is retried at another
   // node until `attempts.patience` runs out; then run() throws LinkLost with each node's error.
   // Other exceptions close the connection and propagate. After a success, the connection is reused.
-  // REQUIRES: `work` reads all its replies, unless the next call's `work` expects the rest.
+  // REQUIRES: `work` reads the replies to all its requests, or else the `work` of the next run() is
+  // prepared to receive them.
   template <class Work>
   auto run(Attempts attempts, const Work& work) {
     for (Search search = begin_search(attempts);;) {
@@ -76,15 +78,16 @@ class Cluster {
   // Like call(), but throws an error reply as Failure.
   resp::Value demand(const Words& words, Attempts attempts = {});
 
-  // Opens an extra connection to one node. Throws LinkLost if that fails, or if the node is not a
-  // member. A node without a cluster is accepted if the user named its address. If `asks` is false,
-  // Node::status and Node::members may stay empty.
+  // Opens a connection to one node, separate from the one that run() uses. Throws LinkLost if that
+  // fails, or if the node is not acceptable. It must be a member of this cluster, or else have no
+  // cluster yet and an address that the user named. If `asks` is false, Node::status and
+  // Node::members may stay empty.
   Node open(const Address& address, bool asks = true);
   // Hands the connection that run() uses over to the caller. The next run() chooses a node again.
   std::optional<Node> take_node();
 
-  // `callback` is called several times a second while this object waits, with the address of the
-  // node whose reply it awaits, if there is one. It may throw.
+  // Sets a callback that is called several times a second during each wait, and may throw. It gets
+  // the address of the node whose reply is awaited, or null in a pause between attempts.
   void while_waiting(std::function<void(const Address*)> callback) {
     while_waiting_ = std::move(callback);
   }

@@ -19,8 +19,8 @@ namespace {
 class SocketStream final : public Stream {
  public:
   explicit SocketStream(Connection connection) : connection_(std::move(connection)) {
-    // Only TCP keepalive can reveal that an idle connection is dead after the server was restarted,
-    // because the server does answer on new connections.
+    // Enable TCP keepalive, to detect an idle connection that died in a restart of the server.
+    // Link's hang detection misses that case: it sends PING on a new connection, which succeeds.
     set_option(SOL_SOCKET, SO_KEEPALIVE, 1);
     set_option(IPPROTO_TCP, TCP_KEEPIDLE, 2);
     set_option(IPPROTO_TCP, TCP_KEEPINTVL, 2);

@@ -44,7 +44,8 @@ struct LinkLost : Failure {
   bool is_silence = false;  // the server did not answer in time
 };
 
-// The server belongs to a store with several shards; see Cluster::accept_shards().
+// Thrown if the server is part of a store with several shards, and the caller has not allowed that
+// with Cluster::accept_shards().
 struct HasShards : Failure {
   using Failure::Failure;
 };

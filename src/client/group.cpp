@@ -127,7 +127,7 @@ bool Group::accepts(Choice choice, const NodeStatus& status) {
     return false;
   }
   if (choice == Choice::kLeader) return false;
-  // A follower can forward requests to a leader that this client can't reach.
+  // There is a leader, but this client can't reach it. Accept the follower, which forwards to it.
   if (leader != 0) return true;
   node.turn = Node::Turn::kPutOff;
   return !move_on(Node::Turn::kDue);
@@ -160,9 +160,10 @@ std::optional<Duration> Group::failed(const std::string& reason) {
   return pause;
 }
 
-// If a different cluster answers at only some of the user's addresses, either ours was restored on
-// fewer nodes, or it is down and an address was reused. So a restore is only assumed after
-// kRoundsOfAnOutage rounds.
+// Ends a round in which all nodes failed, and decides whether our cluster was replaced by a
+// restored one, which has a new id. If another cluster answers at a majority of the user's
+// addresses, a restore is assumed at once. At fewer addresses, our cluster may just be down while
+// an address was reused, so that state must first last for kRoundsOfAnOutage rounds.
 void Group::end_round() {
   constexpr std::size_t kRoundsOfAnOutage = 40;
   const auto given = std::ranges::count(nodes_, Node::Origin::kGiven, &Node::origin);

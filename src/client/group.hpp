@@ -28,9 +28,9 @@ struct GroupOptions {
   Duration pause_max = std::chrono::milliseconds(250);
   std::uint64_t seed = 0;
   bool begins_anywhere = false;  // start at a random address instead of the first
-  // A restored cluster has a new id. If this is set and no node of the known cluster answers, the
-  // client switches to a different cluster found at the user's addresses: at once if that cluster
-  // answers at a majority of them, and otherwise after many rounds of attempts.
+  // Whether the client switches to a cluster that was restored from a backup, and so has a new id.
+  // It switches if no node of the known cluster answers, but another cluster answers at the user's
+  // addresses. Group::end_round() decides how soon.
   bool follows_restore = false;
 };
 
@@ -59,40 +59,46 @@ class Group {
   Verdict admit(const Address& address, std::optional<std::uint64_t> cluster);
   static std::string describe(Verdict verdict);
 
-  // These take the replies of an admitted node to RAFT STATUS and RAFT MEMBERS.
+  // These record the node ids and addresses in a reply to RAFT STATUS or RAFT MEMBERS. The reply
+  // must come from a node that admit() has accepted.
   void learn_status(const Address& address, const NodeStatus& status);
   void learn_members(std::span<const NodeStatus> members);
   // Adds the client address that a member advertises.
   void learn_member(std::uint64_t id, std::string_view advertised);
-  // Adds an address that the user named for the whole store, so it may belong to any shard. It is
-  // tried after the other addresses. REQUIRES: a cluster id is pinned.
+  // Adds a fallback address, which is tried after the others. The user named it for the whole
+  // store, so it may turn out to belong to another shard. REQUIRES: a cluster id is pinned.
   void consider(const Address& address) { find_or_add(address, Node::Origin::kStore); }
   void consider_those_of(const Group& other);
-  // Returns the known addresses, the constructor's first. An address from consider() is only
-  // included once a member has answered there.
+  // Returns the known addresses, starting with those passed to the constructor. An address from
+  // consider() is only included once a member has answered there.
   std::vector<Address> addresses() const;
   bool is_given(const Address& address) const;
-  // Prefers an address at which the node has answered to the one that it advertises.
+  // Returns the address of the member `id`. If the member has answered at an address that the user
+  // named, that address is preferred to the advertised one.
   std::optional<Address> address_of(std::uint64_t id) const;
 
   const Address& target() const { return nodes_[target_].address; }
-  // Whether target(), which reported `status`, suits `choice`. If not, target() may have changed:
-  // the caller connects to the new target, or calls failed() if it is unchanged.
+  // Whether target(), which reported `status`, is the kind of node that `choice` asks for. If not,
+  // this moves target() to a better candidate, to which the caller should connect. If there is no
+  // candidate, target() stays the same, and the caller must call failed().
   bool accepts(Choice choice, const NodeStatus& status);
   // Makes the address in MOVED the target. Returns false if the nodes redirect in a circle.
   bool follow_redirect(const Address& address);
-  // Moves on to the next node. At the end of a round, it returns how long to pause.
+  // Records that target() failed, and moves on to the next node. If all nodes have now failed,
+  // returns how long to pause before the next round of attempts.
   std::optional<Duration> failed(const std::string& reason);
   // Returns a text that lists each address with its latest error.
   std::string reasons() const;
-  // Whether the last round found no member, but other clusters at over half the user's addresses.
+  // Whether this cluster seems to have been replaced: in the last round of attempts, no member
+  // answered, and over half of the user's addresses led to other clusters.
   bool is_gone() const { return is_gone_; }
   // The id of the other cluster that was last found at one of the user's addresses.
   std::uint64_t foreign_cluster() const { return foreign_cluster_; }
 
   // Resets the round of attempts and the backoff for a new request. target() stays the same.
   void begin_request();
-  // Records that the request was sent. It may have been executed unless answered() rules that out.
+  // Records that the request was sent. From now on may_be_executed() is true, unless answered()
+  // gets an error which proves that the node did not execute the request.
   void sent() { ++open_attempts_; }
   void answered(const resp::ErrorRow& error);
   bool may_be_executed() const { return open_attempts_ > 0; }

@@ -50,8 +50,8 @@ bool Link::transfer(Instant until) {
   return *has_moved;
 }
 
-// A machine that hangs or crashes does not close its connections. Any reply to PING, also one that
-// asks for a password, shows that the server is only busy.
+// Tells a busy server from a hung or crashed one, by sending PING on a new connection. The existing
+// connection is just silent in both cases. Any reply counts as alive, even NOAUTH.
 bool Link::is_alive() const {
   try {
     Link(*environment_, {address(), {.tls = server_.access.tls}}, hang_time_)

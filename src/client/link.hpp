@@ -20,9 +20,9 @@ struct Server {
   std::string url() const { return (access.tls ? "rediss://" : "redis://") + address.to_string(); }
 };
 
-// A connection to one Holdfast or Redis server. It buffers replies while it sends, so a pipeline
-// may have any length. Its functions may throw Interrupted or LinkLost. After LinkLost, the link
-// must not be used again.
+// A connection to one Holdfast or Redis server. It keeps receiving while it sends, so even a very
+// long pipeline can't deadlock. Its functions may throw Interrupted or LinkLost. After LinkLost,
+// the link must not be used again.
 class Link {
  public:
   // The default timeout: a wait fails after this long without a byte sent or received.

@@ -31,12 +31,12 @@ ShardId shard_in(const resp::Value& reply);
 struct NodeStatus {
   std::map<std::string, resp::Value> fields;
 
-  // RESP2 has no maps: names and values alternate in an array.
+  // Parses an array in which names and values alternate, which is how RESP2 encodes a map.
   static NodeStatus of_pairs(const resp::Value& reply);
   static std::vector<NodeStatus> of_rows(const resp::Value& reply);
   static NodeStatus of_info(const resp::Value& reply);
 
-  // If the field is a string, these two functions parse its leading digits.
+  // These two functions return a field as a number. For a string, they parse its leading digits.
   std::uint64_t number(const std::string& name) const;  // zero if the field is missing
   std::optional<std::uint64_t> maybe_number(const std::string& name) const;
   std::string text(const std::string& name) const;

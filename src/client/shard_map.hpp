@@ -30,7 +30,7 @@ struct ShardMap {
   // These return null if there is no such shard.
   const Shard* find(ShardId id) const;
   const Shard* owner_of(std::uint16_t slot) const;
-  // Finds the shard by the client address or the shard address of one of its nodes.
+  // Returns the shard that has a node at `address`, which may be its client port or its shard port.
   const Shard* shard_at(const Address& address) const;
 
   std::vector<Shard> shards;

@@ -47,7 +47,8 @@ void ShardRouter::use(const ShardMap::Shard* shard) {
   auto addresses = shard == nullptr ? std::vector<Address>() : shard->client_addresses();
   link_ = addresses.empty() ? 0 : shard->id.value();
   if (link_ == 0) return;
-  // Drop the old core if a new cluster has taken the number of a removed or lost shard.
+  // A new cluster may take over the number of a removed or lost shard. Drop the shard's ClerkCore
+  // in that case, because it only accepts the old cluster.
   if (cores_.contains(link_) && core().cluster() != shard->cluster) cores_.erase(link_);
   // Also try the user's addresses, which may be the only ones reachable from this machine.
   const bool is_new = !cores_.contains(link_);
@@ -58,8 +59,9 @@ void ShardRouter::use(const ShardMap::Shard* shard) {
   for (const Address& address : endpoints_) core().consider(address);
 }
 
-// Fetches a new map from the other shards, round-robin, because the command's shard does not
-// answer. That shard may have new members, or may have given the slot away before it was stopped.
+// Called when the current command's shard does not answer. Fetches a new shard map from another
+// shard, chosen round-robin. The map may show that the silent shard has new members, or no longer
+// owns the slot.
 ShardRouter::Action ShardRouter::ask_for_map(Instant now) {
   waiting_link_ = link_;
   const ShardMap::Shard& shard = route_.map.shards[maps_asked_++ % route_.map.shards.size()];
@@ -80,8 +82,9 @@ ShardRouter::Action ShardRouter::resume(Instant now) {
   return go_on(now, has_left ? core().leave_to_other_shard() : core().timed_out(now));
 }
 
-// Handles a core's action, and reroutes a command that is for another shard. After a few redirects
-// it pauses, because two shards redirect to each other until the new owner learns of its slot.
+// Passes a ClerkCore's action on to the caller, or reroutes the command if it is for another shard.
+// While a slot moves, its old and new owner may briefly redirect to each other. So after
+// kDetoursAtOnce redirects, each further attempt is preceded by a pause.
 ShardRouter::Action ShardRouter::go_on(Instant now, Action action) {
   constexpr std::size_t kDetoursAtOnce = 3;
   const auto* done = std::get_if<ClerkCore::Done>(&action);

@@ -45,14 +45,15 @@ class ShardRouter {
   Route route_;
   std::map<std::uint64_t, ClerkCore> cores_;  // by shard number; core 0 connects to endpoints_
   std::uint64_t link_ = 0;
-  // The shard that last failed to answer. Its members may have changed, so its next command goes to
-  // endpoints_ first, to fetch a new map.
+  // The shard that last failed to answer. Its members may have changed, so the next command for
+  // that shard starts at endpoints_, where it fetches a new shard map.
   std::uint64_t silent_link_ = 0;
   ClerkCore::Kind kind_ = ClerkCore::Kind::kRead;
   Instant deadline_;
   std::size_t detours_ = 0;  // how often the current command was rerouted to another shard
   bool is_pausing_ = false;
-  // The link whose command is suspended while link_ fetches a new map, or zero.
+  // While a new shard map is being fetched, the shard at which the current command will resume.
+  // Zero at other times.
   std::uint64_t waiting_link_ = 0;
   Instant map_due_;
   std::size_t maps_asked_ = 0;

@@ -15,9 +15,10 @@ class Store {
   Store(Environment& environment, Cluster& entry, ShardMap map);
 
   const ShardMap& map() const { return map_; }
-  // Throws Failure if the shard was restored and not added again, so that its nodes are unknown.
+  // Returns the client of a shard. Throws Failure if the shard's nodes are unknown, as they are
+  // between a restore and `holdfast shard add`.
   Cluster& at(ShardId shard);
-  // Only database 0 is sharded.
+  // Returns the shard that stores the key. Databases other than 0 are entirely in the home shard.
   ShardId owner_of(std::string_view key, std::uint32_t database) const {
     return database == 0 ? map_.owner_of(key_slot(key))->id : kHomeShard;
   }
