@@ -73,8 +73,9 @@ class FieldWriter {
   void field(const std::optional<T>& value) {
     field(value.value_or(T()));
   }
-  // Writes the tag and the lengths before the value, so that a reader can skip it. An empty
-  // optional or vector is left out.
+  // Writes an optional field: its tag, the length of its payloads, its own length, and the value.
+  // The lengths let a reader skip a tag that it does not know. Nothing is written for an empty
+  // value.
   template <class T>
   void tagged(std::uint16_t tag, const T& value) {
     if (value == T()) return;
@@ -129,7 +130,8 @@ class FieldReader {
       damaged_ = true;
       return;
     }
-    // A short payload gets a copy, so that it does not keep a long frame in memory.
+    // Sharing the frame's buffer avoids a copy, but keeps the whole buffer in memory. So a payload
+    // that is smaller than 1/64 of the buffer is copied.
     constexpr std::size_t kSharedPartsMax = 64;
     payload =
         size * kSharedPartsMax >= all_.size() ? all_.part(bytes) : Payload(std::string(bytes));
@@ -153,8 +155,8 @@ class FieldReader {
   void field(std::optional<T>& value) {
     field(value.emplace());
   }
-  // Reads one value that FieldWriter::tagged() has written. read(tag, reader) may leave bytes
-  // unread.
+  // Reads one field that FieldWriter::tagged() has written, by calling read(tag, reader). Any bytes
+  // of the field that the callback does not read are skipped, as for an unknown tag.
   void tagged(const auto& read) {
     const std::uint16_t tag = in_.u16();
     const std::uint32_t payload_bytes = in_.u32();

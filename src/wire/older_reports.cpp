@@ -17,7 +17,8 @@ enum class OlderType : std::uint8_t {
   kCacheReport = 22,
 };
 
-// Reads or writes the fields of an old message. Returns false if `type` is unknown.
+// Reads or writes those fields of the report `m` that the old message `type` carries. Returns false
+// if `type` is unknown.
 // REQUIRES: for kStateDigest, the report has one digest.
 bool older_fields(auto& io, OlderType type, Is<Report> auto& m) {
   const auto all = [&](auto&... field) { return (io.field(field), ..., true); };
@@ -51,8 +52,9 @@ std::vector<OlderReport> split_for(OlderPeer peer, const Report& report) {
   if (report.unix_ms && peer.knows_clock) add(OlderType::kWallClock, report);
   if (report.serving && peer.knows_serving_state) add(OlderType::kServingState, report);
   if (report.waiters && peer.knows_serving_state) add(OlderType::kWaiters, report);
-  // `peer` need not be checked: data_bytes_max is only set while caches are declared, which implies
-  // that all members understand kCacheReport.
+  // This message needs no check of what `peer` understands. data_bytes_max is only set while a
+  // cache (a set of evictable keys) is declared, and declaring one requires that all members know
+  // kCacheReport.
   if (report.data_bytes_max) add(OlderType::kCacheReport, report);
   return parts;
 }

@@ -14,7 +14,8 @@
 
 namespace holdfast::wire {
 
-// The optional messages that an old peer understands. All understand kStateDigest and kDiskFull.
+// Says which of the old messages a peer understands. Every peer understands kStateDigest and
+// kDiskFull, so they need no flag.
 struct OlderPeer {
   bool knows_clock = false;
   bool knows_serving_state = false;  // covers both ServingState and Waiters
@@ -22,8 +23,8 @@ struct OlderPeer {
 
 // Splits a report into old messages, and omits those that the peer does not understand.
 std::vector<OlderReport> split_for(OlderPeer peer, const Report& report);
-// Derives a connection's first report from its Hello. A peer that is too old to send its serving
-// state is assumed to be up to date.
+// Builds an old peer's first report from the Hello that opens its connection. If the peer's release
+// never sends a ServingState, the report says that its data is up to date.
 Report report_in(const Hello& hello, OlderPeer peer);
 
 // put_fields() and get_message() call these functions to encode and decode the old messages.
