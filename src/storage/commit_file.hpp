@@ -17,7 +17,8 @@ inline constexpr std::string_view kCommitFileName = "committed";
 struct CommitFile {
   std::uint64_t directory = 0;  // the id of the data folder
   raft::Position committed = {};
-  // Set if the leader turned out to lack entries that are committed in this folder.
+  // Set if the leader turned out to lack entries that this folder records as committed, which means
+  // that the cluster has lost writes.
   bool is_contradicted = false;
   // The last committed entry that was durable on this node's own disk. Zero if unknown, as in files
   // written by release 0.5.0.
@@ -26,14 +27,15 @@ struct CommitFile {
   bool operator==(const CommitFile&) const = default;
 };
 
-// REQUIRES: the caller has the lock of DIR.
+// Creates or replaces DIR/committed. REQUIRES: the caller holds the lock of DIR.
 [[nodiscard]] IoResult<void> write_commit_file(Disk& disk, const std::string& dir,
                                                const CommitFile& file);
 // Returns nothing if the file is missing or damaged.
 std::optional<CommitFile> read_commit_file(Disk& disk, const std::string& dir);
 
-// Returns the path of the newest DIR/damaged-N that holds committed writes which the cluster has
-// lost, or an empty string. The caller need not hold the lock of DIR.
+// Searches the folders DIR/damaged-N, where a node sets its old data aside, for committed writes
+// that the cluster has lost. Returns the newest folder that has some, or an empty string. The
+// caller need not hold the lock of DIR.
 std::string find_lost_writes(Disk& disk, const std::string& dir);
 
 }  // namespace holdfast::storage

@@ -20,7 +20,8 @@ std::string mebibytes(std::uint64_t bytes) {
 }
 
 // Writes a copy of each segment that it visits, with the same number and the same records. The
-// copies have no unused space. After an error it only counts the bytes that it would write.
+// copies have no unused space. After an error it stops writing but keeps counting bytes, so that
+// the error message can say how much free space the conversion needs.
 class SegmentCopier final : public LogVisitor {
  public:
   SegmentCopier(Disk& disk, std::size_t segments, const Report& report)
@@ -68,8 +69,9 @@ class SegmentCopier final : public LogVisitor {
  private:
   std::uint64_t end() const { return flushed_ + buffer_.size(); }
 
-  // A copy is only read once all of it is durable. So each record can declare all earlier records
-  // as synced, and later corruption is never mistaken for a torn write.
+  // Returns a writer for the next record. The record declares all earlier ones as synced, so that
+  // recovery never mistakes damage in them for a torn write. They are not synced yet, but will be
+  // before the copy is ever read.
   RecordWriter writer() {
     return {buffer_, segment_seed(header_.identity, header_.sequence), end(), end()};
   }
@@ -80,7 +82,7 @@ class SegmentCopier final : public LogVisitor {
     buffer_.clear();
   }
 
-  // The header is written last, because it contains the size of the file.
+  // Completes the current copy. Its header is written last, because it contains the file's size.
   void close() {
     flush();
     header_.file_bytes = flushed_ + kTrailerBytes;
@@ -105,7 +107,7 @@ class SegmentCopier final : public LogVisitor {
 };
 
 // Returns the sorted paths of the files in `dir` whose names have this suffix. A missing directory
-// counts as empty, because the readers of the log and the snapshots report that error.
+// gives an empty list: that error is reported later, when the log or the snapshots are opened.
 IoResult<std::vector<std::string>> paths_ending_with(Disk& disk, const std::string& dir,
                                                      std::string_view suffix) {
   const auto names = disk.list(dir);
@@ -130,7 +132,8 @@ IoResult<void> remove_copies(Disk& disk, const std::string& dir) {
   return {};
 }
 
-// Verifies the newest snapshot and returns its last entry, which is zero if there is no snapshot.
+// Verifies the newest snapshot, and returns the position of the last log entry that it covers. The
+// position is zero if there is no snapshot.
 std::expected<raft::Position, StorageError> check_snapshot(Disk& disk, const std::string& dir,
                                                            const Report& report) {
   constexpr std::uint64_t kReportedBytes = 1 << 30;
@@ -185,15 +188,16 @@ std::expected<void, StorageError> convert_folder(Disk& disk, const std::string& 
                                                  const IdentityFile& folder, const Report& report) {
   const Report say = report ? report : [](const std::string&) {};
   say(dir + " was written by the first release of Holdfast, and is converted now");
-  // Copies from an interrupted conversion may be stale, because the first release may have run
-  // since then and deleted segments.
+  // Remove any copies that an interrupted conversion has left. They may be stale, because the first
+  // release may have run on this folder again, and deleted segments.
   if (auto removed = remove_copies(disk, dir); !removed) return std::unexpected(removed.error());
   if (auto written = write_copies(disk, dir, folder, say); !written) {
-    // This frees the space at once. If it fails, the next conversion removes the copies.
+    // Remove the partial copies to free their space. If that fails, the next conversion does it.
     static_cast<void>(remove_copies(disk, dir));  // NOLINT(bugprone-unused-return-value)
     return written;
   }
-  // Keep the copies even if this fails, because the new identity file may already be in place.
+  // Replacing the identity file commits the conversion. Keep the copies even after an error: the
+  // new file may be in place anyway, and then the next start needs them.
   const auto identity =
       create_durably(disk, identity_path(dir), encode(folder.identity, kConvertedFolderVersion));
   if (!identity) return std::unexpected(identity.error());

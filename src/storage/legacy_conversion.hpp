@@ -23,14 +23,15 @@ namespace holdfast::storage::legacy {
 // Receives lines about the progress, for the server's log.
 using Report = std::function<void(const std::string& line)>;
 
-// Does steps 1 and 2. `folder` is the content of DIR/identity. If the folder is damaged or the disk
-// is full, the folder stays as it was. `report` may be empty. REQUIRES: the caller holds the lock.
+// Writes the converted copies, and replaces the identity file (steps 1 and 2 above). `folder` is
+// the content of DIR/identity. If the folder is damaged or the disk is full, the folder stays as it
+// was. `report` may be empty. REQUIRES: the caller holds the folder's lock.
 [[nodiscard]] std::expected<void, StorageError> convert_folder(Disk& disk, const std::string& dir,
                                                                const IdentityFile& folder,
                                                                const Report& report);
 
 // Does step 3: renames all remaining copies over their segments.
-// REQUIRES: step 2 is durable, and the caller holds the folder's lock.
+// REQUIRES: the new identity file is durable, and the caller holds the folder's lock.
 [[nodiscard]] IoResult<void> finish_conversion(Disk& disk, const std::string& dir);
 
 }  // namespace holdfast::storage::legacy

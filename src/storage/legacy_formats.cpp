@@ -26,8 +26,9 @@ std::optional<raft::Membership> parse_members(std::string_view text, std::uint64
   return in_cluster(std::move(membership), cluster);
 }
 
-// The first byte of a command's payload is the version of its header. The value 1 makes the state
-// machine execute the entry as the first release did; see kv/compat/first_release.hpp.
+// Marks an entry so that the state machine executes it as the first release did; see
+// kv/compat/first_release.hpp. The mark is the value 1 in the first byte, the header's version. The
+// first release itself wrote 2 there, so any other input is malformed, and gives nullopt.
 std::optional<Payload> as_first_release(const Payload& commands) {
   constexpr char kWritten = 2, kOfFirstRelease = 1;
   std::string bytes(commands.view());
@@ -57,9 +58,11 @@ std::optional<raft::Entry> convert_entry(Index index, raft::Entry entry,
   switch (entry.kind) {
     case raft::EntryKind::kNoop:
       // In the current format, entry 1 is the initial membership. The first release kept that in
-      // the identity file, and entry 1 was a no-op, which can be replaced because neither affects
-      // the state machine. A node that joined later does not know the initial members and keeps the
-      // no-op: the entry that added the node lists all members.
+      // the identity file, and had a no-op as entry 1. Replacing the no-op is safe, because neither
+      // kind of entry affects the state machine.
+      //
+      // A node that joined later does not know the initial members, so it keeps the no-op. It
+      // learns all members from the entry that added it.
       if (index != Index(1) || first.members.empty()) return entry;
       return raft::Entry{entry.term, raft::EntryKind::kMembership, Payload(raft::encode(first))};
     case raft::EntryKind::kCommand: {

@@ -16,11 +16,12 @@ namespace holdfast::storage::legacy {
 inline constexpr std::uint64_t kOldFolderVersion = 2;
 inline constexpr std::uint32_t kOldLogVersion = 3;
 
-// `fields` are the lines of the file between its version and its checksum.
+// Decodes an identity file of the first release. `fields` are the lines between the file's version
+// and its checksum.
 std::optional<IdentityFile> decode_old_identity(std::string_view fields);
 
-// Converts the entry at `index` of the old log of `folder` to the current format. The entry keeps
-// its term and its effect on the state machine.
+// Converts a log entry of the first release to the current format. `folder` is the identity file of
+// its data folder. The entry keeps its term and its effect on the state machine.
 std::optional<raft::Entry> convert_entry(Index index, raft::Entry entry,
                                          const IdentityFile& folder);
 

@@ -7,7 +7,8 @@
 namespace holdfast::storage::legacy {
 namespace {
 
-// Passes the records on with converted entries, up to the first entry that is malformed.
+// Converts the entries in each record of an old log to the current format, and passes the record to
+// the visitor `next`. It stops at the first malformed entry.
 class Translator final : public LogVisitor {
  public:
   Translator(const IdentityFile& folder, LogVisitor& next) : folder_(folder), next_(next) {}
@@ -51,7 +52,8 @@ class Translator final : public LogVisitor {
 
 std::expected<LogEnd, StorageError> read_old_log(Disk& disk, const std::string& dir,
                                                  const IdentityFile& folder, LogVisitor& visitor) {
-  // Old segments have the current layout, but store the cluster id instead of the directory id.
+  // read_log() can read old segments, because their layout is unchanged. But they have the cluster
+  // id where current ones have the directory id, so tell it to expect the cluster id.
   const Identity in_segments{folder.first_members.cluster, folder.identity.node};
   Translator translator(folder, visitor);
   auto end = read_log(disk, dir, translator, in_segments, kOldLogVersion);

@@ -10,12 +10,14 @@
 // Detects and handles files of a data folder being deleted, moved or replaced while the node runs.
 namespace holdfast::storage {
 
-// Returns the last index of the newest snapshot in DIR: zero if there is no snapshot, and INT64_MAX
-// if the snapshots can't be listed. The error names the missing file or directory; see WalOptions.
+// Checks that DIR still has its identity file and its folder for snapshots; the error says what is
+// missing. Returns the last index that the newest snapshot covers, or zero if there is none. If
+// listing the snapshots fails for another reason, it returns INT64_MAX, so that no snapshot is
+// taken for lost. See WalOptions::check_folder.
 std::expected<Index, std::string> check_folder(Disk& disk, const std::string& dir);
 
-// Creates DIR and its folder for snapshots if they are missing. Fails if DIR now is a data folder
-// with another id than `directory`.
+// Creates DIR and its folder for snapshots if they are missing. `directory` is the id of this
+// node's data folder. Fails if DIR was replaced by a data folder with a different id.
 [[nodiscard]] IoResult<void> remake_snapshot_dir(Disk& disk, const std::string& dir,
                                                  std::uint64_t directory);
 

@@ -7,15 +7,16 @@
 namespace holdfast::storage {
 namespace {
 
-// The log is idle if it grows by less than kBusyLogBytes during kChecksUntilIdle checks.
+// The log counts as idle if it grows by less than kBusyLogBytes during kChecksUntilIdle calls of
+// check_idleness(), which come about once a second.
 constexpr std::uint64_t kBusyLogBytes = 1 << 20;
 constexpr int kChecksUntilIdle = 10;
-// Freeing the files keeps a disk busy, so node N waits this many checks longer than node N-1. The
-// Reclaimer frees about a gigabyte in that time.
+// Removing the spare files slows a disk down, so the nodes should not all do it at once. Node N
+// waits this many idleness checks longer than node N-1, which is enough to free about a gigabyte.
 constexpr int kChecksBetweenNodes = 5;
 constexpr std::uint64_t kNodesStaggered = 7;
-// This many unused files survive a compaction. Compactions drop only whole files, so even a steady
-// load can leave that many over.
+// When the log is compacted, this many of the spare files that are still unused are kept. The log
+// drops only whole files, so even under a steady load a few can be left over, and be needed later.
 constexpr std::size_t kSparesCarriedOver = 2;
 
 int checks_until_idle(NodeId node) {
@@ -43,7 +44,8 @@ SpareFiles::SpareFiles(Disk& disk, std::string dir, std::uint64_t file_bytes,
 IoResult<void> SpareFiles::retire(const std::string& path) {
   std::string spare = path + std::string(kSpareSuffix);
   if (!can_keep(path) || !disk_->rename(path, spare)) return disk_->remove_durably(path);
-  // Sync the rename, so that a crash can't restore the old name after the file was overwritten.
+  // Make the rename durable before the file is reused. Otherwise a crash could bring back the old
+  // segment's name with new contents.
   if (auto done = disk_->sync_dir(dir_); !done) {
     std::ignore = disk_->remove(spare);
     return done;
@@ -95,12 +97,13 @@ void SpareFiles::check_space() {
     clear();
     return;
   }
-  // Removing a file also adds to the free space, so removing half of the excess files is enough.
+  // The spare files may take as much space as is free above the minimum. Each removal both shrinks
+  // them and adds free space, so removing half of the excess restores that balance.
   const std::size_t allowed = std::min(paths_.size(), (free - free_bytes_min_) / file_bytes_);
   surplus_ = std::max(surplus_, (paths_.size() - allowed + 1) / 2);
 }
 
-// If a removal fails, the next start removes the file.
+// A failed removal is ignored, because the node removes all spare files at its next start.
 void SpareFiles::shrink() {
   if (has_surplus()) std::ignore = disk_->remove_durably(take());
 }

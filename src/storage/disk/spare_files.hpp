@@ -14,20 +14,22 @@ namespace holdfast::storage {
 // The suffix ends in ".tmp", so every version of Holdfast removes spare files at startup.
 inline constexpr std::string_view kSpareSuffix = ".spare.tmp";
 
-// Recycles the segment files that the log has dropped. Syncing overwritten blocks writes no
-// metadata, whereas a new file would have to be filled with zeros first for the same effect.
+// Recycles the segment files that the log has dropped. A sync is faster if the write overwrote
+// existing blocks, because no metadata changes. A recycled file already has such blocks, whereas a
+// new file must first be filled with zeros.
 //
-// Spare files become surplus, and shrink() removes them, if they take more space than the disk has
-// left, if the log is idle, or if they were not used between two compactions.
+// Spare files are marked as surplus in three cases: they take more space than the disk has left,
+// the log is idle, or they were not used between two compactions. shrink() removes surplus files.
 class SpareFiles {
  public:
-  // Only files of exactly `file_bytes` are kept; zero keeps none. All are removed at once if the
-  // free space falls below `free_bytes_min`. The idle timeout depends on `node`, so that the nodes
-  // of a cluster do not all remove their files at the same time.
+  // Only files of exactly `file_bytes` bytes are recycled, and zero turns recycling off. All spare
+  // files are removed if the free space falls below `free_bytes_min`. The idle timeout depends on
+  // `node`, so that the nodes of a cluster do not all remove their files at the same time.
   SpareFiles(Disk& disk, std::string dir, std::uint64_t file_bytes, std::uint64_t free_bytes_min,
              NodeId node);
 
-  // Durably removes the name `path`, and keeps the file if it can be reused.
+  // Renames the segment `path` to a spare file if it can be reused, and otherwise deletes it.
+  // Either change is durable on success.
   [[nodiscard]] IoResult<void> retire(const std::string& path);
   // Like write_temporary(), but overwrites the start of a spare file and leaves the rest as it was.
   // Returns the file's path, which the caller now owns, or nothing if there is no spare file.

@@ -11,8 +11,8 @@
 // takes one sync.
 namespace holdfast::storage {
 
-// Creates the file `temporary` and makes its contents durable. If `file_bytes` is larger than
-// `bytes`, the rest of the file is zeros. After an error, the file is removed.
+// Creates the file `temporary` with the contents `bytes`, pads it with zeros up to the size
+// `file_bytes`, and syncs it. After an error, the file is removed.
 [[nodiscard]] IoResult<std::unique_ptr<File>> write_temporary(Disk& disk,
                                                               const std::string& temporary,
                                                               std::string_view bytes,
