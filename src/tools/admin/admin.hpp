@@ -24,20 +24,22 @@ struct MemberChange {
 int change_members(Environment& environment, Cluster& cluster, const MemberChange& change,
                    Duration timeout);
 int list_members(Environment& environment, Cluster& cluster, bool json, Duration timeout);
-// Makes `target` the leader, or any other node if it is zero.
+// Makes node `target` the leader. If `target` is zero, any node except the current leader will do.
 int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_t target,
                         Duration timeout);
-// Waits until all these shards can lose a voter at the same time, or with `for_all` until every
-// member is ready.
+// Waits until each of the `shards` could lose one voter and keep its quorum; this must hold for all
+// shards at once. With `for_all`, waits until every member has caught up.
 int wait_for_members(Environment& environment, const std::vector<Cluster*>& shards, bool for_all,
                      Duration timeout);
 
-// These two ask only the nodes that the user has named. Here `timeout` is for each node.
+// The next two functions contact only the nodes that the user has named, and their timeout applies
+// to each node separately.
 int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards, Duration timeout);
 int show_status(Environment& environment, const Endpoints& endpoints, bool json, bool digest);
 
 struct Diagnosis {
-  // The view of the first shard in the endpoints. It has no members if no node has answered.
+  // The health of the cluster, or in a store with shards, of the first shard that --endpoints leads
+  // to. The view has no members if no node has answered.
   health::View view;
   health::Verdict verdict = {};
   // Remarks on things that may be intentional, or that could not be examined.
@@ -48,8 +50,9 @@ struct Diagnosis {
   int exit_code() const;
 };
 
-// Asks the nodes that the user has named, and then the other members. Then it tries each address
-// that the cluster hands out, as a client would. It changes nothing.
+// Runs the checks of `holdfast doctor`, which change nothing. Asks the nodes that the user has
+// named for their health, then the other members, and finally connects to each advertised address
+// as a client would.
 Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
                    const std::string& sentinel_password);
 // Returns the settings, statistics and states of the members that answer, for a bug report. The

@@ -60,7 +60,8 @@ std::string progress_of(Cluster& cluster, const Address& leader, std::uint64_t i
                      member->maybe_number("last_index").value_or(has + member->number("lag")));
 }
 
-// Prints a line whenever the progress changes, and asks at most once a second.
+// Makes `cluster` report, while it waits for a reply, how far node `id` has caught up. The leader
+// is polled at most once a second, and a line is printed only if the text has changed.
 void show_progress_of(Environment& environment, Cluster& cluster, std::uint64_t id) {
   cluster.while_waiting([&environment, &cluster, id, due = Instant(),
                          shown = std::string()](const Address* leader) mutable {

@@ -31,8 +31,9 @@ struct Patient {
 
 using AddressesByShard = std::map<std::uint64_t, std::vector<Address>>;
 
-// Compares cluster ids, or addresses if an id is unknown: release 0.4.0 does not report the ids of
-// other shards, and a starting node has none.
+// Whether the node at `address` belongs to `shard`. Compares their cluster ids, and falls back to
+// addresses if an id is unknown: release 0.4.0 does not report the ids of other shards, and a
+// starting node has no id yet.
 bool is_node_of(const health::ShardHealth& shard, const Address& address, const Testimony& view) {
   const auto has = [&](const std::string& text) {
     return std::ranges::count(shard.nodes, text, &health::ShardHealth::Node::address) > 0;
@@ -63,13 +64,13 @@ class Round {
     }
     ask(environment, others);
     view_ = health::merge(views_);
-    // While a node is busy, the visits would only time out.
+    // Skip the visits if a node is busy with a long request, because they would only time out.
     const auto is_busy = [](const auto& failure) { return !failure.second.busy.empty(); };
     if (view_.cluster != 0 && std::ranges::none_of(failures_, is_busy))
       findings_ = visit_members(environment, group_, endpoints_, view_, patient.sentinel_password);
   }
 
-  // Has no members if no node has answered.
+  // The merged health views of all nodes. The result has no members if no node has answered.
   const health::View& view() const { return view_; }
   bool has_answered(NodeId id) const {
     return std::ranges::any_of(
@@ -190,11 +191,11 @@ class Round {
   AddressesByShard elsewhere_;
 };
 
-// Repeats the Round if its findings may be transient:
+// Runs a Round, and repeats it if its findings may be transient:
 // - Newly started nodes need a moment to elect a leader and catch up.
-// - Peers may notice a frozen node only while the first round is waiting for it.
-// - An election may make a visit fail.
-// - A long request may have ended just before its node was asked whether it is busy.
+// - If a node has just frozen, its peers may have answered before they noticed that.
+// - An election may have made a visit fail.
+// - A node that timed out during a long request looks frozen if that request has ended since.
 std::unique_ptr<Round> settled_round(Environment& environment, const Patient& patient) {
   constexpr auto kTimeToSettle = std::chrono::seconds(5);
   const auto is_starting = [](const health::Member& member) {
@@ -230,7 +231,8 @@ std::string backup_note(const health::View& view) {
                                         : " The archive ends " + ago(archive.lag_seconds) + ".");
 }
 
-// Nodes with little memory are skipped, because the program's own pages would inflate their ratio.
+// Adds a note with each node's fragmentation ratio. Nodes that use little memory are skipped,
+// because the program's own pages would inflate their ratio.
 void note_fragmentation(const health::View& view, std::vector<std::string>& notes) {
   constexpr std::uint64_t kSmallBytes = 32 << 20;
   std::vector<std::string> ratios;
@@ -294,7 +296,7 @@ struct Checkup {
   health::ShardHealth judgement = {};
   std::vector<std::string> notes = {};
   AddressesByShard elsewhere = {};
-  bool has_only_strangers = false;  // another cluster runs at its addresses
+  bool has_only_strangers = false;  // another cluster answers at the expected cluster's addresses
 };
 
 Checkup check_cluster(Environment& environment, const Patient& patient) {
@@ -327,7 +329,8 @@ Checkup check_cluster(Environment& environment, const Patient& patient) {
   return found;
 }
 
-// The user's addresses come first, because the advertised ones may not work here.
+// Returns the addresses at which the doctor contacts `shard`. Those `given` by the user come first,
+// because the advertised ones may be unreachable from this machine.
 std::vector<Address> addresses_to_ask(const health::ShardHealth& shard,
                                       std::vector<Address> given) {
   const bool is_any_up = std::ranges::any_of(shard.nodes, &health::ShardHealth::Node::is_up);
@@ -339,8 +342,9 @@ std::vector<Address> addresses_to_ask(const health::ShardHealth& shard,
   return given;
 }
 
-// Merges the doctor's findings into `shard`. If the doctor could not reach the shard, its own
-// report is kept, because it may still be serving.
+// Replaces `shard`, the health that a shard has reported to the other shards, with the doctor's
+// findings. A shard that the doctor could not reach may still be serving, so in that case the
+// report is kept and the findings are added to it.
 void take_checkup(Checkup& found, health::ShardHealth& shard) {
   found.judgement.shard = shard.shard;
   if (!found.view.members.empty()) {

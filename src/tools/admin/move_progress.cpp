@@ -13,7 +13,8 @@ namespace holdfast::tools {
 
 namespace {
 
-// Releases before 0.6.0 do not tell how long the trouble has lasted.
+// Whether the error in this row of SHARD MOVES has stopped the plan or has lasted a few seconds.
+// Releases before 0.6.0 report no duration, so their errors always count as lasting.
 bool has_lasting_trouble(const client::Fields& row) {
   constexpr Duration kPassingTroubleMax = std::chrono::seconds(3);
   const auto ms = row.maybe_number("trouble_ms");

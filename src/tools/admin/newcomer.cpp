@@ -107,8 +107,8 @@ void Newcomer::check_loyalty(const ListedShard& home) const {
       "lost, see `holdfast shard replace`");
 }
 
-// Shards of 0.4.0 can't work with 0.6.0 or later, because they forward requests differently. Only
-// 0.5.0 supports both ways; see node::StoreRules.
+// Rejects a mix of release 0.4.0 with 0.6.0 or later, because their shards forward requests in
+// incompatible ways. Only 0.5.0 supports both ways; see node::StoreRules.
 void Newcomer::check_versions(Cluster& store) {
   if (!may_have_relays(store) && !may_have_relays(cluster())) return;
   std::string relaying;
@@ -130,7 +130,8 @@ void Newcomer::check_versions(Cluster& store) {
                   relaying));
 }
 
-// Release 0.4.0 has no field `answered`, so a missing field counts as an answer.
+// Polls the field `answered` of SHARD STATUS. Release 0.4.0 lacks the field, so a missing field
+// counts as an answer.
 void Newcomer::await_answer_of(ShardId other) {
   shards_.await([&]() -> std::string {
     const client::ShardMap map = look();

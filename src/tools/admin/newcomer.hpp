@@ -7,7 +7,8 @@
 
 namespace holdfast::tools {
 
-// The command that introduces this shard to another one. Throws if a node lacks its shard port.
+// Returns the SHARD MEET command that introduces `shard` to another shard. Throws if the shard port
+// of one of its nodes is unknown.
 Words meeting_with(const ListedShard& shard);
 
 // The cluster that is about to become a shard. While it joins, its ACL users are replaced by the
@@ -17,8 +18,8 @@ class Newcomer {
   Newcomer(Environment& environment, const ShardedStore& shards, const Endpoints& endpoints,
            const OtherLogin& login);
 
-  // These three describe the cluster as it was at construction. For a removed shard, shard() has
-  // only the ids.
+  // The next three describe the cluster as it was when this object was constructed. If the cluster
+  // was removed from a store, shard() has only the shard's number and the cluster id.
   const client::ShardMap& map() const { return map_; }
   const ListedShard& shard() const { return shard_; }
   bool was_removed() const { return map_.find(shard_.id) == nullptr; }
@@ -27,9 +28,10 @@ class Newcomer {
   client::ShardMap look();
   resp::Value demand(const Words& words);
 
-  // Throws if the cluster follows another shard 1, or the store has replaced it.
+  // Throws if this cluster already belongs to a store whose shard 1 is not `home`, or if `holdfast
+  // shard replace` has put another cluster in its place.
   void check_loyalty(const ListedShard& home) const;
-  // Throws if this cluster and the store's have nodes that would refuse each other as shards.
+  // Throws if this cluster and `store` run releases that can't work together as shards.
   void check_versions(Cluster& store);
   // Waits until a node of shard `other` has answered this cluster, which shows that the cluster
   // secret and the network work.

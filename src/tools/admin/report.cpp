@@ -9,7 +9,8 @@ namespace holdfast::tools {
 
 namespace {
 
-// This filter is only a precaution: nodes don't reveal secrets in the first place.
+// Whether the field may hold a secret, and must be kept out of the report. This is only a
+// precaution, because nodes don't reveal secrets in the first place.
 bool is_private_field(std::string_view name) {
   return name.contains("pass") || name.contains("secret") || name.ends_with("auth");
 }
@@ -50,7 +51,8 @@ std::string slow_command_lines(const resp::Value& reply) {
   return text;
 }
 
-// INFO errorstats is left out, because a script may put anything into its errors.
+// Returns one node's section of the report. It omits INFO errorstats, because a script may put
+// private data into its errors.
 std::string describe_node(Link& link) {
   struct Part {
     std::string_view title;

@@ -63,8 +63,8 @@ void check_same_backup(Environment& environment, const ShardedStore& shards,
   throw Failure(text + ". Restore all shards from the same one, or join them with --force");
 }
 
-// Throws if recent requests have spanned slots, which shards would refuse. One answer is enough,
-// because each node has the health facts of all members.
+// Throws if clients have recently sent requests with keys in several slots that a store with shards
+// would refuse. Asking one node is enough, because each has the statistics of all members.
 void check_requests(Cluster& store, const ListedShard& home) {
   std::vector<Address> addresses = store.group().addresses();
   std::ranges::copy(home.client_addresses(), std::back_inserter(addresses));
@@ -83,8 +83,9 @@ void check_requests(Cluster& store, const ListedShard& home) {
                 "); see `holdfast doctor`, or use --force");
 }
 
-// Spreads the shards' leaders over the machines: each new cluster elects its first node, and shards
-// often share machines. A failure is ignored, because any leader works.
+// Transfers the new shard's leadership to a node chosen by the shard's number. Each new cluster
+// elects its first node, so shards that share machines would otherwise all have their leaders on
+// the same one. A failure is ignored, because any leader works.
 void spread_leader(Cluster& cluster, const ListedShard& shard) {
   const Fields& node = shard.nodes[(shard.id.value() - 1) % shard.nodes.size()];
   if (node.number("id") == shard.fields.number("leader")) return;
@@ -111,13 +112,14 @@ void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home
   }
   const Words meeting = meeting_with(shard);
   added.demand(meeting_with(home));
-  // Don't wait if the shard is already listed: it may have stale addresses of shard 1, in which
-  // case shard 1 has to connect first.
+  // Check that the new cluster can reach shard 1, unless the store already lists it. A listed shard
+  // may have stale addresses of shard 1, and then gets no answer until shard 1 connects to it.
   if (known == nullptr || known->cluster == 0) added.await_answer_of(kHomeShard);
   try {
     shards.demand(kHomeShard, meeting);
   } catch (const Failure& failure) {
-    // A shard that was removed while it was down may not know of its removal, so try SHARD READMIT.
+    // SHARD MEET may have failed because the shard was removed while it was down, which
+    // was_removed() can't show. In that case SHARD READMIT succeeds.
     const bool may_be_removed = known == nullptr && added.map().find(kHomeShard) != nullptr;
     if (failure.kind != Failure::Kind::kFailed || !can_readmit || !may_be_removed ||
         number_in(shards.demand(kHomeShard, readmission)) != 1U)

@@ -14,7 +14,8 @@ namespace {
 
 using EndpointsByShard = std::map<ShardId, std::vector<Address>>;
 
-// Returns zero if the node does not answer, or belongs to no shard of this store.
+// Asks a node for its shard's number. Returns zero if the node does not answer, or belongs to no
+// shard of this store.
 ShardId ask_for_shard(Environment& environment, const Endpoints& node,
                       const client::ShardMap& map) {
   try {
@@ -29,8 +30,9 @@ ShardId ask_for_shard(Environment& environment, const Endpoints& node,
   }
 }
 
-// Groups the endpoints by shard; unknown ones go under zero. The map lists nodes that are down, but
-// not learners or aliases of an address, so unlisted endpoints are asked directly.
+// Groups the endpoints by shard, with key zero for those whose shard is unknown. Each is looked up
+// in `map` first, which works even if its node is down. An endpoint that `map` lacks, such as a
+// learner or an alias of an address, is asked directly.
 EndpointsByShard sort_endpoints(Environment& environment, Cluster& entry, ShardId first,
                                 const client::ShardMap& map) {
   EndpointsByShard sorted;
@@ -73,8 +75,8 @@ std::set<ShardId> choose_shards(ShardChoice choice, ShardId first,
   for (const ShardId shard : endpoints | std::views::keys) shards.insert(shard);
   const bool has_unknown = shards.erase(ShardId()) > 0;
   const bool takes_each = choice.of_several == ShardChoice::OfSeveral::kEach;
-  // An unreachable endpoint may be an alias of any node that is down, so include those nodes'
-  // shards.
+  // An endpoint whose shard is unknown may be another address of any node that is down. To be sure
+  // of including its shard, choose every shard that has a node down.
   const auto is_down = [](const Fields& node) { return node.number("connected") == 0; };
   if (has_unknown && takes_each && !choice.prefers_endpoints) {
     for (const client::ShardMap::Shard& shard : map.shards) {
@@ -102,7 +104,7 @@ int run_on_shards(Environment& environment, Cluster& entry, ShardChoice choice, 
     entry.while_waiting({});
   }
   entry.accept_shards();
-  // The map is empty if the user may not ask for it.
+  // `map` is empty if the user lacks the permission for SHARD STATUS.
   const auto map =
       client::ShardMap::of(entry.call({"SHARD", "STATUS"}, {Choice::kAny, time_left()}));
   const ShardId first = entry.shard_of(entry.take_node().value());

@@ -14,13 +14,15 @@ struct ShardChoice {
 
   OfSeveral of_several = OfSeveral::kRefuse;
   ShardId named = {};
-  // If set, the command uses only a shard's nodes in --endpoints, unless none is listed there.
+  // If set, the command contacts a shard only at the addresses in --endpoints. A shard that has no
+  // address there is still contacted at its advertised ones.
   bool prefers_endpoints = false;
 };
 
 // Calls `command` with the chosen shards and the time that is left, and tells the user which shards
-// these are. A cluster without shards is used as it is. Returns the command's exit code.
-// REQUIRES: `command` is safe to repeat, and does not catch HasShards.
+// these are. Returns the command's exit code.
+// REQUIRES: `command` is safe to repeat, and does not catch HasShards. Unless a shard is named, it
+// is first tried on `entry`, and that exception reveals that the store has shards.
 int run_on_shards(Environment& environment, Cluster& entry, ShardChoice choice, Duration timeout,
                   const std::function<int(const std::vector<Cluster*>&, Duration)>& command);
 

@@ -32,8 +32,8 @@ class Moving {
   const MoveProgress& progress() const { return progress_; }
   ShardSizes sizes() const { return {environment_, entry_, map_, rows_}; }
 
-  // Returns when all slots have moved, except those that change too fast to be moved. A dry run
-  // only prints the plan.
+  // Moves the slots to the shards that `shares` assigns, and waits until that is done. Slots whose
+  // keys change too fast to be moved stay behind. A dry run only prints and checks the plan.
   void carry_out(const Shares& shares) {
     if (options_.is_dry_run) environment_.print(sizes().describe(shares));
     if (map_.shards.size() == 1) return;
@@ -124,7 +124,7 @@ class Moving {
     if (!lack.empty()) throw Failure(lack + ". Nothing was moved");
   }
 
-  // Returns the id of the plan.
+  // Submits `shares` to shard 1 as the new plan of moves, and returns the plan's id.
   std::uint64_t submit(const Shares& shares) {
     const std::int64_t pause_ms = options_.pause_max / std::chrono::milliseconds(1);
     Words words{"SHARD", "PLAN", std::to_string(std::max<std::int64_t>(pause_ms, 1)),

@@ -3,8 +3,9 @@
 #include "tools/admin/shard_shares.hpp"
 #include "tools/common/environment.hpp"
 
-// The commands of `holdfast shard` that move slots. They only write a plan, and watch the shards
-// carry it out. Each prints its result or throws Failure. `store` leads to any shard.
+// The commands of `holdfast shard` that move slots. They only submit a plan, and watch the shards
+// carry it out. Each prints its result or throws Failure. The parameter `store` may be connected to
+// any shard of the store.
 namespace holdfast::tools {
 
 struct MoveOptions {
@@ -25,14 +26,15 @@ int cancel_moves(Environment& environment, Cluster& store, Duration timeout);
 // Throws Failure if `newcomer`, which is about to become `shard`, lacks the memory for its slots.
 void check_share(Environment& environment, Cluster& store, Cluster& newcomer, ShardId shard,
                  const MoveOptions& options);
-// Gives a new shard its part of the slots. For a dry run, it need not belong to the store.
+// Moves an even share of the slots to the new `shard`. A dry run also works before that shard has
+// joined the store.
 void give_share(Environment& environment, Cluster& store, ShardId shard,
                 const MoveOptions& options);
-// Waits for the slots that are on their way to the shard, and plans no others.
+// Waits until the slots that the current plan assigns to `shard` have arrived. Starts no new moves.
 void await_share(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options);
 // Moves all slots off the shard, and returns when it owns none and none are planned for it.
-// REQUIRES: `shard` is not the home shard.
+// REQUIRES: `shard` is not shard 1.
 void drain_shard(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options);
 

@@ -9,8 +9,8 @@
 namespace holdfast::tools {
 namespace {
 
-// Whether the removal must wait for this shard. A shard without slots may be down, because it can't
-// give slots to the leaving shard.
+// Whether `shard` must acknowledge the removal of a shard. A shard that is down and owns no slots
+// need not, because it has no slot that it could still send to the leaving shard.
 bool takes_part_in_removal(const ListedShard& shard) {
   return shard.id == kHomeShard || !shard.slots.empty() || is_serving(shard);
 }
@@ -29,8 +29,8 @@ std::string obstacle_to_removal(const client::ShardMap& map, ShardId leaving) {
 
 }  // namespace
 
-// Waits until all slot owners know the plan before removing the shard, so that none of them can
-// still give it a slot.
+// Moves all slots off the shard, and then removes it. In between, waits until all slot owners know
+// the current plan of moves, so that none of them can still send it a slot under an older plan.
 int remove_shard(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options) {
   if (shard == kHomeShard)

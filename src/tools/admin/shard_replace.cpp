@@ -147,15 +147,16 @@ class Replacing {
     return survivors;
   }
 
-  // Retries `send` while the shard refuses the catalog because its clock is behind the last move.
+  // Calls `send`, which offers a catalog to a shard, until the shard accepts it. A shard refuses
+  // the catalog as long as its clock is behind the time of the last slot move.
   void hand_over(const std::function<resp::Value()>& send) const {
     shards_.await([&]() -> std::string {
       return number_in(send()) ? "a shard's clock is behind those of the others" : "";
     });
   }
 
-  // Encodes the catalog for the survivor's version of the rules for log entries. That version may
-  // be older than the replacement's if shard 1 was lost during an upgrade.
+  // Sends the catalog to a surviving shard, encoded for that shard's version of the rules. That
+  // version may be older than the new shard 1's if the old shard 1 was lost during an upgrade.
   resp::Value send_catalog(Cluster& survivor, const std::string& bytes) const {
     const auto catalog = kv::Catalog::decode(bytes, kv::kRules, {});
     const Fields status = Fields::of_pairs(shards_.demand(survivor, {"RAFT", "STATUS"}));
@@ -181,8 +182,8 @@ class Replacing {
     });
   }
 
-  // Resumes the new shard only after `others` have connected to it, so that it learns their slots
-  // from their reports before it serves; see node::ShardGate.
+  // Waits until the shards in `others` have connected to the new shard, and then lets it serve. It
+  // must first learn from them which slots they own; see node::ShardGate.
   void resume_when_connected(const std::vector<ShardId>& others) {
     shards_.await([&]() -> std::string {
       for (const ListedShard& shard : added_.look().shards) {
@@ -202,8 +203,8 @@ class Replacing {
         matters);
   }
 
-  // Also waits until the change has propagated. Until then, `holdfast shard status` at another
-  // shard would still fail.
+  // Tells the new shard to serve the slots whose data is lost. Then waits until the change has
+  // propagated, so that `holdfast shard status` at another shard no longer fails on these slots.
   void accept_lost_slots() {
     added_.demand({"SHARD", "ACCEPT"});
     shards_.await([this]() -> std::string {
@@ -246,8 +247,10 @@ bool is_other_listed_shard(const ListedShard& shard) {
   return shard.id != kHomeShard && shard.cluster != 0;
 }
 
-// Whether the replacement and --endpoints are the same shard 1, and no other shard is left to
-// supply a catalog. Shard 1 must have stopped serving, unless the command is being repeated.
+// Whether shard 1 is to continue without the other shards. That requires:
+// - --endpoints and the replacement's addresses both lead to the same shard 1.
+// - No other shard is left to supply a catalog.
+// - Shard 1 has stopped serving, or an earlier run of this command has already resumed it.
 bool is_last_shard(Environment& environment, const ShardedStore& shards, Cluster& store,
                    const Replacement& options) {
   const client::ShardMap map = shards.look_when_connected(store);
@@ -264,8 +267,9 @@ bool is_last_shard(Environment& environment, const ShardedStore& shards, Cluster
   return added.shard().cluster == home->cluster;
 }
 
-// Waits until no shard of the old store tries to connect. If shard 1 lists no other shards, these
-// attempts are the only sign that one still runs.
+// Waits until no shard of the old store tries to connect to shard 1, which must not serve alone
+// while one of them runs. If shard 1's catalog lists no other shards, these connection attempts are
+// the only way to detect them.
 void await_silence_of_old_shards(const ShardedStore& shards, Cluster& store) {
   shards.await([&]() -> std::string {
     const auto view = health::decode_view(text_in(shards.demand(store, {"RAFT", "HEALTH", "RAW"})));
@@ -291,8 +295,8 @@ void resume_last_shard(const ShardedStore& shards, Cluster& store, const Replace
   }
   if (!is_stopped(*map.find(kHomeShard))) return;
   await_silence_of_old_shards(shards, store);
-  // Shard 1 adopts its own catalog, which supersedes any newer catalog versions that the lost
-  // shards may have reported.
+  // The lost shards may have reported a newer catalog version than shard 1 has. Adopting its own
+  // catalog makes shard 1's version supersede theirs.
   if (knows_others) {
     shards.demand(store, {"SHARD", "ADOPT", text_in(shards.demand(store, {"SHARD", "CATALOG"}))});
   }

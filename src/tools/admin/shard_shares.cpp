@@ -19,7 +19,8 @@ ShardAmounts::value_type& richest(ShardAmounts& all) {
   return *std::ranges::max_element(all.rbegin(), all.rend(), {}, &ShardAmounts::value_type::second);
 }
 
-// Counts the slots of each shard except `without`. Leftover slots go to the shards with the fewest.
+// Returns the number of slots of each shard except `without`. Slots that belong to `without` or to
+// no shard are counted for the shards with the fewest.
 ShardAmounts slot_counts(const client::ShardMap& map, ShardId without = {}) {
   ShardAmounts counts;
   std::size_t spare = kSlotCount;
@@ -32,8 +33,8 @@ ShardAmounts slot_counts(const client::ShardMap& map, ShardId without = {}) {
   return counts;
 }
 
-// Assigns each shard the number of slots in `missing`. A shard keeps its pinned slots first, and
-// then its lowest ones.
+// Distributes the slots so that each shard has `missing[shard]` of them in total. A shard that must
+// shrink prefers to keep its `pinned` slots, and then its lowest-numbered ones.
 Shares shares_of_sizes(const client::ShardMap& map, ShardAmounts missing, const SlotSet& pinned) {
   Shares shares;
   SlotSet spare{SlotSpan()};
@@ -89,8 +90,9 @@ class MemoryBalance {
     return loads;
   }
 
-  // Returns the target bytes per shard. Shards that exceed the average with their `fixed_` slots
-  // alone are left out of the average.
+  // Returns the bytes that each shard should hold, which is the average. A shard whose unmovable
+  // slots (`fixed_`) already exceed the average can't get down to it, so the average is taken again
+  // without that shard and those slots.
   std::uint64_t find_level() const {
     ShardAmounts loads = loads_of(fixed_);
     for (std::uint64_t total = bytes_.of_shard(kHomeShard, SlotSet(SlotSpan()));;) {

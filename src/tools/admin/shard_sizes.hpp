@@ -22,7 +22,7 @@ class ShardSizes {
 
   // Says which shard lacks the memory for its slots, and what to do. Empty if everything fits.
   std::string lack_of_room(const Shares& shares, bool may_evict) const;
-  // The moves, and a table of the shards before and after them.
+  // Returns text that lists the planned moves, with a table of the shards before and after them.
   std::string describe(const Shares& shares) const;
 
  private:

@@ -89,7 +89,7 @@ std::string refusal_of_entry(Cluster& store, Duration timeout) {
 
 int show_shards(Environment& environment, Cluster& store, bool json, Duration timeout) {
   client::ShardMap map = ShardedStore(environment, store, timeout).look();
-  // There are no rows if the user may not see the moves.
+  // `rows` is empty if the user lacks the permission for SHARD MOVES.
   std::vector<Fields> rows = Fields::of_rows(store.call({"SHARD", "MOVES"}, {.patience = timeout}));
   MoveProgress moves(rows);
   const std::string moving = moves.text();

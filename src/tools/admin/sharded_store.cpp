@@ -34,8 +34,9 @@ client::ShardMap ShardedStore::look(Cluster& cluster) const {
   return ShardMap::of(cluster.demand({"SHARD", "STATUS"}, attempts()));
 }
 
-// SCRIPT EXISTS is a read barrier, even if it is then refused because a restore is running. That
-// error is ignored, because a restore that has lost a shard can't end until the shard is replaced.
+// SCRIPT EXISTS serves as a read barrier. During a restore, it still has that effect but replies
+// with an error. The error is ignored so that `holdfast shard replace` works then: if a shard is
+// lost during a restore, the restore can't end until that shard is replaced.
 client::ShardMap ShardedStore::look_at_present(std::vector<Fields>* moves) const {
   return entry_.run(attempts(), [moves](Cluster::Node& node) {
     const resp::Value read = node.link.call({"SCRIPT", "EXISTS", "none"});
@@ -69,8 +70,8 @@ client::ShardMap ShardedStore::look_from_member(bool allows_unlisted) const {
   return map;
 }
 
-// SCRIPT EXISTS waits until a starting node knows its shard. The reply is ignored, because a shard
-// that was not added yet refuses the command.
+// Sends SCRIPT EXISTS first, only because a starting node delays the reply until it knows its
+// shard. An error reply is ignored, because a shard that was not added yet refuses the command.
 client::ShardMap ShardedStore::look_when_connected(Cluster& cluster) const {
   cluster.run(attempts(), [](Cluster::Node& node) {
     return node.link.call({"SCRIPT", "EXISTS", "none"});
@@ -91,7 +92,8 @@ resp::Value ShardedStore::demand(ShardId shard, const Words& words) const {
   return demand(Store(environment_, entry_, attempts()).at(shard), words);
 }
 
-// Retries on kNotInForce, because a new cluster needs a moment to enable its newest features.
+// Retries while the cluster answers that the command is not enabled yet (kNotInForce). A new
+// cluster needs a moment to enable its newest features.
 resp::Value ShardedStore::demand(Cluster& cluster, const Words& words) const {
   for (int tries = 0; tries < 100; ++tries) {
     resp::Value reply;

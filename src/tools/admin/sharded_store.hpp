@@ -18,8 +18,8 @@ inline bool is_stopped(const ListedShard& shard) {
 inline bool is_stopped_as(const ListedShard& shard, kv::StopReason reason) {
   return shard.fields.text("stopped") == kv::name_of(reason);
 }
-// Runs the steps that follow a command's first change of the store. Their failures have the kind
-// kUnknown, because exit code 1 promises that nothing was changed.
+// Runs `steps`, the rest of a command that has already changed the store. A failure is rethrown
+// with the kind kUnknown, because the usual kFailed (exit code 1) promises that nothing changed.
 void after_first_change(const std::function<void()>& steps);
 
 // Gives one `holdfast shard` command access to the store, and tracks the command's deadline.
@@ -39,8 +39,8 @@ class ShardedStore {
   ShardMap look_when_connected(Cluster& cluster) const;
 
   // Like look_at_present(), but throws unless the contacted cluster is a current shard of its
-  // store. `allows_unlisted` also accepts a restored, unlisted shard 1, which can found a new
-  // store.
+  // store. With `allows_unlisted`, a shard 1 that was restored from a backup passes even though the
+  // store does not list it, because it can become the first shard of a new store.
   ShardMap look_from_member(bool allows_unlisted = false) const;
 
   // Sends an idempotent command to any node of the shard.
@@ -52,7 +52,8 @@ class ShardedStore {
   using Selection = std::function<bool(const ListedShard&)>;
   ShardMap await_agreement(const std::function<bool(const ShardMap&)>& is_done,
                            const Selection& matters) const;
-  // Returns when `obstacle` returns an empty text. Throws that text after the timeout.
+  // Polls `obstacle` until it returns an empty string. After the timeout, throws a Failure with the
+  // last string as its message.
   void await(const std::function<std::string()>& obstacle) const;
 
   void note_progress() { deadline_ = environment_.now() + timeout_; }

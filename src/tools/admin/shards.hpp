@@ -5,13 +5,14 @@
 #include "tools/common/environment.hpp"
 
 // The commands of `holdfast shard` that show or change the list of shards. Each prints its result,
-// and returns its exit code or throws Failure. The kind kFailed means that the store is unchanged.
-// `store` leads to any shard.
+// and returns its exit code or throws Failure. A Failure of kind kFailed means that the store is
+// unchanged. The parameter `store` may be connected to any shard of the store.
 namespace holdfast::tools {
 
 int show_shards(Environment& environment, Cluster& store, bool json, Duration timeout);
 
-// The login for a restored cluster, which has its backup's ACL users until it gets the store's.
+// The login for a cluster that was restored from a backup. Until the cluster has joined the store,
+// it has the backup's ACL users, so the store's login may not work there.
 struct OtherLogin {
   std::string user = {};
   std::string password = {};
@@ -20,14 +21,18 @@ struct OtherLogin {
 struct Addition {
   std::vector<Address> addresses;  // client addresses of the new shard's nodes
   bool rebalances = true;
-  bool is_forced = false;  // add it even if requests have spanned slots, or the backups differ
+  // Add the shard even if clients have sent cross-slot requests that shards would refuse, or if it
+  // was restored from a different backup than the other shards.
+  bool is_forced = false;
   OtherLogin login = {};
 };
 int add_shard(Environment& environment, Cluster& store, const Addition& addition,
               const MoveOptions& options);
 
 struct Replacement {
-  std::vector<Address> addresses;  // the new cluster: restored, empty or on old folders
+  // The nodes of the cluster that takes the lost shard's place. It may be restored from a backup,
+  // be empty, or run on old data folders.
+  std::vector<Address> addresses;
   bool accepts_loss = false;
   bool is_forced = false;  // proceed even if other shards are down too
   OtherLogin login = {};

@@ -15,7 +15,8 @@ namespace {
 using health::Member;
 using resp::ErrorCode;
 
-// Some cases match on the message, because errors of the OS and OpenSSL arrive only as text.
+// Returns advice for the user on a failure to query a node. Some cases match on the message,
+// because errors of the OS and OpenSSL arrive only as text.
 std::string advice_for(const Failure& failure) {
   const std::string_view text = failure.what();
   if (failure.error().refuses_login()) return "Check the options --user and --password-file.";
@@ -58,14 +59,15 @@ NoView no_view(const Failure& failure, const Address& address) {
           .is_unreached = lost != nullptr && failure.reply.empty()};
 }
 
-// The visit to one member.
+// Connects to the ports of one member as a client would, and collects the problems.
 class MemberVisit {
  public:
   MemberVisit(Environment& environment, Cluster& cluster, const health::View& view,
               const Member& member)
       : environment_(environment), cluster_(cluster), view_(view), member_(member) {}
 
-  // `setting` is the one with which the node advertises this port.
+  // Checks that `address` leads to this member, and that a read works there. `setting` names the
+  // flag that the user should correct if the address is wrong.
   void try_data_port(const Address& address, std::string_view setting) {
     try {
       Link link = cluster_.open(address, false).link;
@@ -130,7 +132,8 @@ class MemberVisit {
     const std::uint64_t id = member_.id.value();
     if (failure.is_too_old)
       return note(fmt::format("Node {} was not asked: {}.", id, failure.cause));
-    // Nodes tell each other nothing about their passwords, so only a login shows a difference.
+    // Report a refused login as a difference in settings. The usual comparison of settings can't
+    // find it, because nodes tell each other nothing about their passwords.
     if (failure.refuses_login) {
       return add(
           "settings",
@@ -152,7 +155,7 @@ class MemberVisit {
         fmt::format("Correct its {}, and restart it.", setting));
   }
 
-  // DBSIZE is a linearizable read, which needs no key.
+  // Checks that the node serves linearizable reads. Uses DBSIZE, because that needs no key.
   void try_read(Link& link) {
     try {
       link.demand({"DBSIZE"}, 2 * kDoctorPatience);
@@ -167,7 +170,8 @@ class MemberVisit {
     }
   }
 
-  // Checks that the sentinel names a running member. Members' addresses are tested separately.
+  // Checks that the master that the sentinel names is a running member. Does not connect to that
+  // address, because try_data_port() does so for each member.
   void ask_for_master(Link& link, const Endpoints& given) {
     const auto name = member_.facts->settings.find("sentinel-name");
     if (name == member_.facts->settings.end()) return;

@@ -37,7 +37,7 @@ struct Findings {
 };
 
 // Connects to each address of each member that is up, verifies its certificate, logs in, reads, and
-// asks its sentinel for the master. `group` knows the cluster's id.
+// asks its sentinel for the master. `group` supplies the cluster id that the members must have.
 Findings visit_members(Environment& environment, const client::Group& group,
                        const Endpoints& endpoints, const health::View& view,
                        const std::string& sentinel_password);

@@ -60,7 +60,8 @@ class Readiness {
 
   // Throws LinkLost if readiness can't be determined yet.
   Result examine() {
-    // A new leader knows what is committed only after it has answered a read.
+    // Send a read before asking for the commit index. A new leader's commit index may be stale, but
+    // is current once the leader has answered a linearizable read.
     const auto [leader, members] = cluster_.run({Choice::kLeader, {}}, [](Cluster::Node& node) {
       const resp::Value read = node.link.call({"DBSIZE"}, std::chrono::seconds(2));
       if (!is_error(read, resp::ErrorCode::kNoPermission)) node.link.throw_if_error(read, "DBSIZE");

@@ -15,7 +15,7 @@ std::unexpected<IoError> is_absent(const std::string& operation, const std::stri
       IoError{IoError::Kind::kNotFound, path, operation, "the bucket has no such object"});
 }
 
-// An object as a file. Its read-ahead grows as long as the reads are sequential.
+// Presents an S3 object as a read-only file. The read-ahead grows while the reads are sequential.
 class ObjectFile final : public ReadOnlyFile {
  public:
   ObjectFile(Session& session, Path path) : session_(session), path_(std::move(path)) {}
@@ -46,7 +46,8 @@ class ObjectFile final : public ReadOnlyFile {
 
   std::uint64_t held_end() const { return held_from_ + held_.size(); }
 
-  // Replaces the buffer `held_` with the next `bytes` of the object, or more.
+  // Replaces the buffer `held_` with the range of the object that follows it. Requests `bytes` or
+  // the read-ahead, whichever is larger. Returns false if the object is missing or has changed.
   bool fetch(std::uint64_t bytes) {
     if (path_.key.empty()) return false;
     held_from_ = held_end();
@@ -95,7 +96,9 @@ Session& session_of(Environment& environment) {
 
 storage::Disk& disk_for(Environment& environment, const std::string& path) {
   if (!is_url(path)) return environment.disk();
-  Path::of(path);  // rejects a malformed URL, which may contain keys, before a message quotes it
+  // Throw now if the URL is malformed. It may contain credentials, which a later error message
+  // would quote.
+  Path::of(path);
   return buckets_of(environment);
 }
 

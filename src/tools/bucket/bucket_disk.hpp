@@ -29,9 +29,10 @@ class BucketDisk final : public ReadOnlyDisk {
   Session session_;
 };
 
-// These throw Failure if a bucket is needed, and its settings are wrong or missing.
+// The next two functions throw Failure if they need the S3 settings, and those are wrong or
+// missing.
 Session& session_of(Environment& environment);
-// Returns the disk from which this task reads a path.
+// Returns the task's BucketDisk if `path` is an s3:// URL, and otherwise the local disk.
 storage::Disk& disk_for(Environment& environment, const std::string& path);
 
 }  // namespace holdfast::tools::bucket

@@ -51,8 +51,8 @@ class ResponseReader {
     if (error && error != http::error::need_more)
       throw Unanswered("the answer is not HTTP (" + error.message() + ")");
   }
-  // Call this when the connection closes. That completes a response without a length; for any other
-  // response, this throws Unanswered.
+  // Call this when the connection closes. A response that declares no length ends that way, and is
+  // then complete. Any other response was cut off, so this throws Unanswered.
   void take_end(const std::string& cause) {
     if (!parser_.is_header_done() || !parser_.need_eof()) throw Unanswered(cause);
     boost::beast::error_code error;

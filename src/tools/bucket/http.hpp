@@ -19,7 +19,7 @@ struct Endpoint {
   std::string path = {};  // the prefix of each request's path
 
   bool operator==(const Endpoint&) const = default;
-  // Takes https://HOST:PORT/PATH, of which only the host is needed. Throws BadValue.
+  // Parses https://HOST:PORT/PATH, in which everything but HOST is optional. Throws BadValue.
   static Endpoint of(std::string_view url);
   std::string host_header() const;
   std::string url() const { return (has_tls ? "https://" : "http://") + host_header() + path; }
@@ -56,7 +56,8 @@ class HttpClient {
   HttpClient(client::Environment& environment, std::function<void()> while_waiting)
       : environment_(environment), while_waiting_(std::move(while_waiting)) {}
 
-  // Throws Unanswered, also after `silence_max` without a byte in either direction.
+  // Sends the request, and returns the response. Throws Unanswered if the connection fails, or if
+  // no byte is sent or received for `silence_max`.
   Response exchange(const Endpoint& endpoint, const tls::Context* tls, const Request& request,
                     Duration silence_max);
 

@@ -12,7 +12,8 @@ namespace {
 
 constexpr const char* kWriterHeader = "x-amz-meta-holdfast-write";
 
-// A server may also send the whole object in place of a range.
+// Returns the size of the whole object, given the response to a range request. The size is in
+// Content-Range, unless the server has ignored the range and sent the whole object.
 std::optional<std::uint64_t> size_of_object(const Answer& answer) {
   if (answer.status != status::kPartial) return answer.body.size();
   const std::string range = answer.header("content-range");
@@ -62,7 +63,7 @@ bool is_known_to_exist(Session& session, const Path& path) {
   Call call = call_to_read(session, path, 0, 1);
   call.expected.emplace_back("AccessDenied");
   const Answer answer = session.call(call);
-  // Some servers show a folder as an object.
+  // Some servers answer a GET for a folder as if it were an object. That does not count.
   if (answer.header("content-type").contains("directory")) return false;
   return answer.error.empty() || answer.error == "InvalidRange";
 }
@@ -81,15 +82,16 @@ Headers Write::object_headers() const {
   return headers;
 }
 
-// If the response to a successful attempt is lost, the retry fails its condition or finds the
-// upload gone. This case is recognized by the write's id in the object's metadata.
+// If an attempt succeeds but its response is lost, the retry fails: the precondition no longer
+// holds, or the multipart upload is gone. So after a failed retry, the write still counts as
+// successful if the object's metadata has this write's id.
 std::optional<std::string> Write::commit(Call call) {
   call.expected = {"PreconditionFailed", "NoSuchKey", "NoSuchUpload"};
   call.is_whole = [](const Answer& answer) { return !etag_in(answer).empty(); };
   Call conditional = call;
   conditional.request.headers.merge(Headers(condition_));
-  // If the server does not support if-none-match, retry without it, so that backups still work.
-  // There is no such fallback for if-match, on which archives depend.
+  // If the server does not support if-none-match, retry without it, so that backups still work. The
+  // header if-match is never dropped in this way, because archives are not safe without it.
   if (condition_ == if_absent()) conditional.expected.emplace_back("NotImplemented");
   Answer answer = session_.call(conditional);
   if (answer.error == "NotImplemented") answer = session_.call(call);
@@ -107,7 +109,7 @@ std::optional<std::string> Write::put(std::string_view bytes) {
                  .request = {.method = "PUT", .headers = object_headers(), .body = bytes}});
 }
 
-// Only IsTruncated tells whether more pages follow; a short or empty page need not be the last.
+// Fetches pages until IsTruncated is false, because a short or empty page need not be the last.
 std::map<std::string, std::uint64_t> list(Session& session, const Path& folder) {
   const std::string prefix = folder.key.empty() ? "" : folder.key + "/";
   Call call{.action = "list",

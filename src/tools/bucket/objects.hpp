@@ -21,7 +21,7 @@ struct Piece {
 // exist, or does not match a non-empty `etag`. REQUIRES: size > 0.
 std::optional<Piece> get(Session& session, const Path& path, std::uint64_t offset,
                          std::uint64_t size, const std::string& etag = {});
-// Also returns false if the user may not read the object.
+// Whether the object exists. Returns false, too, if the user lacks the permission to read it.
 bool is_known_to_exist(Session& session, const Path& path);
 
 // One write of an object. It stores a random id in the object's metadata, which shows whether the
@@ -55,7 +55,7 @@ inline Headers if_version(const std::string& etag) {
 
 // Returns the names directly below a path, with their sizes. Folders have size zero.
 std::map<std::string, std::uint64_t> list(Session& session, const Path& folder);
-// Returns false if the user may not remove the object. It need not exist.
+// Deletes the object, and returns false if permission is denied. A missing object is no error.
 bool remove(Session& session, const Path& path);
 
 }  // namespace holdfast::tools::bucket

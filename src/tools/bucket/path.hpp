@@ -8,7 +8,8 @@
 // Objects in S3, or in another server with its API; see docs/internals/buckets.md.
 namespace holdfast::tools::bucket {
 
-// The bucket can't be reached, or refuses a request. It says nothing about the cluster or the data.
+// Thrown if the bucket can't be reached, or refuses a request. Callers must not conclude from it
+// that the cluster has failed or that the data is damaged.
 struct Trouble : client::Failure {
   using Failure::Failure;
 };

@@ -23,7 +23,8 @@ constexpr Duration kBackoffMax = 4s;
 // An endpoint that has never answered is retried only this long, because it is probably wrong.
 constexpr Duration kFirstAnswerTime = 10s;
 constexpr Duration kFinishTime = 5s;
-// How long refusals may be retried. A starting server may not know its users and buckets yet.
+// How long a request that the server has refused may be retried. Retrying can help, because a
+// starting S3 server may not have loaded its users and buckets yet.
 constexpr Duration kRefusalTime = 30s;
 constexpr Duration kQuietTime = 2s;  // shorter outages are not reported
 constexpr Duration kRemindInterval = 1min;
@@ -44,8 +45,8 @@ bool is_passing(const Answer& answer) {
          0;
 }
 
-// Returns S3's error code, or derives one from the HTTP status, which is all that some servers
-// send.
+// Returns the S3 error code in the response's body. Some servers send none, so the code is then
+// derived from the HTTP status.
 std::string error_code_of(const Answer& answer) {
   if (std::string code = answer.xml.text_of("Code"); !code.empty()) return code;
   if (answer.status == status::kNotFound) return "NoSuchKey";
@@ -92,7 +93,7 @@ Answer Session::call(const Call& call) {
     if (!is_worth_repeating(verdict, was_refused)) give_up();
     if (verdict == Verdict::kRefused) {
       was_refused = true;
-      renewal_due_ = valid_until_ = {};  // the credentials may have been replaced
+      renewal_due_ = valid_until_ = {};  // reload the credentials, in case they were rotated
     }
     const Instant now = environment_.now();
     if (now >= (mentioned_at ? *mentioned_at + kRemindInterval : effort_.begun_at + kQuietTime)) {
@@ -131,7 +132,8 @@ void Session::check_patience() {
   if (patience.is_stopping && waited > patience.limit) give_up();
 }
 
-// While the tool is exiting, an overdue attempt is abandoned, to leave time for a retry.
+// Called regularly during an HTTP exchange. Once the tool is exiting, the request has only a few
+// seconds left, so an attempt that seems to hang is abandoned while a retry is still possible.
 void Session::while_waiting() {
   check_patience();
   if (effort_.ending_since && environment_.now() - effort_.attempted_at > stretched(kFinishTime))
@@ -185,8 +187,8 @@ Answer Session::exchange(const Endpoint& endpoint, const Request& request, Durat
   } catch (const Unanswered& lost) {
     throw Unanswered(fmt::format("{}: {}", endpoint.url(), lost.what()));
   }
-  // Even a 2xx response may have an XML error in its body. An object's contents are not parsed,
-  // because they may happen to be XML.
+  // Look for an XML error in the body, which even a 2xx response may have. Skip this if the body is
+  // an object's contents, which could be mistaken for such an error.
   const bool is_object = is_success(answer) && request.method == "GET" && request.query.empty();
   if (!is_object) answer.xml = Xml::parse(answer.body);
   if (!is_success(answer) || answer.xml.name == "Error") answer.error = error_code_of(answer);
@@ -206,8 +208,8 @@ Session::Verdict Session::judge(const Endpoint& endpoint, const Answer& answer) 
   return is_passing(answer) ? Verdict::kPassing : Verdict::kRefused;
 }
 
-// A failed renewal is tolerated while the old credentials are valid, because STS may be down
-// briefly or a file may be half written.
+// Renews the credentials when that is due. A failure is tolerated while the old ones are valid,
+// because AWS's token service (STS) may be down briefly, or a credentials file may be half written.
 Session::Verdict Session::keep_credentials_fresh() {
   if (environment_.now() < renewal_due_) return Verdict::kDone;
   if (environment_.now() >= valid_until_) return renew_credentials();
@@ -223,7 +225,8 @@ Session::Verdict Session::keep_credentials_fresh() {
   return Verdict::kDone;
 }
 
-// The files are read again, because Kubernetes and other programs replace them.
+// Gets new credentials. Rereads the credentials and token files, because Kubernetes and other
+// programs rotate them.
 Session::Verdict Session::renew_credentials() {
   const Settings fresh(environment_.variables);
   if (!fresh.web_identity) {
@@ -270,7 +273,7 @@ Session::Verdict Session::renew_credentials() {
   return Verdict::kDone;
 }
 
-// Redacts the secrets in `text`. A server's error message may quote the request.
+// Redacts the secrets in `text`. They can appear there if a server's error quotes the request.
 std::string Session::without_secrets(std::string text) const {
   const auto key = settings_.customer_key.find("x-amz-server-side-encryption-customer-key");
   for (const std::string& secret : {credentials_.secret, credentials_.token, web_token_,

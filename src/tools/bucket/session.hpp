@@ -40,9 +40,9 @@ struct Call {
 // How long a request is retried.
 struct Patience {
   Duration limit = std::chrono::minutes(2);
-  // Optional. If set, a request gets a few more seconds to finish after an interruption or once
-  // this returns true, and even an endpoint that has never answered is retried for the full
-  // `limit`.
+  // An optional callback that says whether the tool is shutting down. Setting it has two effects:
+  // - When it returns true or the tool is interrupted, a request gets a few seconds to finish.
+  // - Even an endpoint that has never answered is retried for the full `limit`.
   std::function<bool()> is_stopping = {};
 };
 
@@ -64,7 +64,7 @@ class Session {
  private:
   // The state of the current call, across its retries.
   struct Effort {
-    std::string what;  // "can't write s3://…"
+    std::string what;  // the start of error messages, such as "can't write s3://…"
     Instant begun_at;
     std::string trouble = "no answer";  // why the last attempt failed
     bool is_cleanup = false;

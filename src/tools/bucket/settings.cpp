@@ -139,7 +139,8 @@ Endpoint endpoint_for(const Sources& sources, const std::string& service) {
                                   has_ipv6 ? ".dualstack" : "", region, domain));
 }
 
-// Each field of `names` holds the name of the variable or setting from which that field is read.
+// Reads the access keys, or returns nothing if they are not set. `names` says where to read each
+// field: for example, `names.key_id` may be "AWS_ACCESS_KEY_ID".
 std::optional<Credentials> keys_in(const Sources& sources, const Credentials& names) {
   Credentials keys{sources.first_of({names.key_id}), sources.first_of({names.secret}),
                    sources.first_of({names.token})};
@@ -159,7 +160,8 @@ void choose_credentials(const Sources& sources, Settings& settings) {
                              session.empty() ? "holdfast" : session, endpoint_for(sources, "sts")};
     return;
   }
-  // If the profile has a role, its keys are ignored, because they are not meant for the bucket.
+  // Fall back to the profile's access keys, unless the profile names a role. In that case the
+  // bucket is meant to be accessed as that role, and not with these keys.
   if (!keys && sources.first_of({"role_arn"}).empty())
     keys = keys_in(sources, {"aws_access_key_id", "aws_secret_access_key", "aws_session_token"});
   if (!keys) {

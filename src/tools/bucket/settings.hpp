@@ -9,7 +9,7 @@
 
 namespace holdfast::tools::bucket {
 
-// A token in a file, for which STS gives temporary credentials.
+// A token in a file, which AWS's Security Token Service (STS) exchanges for temporary credentials.
 struct WebIdentity {
   std::string token_file;
   std::string role;
@@ -17,7 +17,8 @@ struct WebIdentity {
   Endpoint sts;
 };
 
-// The settings in the variables and files of AWS's own tools; docs/backup.md lists them.
+// The S3 settings, read from the same environment variables and files that AWS's own tools use.
+// docs/backup.md lists them.
 class Settings {
  public:
   // Reads the files, but connects to nothing. Throws Failure if a setting is wrong or missing.

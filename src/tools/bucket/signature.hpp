@@ -13,8 +13,8 @@ struct Credentials {
   std::string token = {};  // only temporary credentials have one
 };
 
-// Adds the headers of Signature Version 4. It covers the body and all headers, so the server
-// notices any change on the way. REQUIRES: the request has the header `host`.
+// Signs the request with AWS Signature Version 4. The signature covers the body and all headers, so
+// the server notices any change in transit. REQUIRES: the request has the header `host`.
 void sign(Request& request, const Credentials& credentials, const std::string& region,
           std::uint64_t unix_ms);
 

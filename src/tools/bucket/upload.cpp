@@ -16,12 +16,13 @@ constexpr auto kCompletionTimePerPart = std::chrono::milliseconds(250);
 
 }  // namespace
 
-// The first 4,000 parts hold 31 GiB. Later parts are larger, so that 10,000 hold about a terabyte.
+// The first 4,000 parts of a multipart upload hold 31 GiB together. Later parts are larger, so that
+// S3's maximum of 10,000 parts holds about a terabyte.
 std::size_t part_bytes(const Variables& variables, std::size_t index) {
   constexpr std::size_t kFirstBytes = 8 << 20;
   constexpr std::size_t kSmallParts = 4000;
   constexpr std::size_t kPartsPerDoubling = 1000;
-  // Tests need several parts for little data.
+  // Tests override the size, to get several parts from little data.
   if (const auto set = variables.find("HOLDFAST_TEST_PART_BYTES"); set != variables.end())
     return std::max<std::size_t>(1, parse_unsigned<std::size_t>(set->second).value_or(kFirstBytes));
   if (index < kSmallParts) return kFirstBytes;
@@ -56,8 +57,8 @@ void Upload::append(std::string_view bytes) {
   }
 }
 
-// No request is needed: a new part overwrites the old one with the same number, and the bucket
-// drops the parts that finish() does not list.
+// Rewinds the upload to `mark`. The parts sent since then need not be deleted: a new part
+// overwrites the old one with the same number, and S3 drops the parts that finish() does not list.
 void Upload::go_back(const Mark& mark) {
   end_ = mark;
   etags_.resize(mark.parts);

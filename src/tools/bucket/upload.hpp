@@ -8,8 +8,8 @@
 
 namespace holdfast::tools::bucket {
 
-// Writes an object of any size, with one part in memory. The object does not exist until finish()
-// succeeds. Errors are thrown as Trouble.
+// Writes an object of any size, using S3's multipart upload so that only one part is in memory at a
+// time. The object does not exist until finish() succeeds. Errors are thrown as Trouble.
 class Upload {
  public:
   // A position to which go_back() can rewind. It has a copy of the bytes not yet sent at that

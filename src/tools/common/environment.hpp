@@ -46,7 +46,7 @@ class Task {
   virtual void join() = 0;
 };
 
-// Nobody reads the standard output any more.
+// Thrown if the reader of the standard output has gone, as with `holdfast watch | head`.
 struct OutputClosed : Failure {
   OutputClosed() : Failure("the output was closed") {}
 };

@@ -12,8 +12,8 @@
 namespace holdfast::tools {
 namespace {
 
-// An append-only file. Bytes go to the temporary file `spool`, or to memory if there is none or its
-// disk is full.
+// A file that can only be appended to. Bytes go to the temporary file `spool`, or to memory if that
+// file could not be created or its disk is full.
 class OverflowingFile final : public storage::File {
  public:
   storage::IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {

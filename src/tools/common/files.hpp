@@ -79,7 +79,7 @@ storage::SnapshotDraft make_spool(Environment& environment, const std::string& n
 // Like make_spool(), but falls back to memory if the file can't be created or the disk fills up.
 storage::SnapshotDraft make_spool_or_memory(Environment& environment, const std::string& near = {});
 
-// Passes all bytes of a draft to `out`, and shows the progress.
+// Passes all bytes of the temporary file `draft` to `out`, and shows the progress.
 void copy_draft(Environment& environment, storage::SnapshotDraft& draft,
                 const std::function<void(std::string_view)>& out);
 

@@ -25,7 +25,7 @@ namespace {
 // How often a blocking wait checks for an interruption.
 constexpr std::chrono::milliseconds kLookInterval(200);
 
-// A signal handler can reach only a global variable.
+// Set by SIGINT or SIGTERM. It is global, because a signal handler can reach nothing else.
 std::atomic<bool> has_signal = false;
 
 class ProcessEnvironment final : public Environment {

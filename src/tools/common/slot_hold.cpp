@@ -11,8 +11,9 @@ Words hold_request() {
   return {"SHARD", "HOLD", "5000"};
 }
 
-// Sends SHARD HOLD, and retries until no slots are being handed over. SHARD HOLD is a write, so the
-// node that has answered it knows of every handover that began earlier.
+// Pauses the shard's slot moves with SHARD HOLD, and retries until no slot is in the middle of
+// changing its owner (a handover). SHARD HOLD goes through the log, so the node that has answered
+// it knows of every handover that began earlier.
 void hold_and_await_handover(Environment& environment, Cluster& shard) {
   shard.run({}, [&](Cluster::Node& node) {
     const resp::Value held = node.link.call(hold_request());
@@ -22,7 +23,7 @@ void hold_and_await_handover(Environment& environment, Cluster& shard) {
     for (const Fields& row : Fields::of_rows(node.link.call({"SHARD", "MOVES"}))) {
       if (row.number("shard") != shard.shard().value() || row.number("sending") == 0) continue;
       if (row.number("handing_over") != 0) throw LinkLost("slots are changing their shard");
-      // Release 0.4.0 does not report handovers, so wait a second instead.
+      // Release 0.4.0 does not report handovers, so give a possible one a second to finish.
       if (!row.fields.contains("handing_over")) environment.pause(std::chrono::seconds(1));
     }
   });
@@ -52,8 +53,8 @@ SlotHold::SlotHold(Environment& environment, const std::vector<Cluster*>& shards
         }));
   }
   for (Cluster* shard : shards) hold_and_await_handover(environment, *shard);
-  // Wait until all shards agree on the slot owners. A shard that took no part in a move learns of
-  // it later, or not at all while it is partitioned, hence the deadline.
+  // Wait until all shards agree on the slot owners, because a shard that took no part in a move
+  // learns of it late. The wait has a deadline, because a partitioned shard would never agree.
   const Instant end = environment.now() + stretched(std::chrono::seconds(5));
   while (!know_same_owners(shards) && environment.now() < end)
     environment.pause(std::chrono::milliseconds(20));

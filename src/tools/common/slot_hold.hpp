@@ -7,8 +7,8 @@
 
 namespace holdfast::tools {
 
-// Pauses all slot moves in a store while this object exists. They resume automatically a few
-// seconds later. Has no effect if the user lacks the permission for SHARD HOLD.
+// Pauses all slot moves in a store while this object exists. The moves resume by themselves a few
+// seconds after its destruction. Has no effect if the user lacks the permission for SHARD HOLD.
 class SlotHold {
  public:
   SlotHold() = default;

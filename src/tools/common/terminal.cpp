@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::string_view kClearLine = "\r\033[K";
 
-// Tasks with a label run in parallel and would overwrite each other's line, so they don't redraw.
+// Whether the status line is redrawn in place. Tasks with a label never do that, because they run
+// in parallel and would overwrite each other's line.
 bool redraws_status(Environment& environment) {
   return environment.has_terminal() && environment.label.empty();
 }

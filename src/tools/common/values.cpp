@@ -21,7 +21,7 @@ constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz";
 constexpr std::uint64_t kSizeMax = std::numeric_limits<std::uint64_t>::max();
 
 struct TimeUnit {
-  std::string_view names;  // surrounded by spaces; the first name is used for output
+  std::string_view names;  // each between spaces; the first name is used for output
   std::int64_t microseconds;
 };
 constexpr std::array kTimeUnits{
@@ -39,7 +39,7 @@ std::pair<std::string_view, std::string_view> split_unit(std::string_view text) 
   return {without_edge_blanks(text.substr(0, unit_at)), text.substr(unit_at)};
 }
 
-// A leading zero means octal, for compatibility with earlier releases.
+// Parses a decimal or 0x hexadecimal integer. A leading zero means octal, as in earlier releases.
 std::optional<std::uint64_t> whole_number(std::string_view digits, Remarks& remarks) {
   if (digits.starts_with('+')) digits.remove_prefix(1);
   if (digits.starts_with("0x")) return parse_unsigned<std::uint64_t>(digits.substr(2), 16);
@@ -155,7 +155,8 @@ std::uint64_t read_size(std::string_view text, Remarks& remarks) {
     if (__builtin_mul_overflow(*whole, *unit, &bytes)) throw too_large();
   } else if (!digits.empty()) {
     const auto number = any_number(digits, remarks);
-    // Reject fractions of bytes: "1.000" may mean a thousand, and "1.5" is missing its unit.
+    // A plain number of bytes must be whole: "1.5" probably lacks its unit. "1.000" is rejected
+    // too, because its dot may be a thousands separator.
     const bool is_whole = number && *number == std::floor(*number) && !digits.ends_with(".000");
     if (!number || (*unit == 1 && !is_whole)) throw malformed();
     const double exact = std::round(*number * static_cast<double>(*unit));

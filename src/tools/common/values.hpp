@@ -28,7 +28,8 @@ std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_
 // Bytes: "4096", "64mb", "1.5 GiB". All units are powers of 1024.
 std::uint64_t read_size(std::string_view text, Remarks& remarks);
 
-// A duration without a unit is refused or read as seconds. Zero needs no unit.
+// Says whether read_time() refuses a number without a unit, or reads it as seconds. "0" is always
+// accepted.
 enum class BareTime : std::uint8_t { kRefused, kSeconds };
 // "250ms", "1.5s", "1h30m", "5 minutes".
 Duration read_time(std::string_view text, BareTime bare, Remarks& remarks);
@@ -38,7 +39,8 @@ bool read_switch(std::string_view text);
 // Returns the element of `choices` that `text` names. Ignores case, and accepts common synonyms.
 std::string read_choice(std::string_view text, const std::vector<std::string>& choices);
 
-// These return texts that the functions above accept, with the largest unit that fits.
+// These format a value so that read_size() or read_time() accepts it, in the largest unit that
+// fits.
 std::string size_as_text(std::uint64_t bytes);
 std::string time_as_text(Duration time);
 

@@ -37,13 +37,15 @@ void ChangedKeys::add(const Place& place, Args args) {
   }
 }
 
-// Handles a non-JSON command. The target key of RENAME, COPY or MOVE is always recorded, even if no
-// change to the source key is known: an earlier run may have deferred a fetch to this command.
+// Handles a non-JSON command. The new key of RENAME, COPY or MOVE is always listed for fetching,
+// even if no JSON command for the old key was seen. An interrupted earlier run may have seen one,
+// written only a placeholder, and counted on the fetch at this command.
 void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
   const std::string_view name = call.row->name;
   const Args args = call.args;
   if (name == "persist" || name == "expireat" || name == "pexpireat") {
-    // Valkey's next JSON.SET removes this expiry again, so that command needs a change of its own.
+    // In Valkey, a later JSON.SET removes the expiry again. To reproduce that, the next JSON
+    // command must cause a new fetch, and not be merged into the key's previous Change.
     const auto latest = latest_.find({keyspaces_[selected_], std::string(args[1])});
     if (latest != latest_.end()) latest->second->covers_later_commands = false;
   } else if (name == "move" || call.has(kv::flag::kMovesValue)) {
@@ -54,9 +56,9 @@ void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
     note(place, database, key, false);
     if (name == "copy") note(place, selected_, args[1], false);
   } else {
-    // These keys are fetched again, because the cluster may get a different result: Redis 6
-    // replicates relative TTLs and sometimes scripts verbatim, and each JSON module parses a
-    // RESTORE payload in its own way.
+    // After EXPIRE, a script or RESTORE, fetch the keys, because replaying the command may give a
+    // different result in the cluster. Redis 6 replicates relative TTLs and sometimes scripts
+    // verbatim, and each JSON module parses a RESTORE payload in its own way.
     const bool needs_keys =
         name == "expire" || name == "pexpire" || call.has(kv::flag::kRunsScript);
     const bool may_leave_document =

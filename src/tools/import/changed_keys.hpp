@@ -12,7 +12,7 @@
 
 namespace holdfast::tools::importing {
 
-// Whether this is a command of a JSON module, also one that Holdfast lacks.
+// Whether this is a JSON.* command, regardless of whether Holdfast implements it.
 bool is_json_command(Args args);
 
 // Reads a replication stream ahead of the import, and lists the keys whose JSON documents must be
@@ -27,24 +27,26 @@ class ChangedKeys : public Destination {
  public:
   enum class Fate : std::uint8_t {
     kStays,     // so far, later commands change only the key's document or expiry
-    kIsTaken,   // a command such as RENAME needs the key, and gets its own Change
+    kIsTaken,   // a command such as RENAME needs the key; the fetch is deferred to that command
     kIsVacant,  // a command deletes or replaces the key, or has found it missing
   };
   struct Change {
     std::uint64_t offset = 0;    // the command's offset in the stream
-    std::uint32_t database = 0;  // holds the key right after the command
+    std::uint32_t database = 0;  // the database that holds the key right after the command
     std::uint32_t keyspace = 0;  // identifies the database's contents across SWAPDB
     std::string key;
-    // True if the change comes from a JSON command, which is not forwarded to the cluster. If
-    // false, the cluster gets the command, so its key has the correct type, which need not be JSON.
+    // True for a JSON command, which is withheld from the cluster and replaced by the fetched
+    // value. False for a forwarded command such as RENAME, whose key needs fetching only if it is
+    // JSON.
     bool is_withheld = false;
     bool covers_later_commands = true;
     Fate fate = Fate::kStays;
     std::optional<DumpedKey> fetched = {};
   };
 
-  // The stream begins in database `selected`. If `only` is set, other databases are ignored. Shards
-  // may skip the commands before offset `new_from`, which an earlier run has sent them.
+  // The stream begins in database `selected`. If `only` is set, other databases are ignored. An
+  // earlier run may have sent the commands before offset `new_from` to some shards, which will
+  // therefore skip them.
   ChangedKeys(std::uint32_t selected, std::optional<std::uint32_t> only, std::uint64_t new_from);
 
   void add(const Place& place, Args args) override;
@@ -66,8 +68,9 @@ class ChangedKeys : public Destination {
   std::optional<std::uint32_t> only_;
   std::vector<std::uint32_t> keyspaces_;  // by database
   std::uint64_t swaps_ = 0;
-  // Later commands are never merged into a Change before this offset, because a shard may skip that
-  // Change, or a flush may have undone it.
+  // Successive commands on a key normally share one Change, and so one fetch. A Change before this
+  // offset is not shared, because its value may be missing in the cluster: a shard may skip it on
+  // resuming, or a FLUSHALL or FLUSHDB may have deleted it.
   std::uint64_t covering_from_;
   std::deque<Change> changes_;
   std::map<Name, Change*> latest_;  // each key's last change, while its fate is kStays

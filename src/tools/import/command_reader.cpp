@@ -115,8 +115,8 @@ void CommandReader::take(Args args) {
 void CommandReader::finish(bool needs_last_line_break) {
   bool is_cut = parser_.is_within_command() || zeros_ > 0;
   if (is_cut && zeros_ == 0 && !needs_last_line_break) {
-    // If lines end in CR alone, an unclosed quote swallows all later lines. Report that as a syntax
-    // error, not as truncation.
+    // The last line lacks its line break, so add one. If the text's lines end in CR alone, an
+    // unclosed quote has swallowed all later lines; that is a syntax error, not truncation.
     const bool spans_lines = parser_.has_quoted_cr();
     parser_.feed("\r\n");
     const auto event = parser_.next();

@@ -35,8 +35,9 @@ class CommandReader {
   // Calls `reached`, if it is set, with the offset after each command or whole transaction. Throws
   // Failure if a command is malformed.
   void feed(std::string_view bytes, const std::function<void(std::uint64_t)>& reached = {});
-  // Throws TruncatedInput if the input has ended within a command or a transaction. People often
-  // leave out the last line break, but Redis never does.
+  // Throws TruncatedInput if the input has ended within a command or a transaction. Set
+  // `needs_last_line_break` for input that Redis wrote, where a missing final line break means
+  // truncation. Handwritten input often lacks it.
   void finish(bool needs_last_line_break);
 
   std::uint64_t offset() const { return next_.offset; }  // after the last whole command
@@ -59,8 +60,8 @@ class CommandReader {
   resp::RequestParser parser_;
   Place next_;
   std::uint64_t fed_;  // the offset after the last byte that the parser has got
-  // The number of zero bytes after `fed_` that are held back from the parser. A crash may leave any
-  // number of them at the end of a file.
+  // The number of zero bytes after `fed_`. They are only counted until other bytes follow, because
+  // a crash may leave any number of zeros at the end of a file, which the parser should not see.
   std::uint64_t zeros_ = 0;
   bool is_typed_ = false;  // the first command was an inline command
   bool begins_with_unknown_ = false;

@@ -25,7 +25,7 @@ struct ComparedServer {
   KeyReader reader{link};
   std::size_t index;
   SlotSet slots;
-  SourceInfo about;  // empty for a shard
+  SourceInfo about;  // set only for a master of the source
 };
 
 // Compares the source with the cluster. They are read at different moments, so a key may expire or
@@ -77,7 +77,8 @@ class Comparison {
   using Server = ComparedServer;
 
   void compare_databases() {
-    // DBSIZE waits until the node is up to date, which the INFO in databases_of() does not.
+    // Let each node catch up before databases_of() reads its INFO, which could otherwise be stale.
+    // DBSIZE does that, because it is a linearizable read.
     for (Server& shard : shards_) shard.link.demand({"DBSIZE"});
     std::set<std::uint32_t> databases;
     const auto add_those_of = [&](std::deque<Server>& side) {
@@ -97,8 +98,8 @@ class Comparison {
     for (const std::uint32_t database : databases) compare_database(database);
   }
 
-  // Databases other than 0 exist only in the home shard (shard 1), so the others are skipped for
-  // them.
+  // Compares all keys of one source database. If its target is not database 0, only shard 1 is
+  // read, because no other shard has further databases.
   void compare_database(std::uint32_t database) {
     database_ = database;
     const std::uint32_t target = choice_.target_of(database);
@@ -168,8 +169,8 @@ class Comparison {
     return server.reader.read(key, environment_.unix_ms());
   }
 
-  // Rechecks keys that seemed to differ. Unlike the first pass, it can read keys too large for
-  // DUMP.
+  // Rereads keys that differed in compare_keys() or find_extra_keys(), and reports those that still
+  // do. Keys that are too large for DUMP also end up here, and are read in pages.
   void look_again(Server& master, Server& shard, Words keys) {
     constexpr int kLooksMax = 5;
     const auto summary_of = [&](const DumpedKey& key) {
@@ -182,7 +183,8 @@ class Comparison {
                              [&](const std::string& key) { return summary_of(read(master, key)); });
       await_import(master, shard);
       Words changed;
-      // Each side is asked for one key at a time, so that the source is read after the cluster.
+      // Read each key from the cluster first, and then from the source. If the source's value still
+      // equals `before`, no concurrent write can explain a difference.
       for (std::size_t i = 0; i < keys.size(); ++i) {
         const DumpedKey copy = read(shard, keys[i]);
         const DumpedKey original = read(master, keys[i]);
@@ -199,7 +201,7 @@ class Comparison {
     changing_ += keys.size();
   }
 
-  // Waits until a shard that follows the master has all of the master's writes so far.
+  // If an import with --follow is running, waits until `shard` has all of `master`'s writes so far.
   void await_import(Server& master, const Server& shard) {
     const Fields replication = Fields::of_info(master.link.call({"INFO", "replication"}));
     for (const auto end = environment_.now() + stretched(10s); waits_for_import_;
@@ -262,7 +264,7 @@ class Comparison {
   std::uint64_t changing_ = 0;
   std::uint64_t in_last_digits_ = 0;
   std::string first_in_last_digits_;
-  std::uint64_t elsewhere_ = 0;  // keys of the cluster that belong to other shards of the source
+  std::uint64_t elsewhere_ = 0;  // the cluster's keys for which the compared master answers MOVED
 };
 
 }  // namespace
@@ -270,7 +272,7 @@ class Comparison {
 int compare(Environment& environment, const Server& server, Cluster& cluster,
             const Options& options) {
   SourceView source = look_at_source(environment, server, options);
-  connect(cluster);  // a cluster that is down is reported at once
+  connect(cluster);  // fail at once if the cluster is down, without the usual retries
   TargetShards shards(environment, cluster);
   shards.hold_slots(environment);
   const int exit_code = Comparison(environment, source, shards, options.databases).run();

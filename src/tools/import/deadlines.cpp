@@ -21,7 +21,8 @@ struct TimeForm {
   std::uint64_t unit_ms;
   bool is_relative;
 };
-// The third word of these commands is a time. Their variants for hash fields have the prefix "h".
+// The commands whose argument after the key is an expiry. Their variants for hash fields, such as
+// HEXPIRE, have the same names with the prefix "h".
 constexpr std::array<TimeForm, 7> kTimeCommands{{{"pexpireat", 1, false},
                                                  {"expireat", 1000, false},
                                                  {"pexpire", 1, true},
@@ -40,7 +41,8 @@ std::optional<DeadlineArgument> deadline_at(Args args, std::size_t at, const Tim
                           is_of_fields};
 }
 
-// `field_words` is the number of words that each field has after FIELDS, or zero for a key.
+// Finds an expiry option such as EX or PXAT, starting at `args[at]`. For a command on hash fields,
+// `field_words` is the number of words per field in its FIELDS list; otherwise it is zero.
 std::optional<DeadlineArgument> deadline_in_options(Args args, std::size_t at,
                                                     std::size_t field_words) {
   for (; at + 1 < args.size(); ++at) {
@@ -50,7 +52,7 @@ std::optional<DeadlineArgument> deadline_in_options(Args args, std::size_t at,
     if (same_word(args[at], "fields")) {
       at += 1 + field_words * parse_unsigned<std::uint32_t>(args[at + 1]).value_or(0);
     } else if (same_word(args[at].substr(0, 2), "if")) {
-      ++at;  // the value of the condition
+      ++at;  // skip the operand of a condition such as IFEQ
     }
   }
   return std::nullopt;
@@ -60,12 +62,12 @@ bool has_option(Args options, std::string_view name) {
   return std::ranges::any_of(options, [&](auto word) { return same_word(word, name); });
 }
 
-// Returns the deadline `ms` shifted into the far future, or nullopt if it needs no change: it is
-// beyond the shiftable range, and can't be mistaken for a shifted deadline.
+// Returns the expiry time `ms` shifted into the far future, so that it can't pass during the
+// import. Returns nullopt if `ms` is already so far away that it can stay as it is.
 std::optional<std::uint64_t> shifted(std::uint64_t ms, const kv::DeadlineShift& shift) {
   if (ms < shift.range_ms) return ms + shift.added_ms;
-  // `ms` is thousands of years away. If it looks like a shifted deadline, move it just past that
-  // range, so that IMPORT RELEASE does not shift it back.
+  // `ms` is thousands of years away, so it needs no shift. But if it falls into the range of
+  // shifted times, IMPORT RELEASE would wrongly shift it back. So move it just past that range.
   return shift.is_held(ms) ? std::optional(shift.added_ms + shift.range_ms) : std::nullopt;
 }
 
@@ -136,7 +138,8 @@ void HeldDeadlines::hold(const DeadlineArgument& deadline) {
   }
 }
 
-// `version` is nullopt if the payload ends with its version and a checksum.
+// Shifts the expiries of the hash fields within the serialized value `words_[at]`. `version` is the
+// value's RDB version, or nullopt for a DUMP payload, which contains its own.
 void HeldDeadlines::hold_in_payload(std::size_t at, std::optional<unsigned> version) {
   constexpr std::size_t kBytesMax = 1 << 30;
   const std::string_view payload = words_[at];
@@ -167,8 +170,8 @@ void HeldDeadlines::hold_restored_keys() {
   }
 }
 
-// Records the destination keys of RENAME, COPY, MOVE and scripts, and tracks SWAPDB, because a
-// shifted deadline moves with its value.
+// Records the destination keys of RENAME, COPY, MOVE and scripts, and tracks SWAPDB. These commands
+// can carry a shifted expiry to another key or database, where release() must find it.
 void HeldDeadlines::note_copies(const kv::Call& call) {
   const std::string_view name = call.row->name;
   const Args args = call.args;
@@ -226,7 +229,7 @@ void HeldDeadlines::release() {
       const auto found = std::ranges::find(keyspaces_, head.u32());
       const auto database = static_cast<std::uint32_t>(found - keyspaces_.begin());
       const std::size_t size = kHeadBytes + head.u32();
-      if (notes.peek(size).size() < size) return;  // the disk was full
+      if (notes.peek(size).size() < size) return;  // a full disk has truncated this record
       if (database != selected || words.size() > kKeysAtOnce) send();
       if (database != std::exchange(selected, database))
         next_.add_words({}, {"SELECT", std::to_string(database)});

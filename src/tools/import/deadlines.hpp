@@ -31,19 +31,21 @@ class HeldDeadlines : public Destination {
   HeldDeadlines(Environment& environment, Destination& next, const Target& target)
       : environment_(environment), next_(next), can_hold_(target.takes_import_commands) {}
 
-  // Whether relative TTLs, such as EX 60, are shifted too. False for a pipe, which may never end.
-  // The files that Redis writes have only absolute times.
+  // Whether relative TTLs, such as EX 60, are shifted too. False for a pipe, which may never end,
+  // so that its keys would never expire. Files written by Redis have no relative TTLs.
   bool holds_relative = true;
-  // True for handwritten commands. Their EXPIRE … GT or LT is not shifted, because it may compare
-  // against the unshifted deadline of a key that the cluster already had.
+  // True for handwritten commands. There, EXPIRE … GT or LT is not shifted: its key may have
+  // existed before the import, and comparing a shifted time with that key's real one would go
+  // wrong.
   bool is_typed = false;
 
   void add(const Place& place, Args args) override;
-  // Sends the commands that move the deadlines back.
+  // Sends IMPORT RELEASE for the recorded keys, which restores their real expiry times.
   void release();
 
   bool has_held() const { return has_held_; }
-  // The number of past deadlines that took effect at once, because they could not be shifted.
+  // The number of expiry times that had already passed and could not be shifted, so that their keys
+  // or fields expired at once.
   std::uint64_t count_unheld() const { return unheld_; }
 
  private:
@@ -62,10 +64,12 @@ class HeldDeadlines : public Destination {
   bool has_held_ = false;
   std::uint64_t unheld_ = 0;
   std::uint32_t database_ = 0;
-  // Maps each database to the original number of its contents, which SWAPDB exchanges. `notes_`
-  // uses these original numbers.
+  // For each database, the number under which its contents were known before any SWAPDB. `notes_`
+  // uses these stable numbers, so that it needs no update after a swap.
   std::vector<std::uint32_t> keyspaces_;
-  std::string notes_;  // the latest keys to release, each as u32 keyspace, bytes key
+  // The keys for release(), each encoded as its u32 from `keyspaces_` and its name. When this
+  // buffer is full, it is moved to the file `older_notes_`.
+  std::string notes_;
   std::optional<File> older_notes_;
   std::vector<std::string_view> words_;  // the current command
   std::deque<std::string> replaced_;     // owns the replaced arguments in words_

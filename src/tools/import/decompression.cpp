@@ -22,7 +22,7 @@ struct Decoded {
   bool ends_frame = false;
 };
 
-// The libraries of gzip, xz and bzip2 have streams with the same fields.
+// Makes one decompression call for gzip, xz or bzip2, whose stream structs have the same fields.
 template <class Stream, class Run>
 Decoded decode_stream(Stream& stream, std::string_view in, std::span<char> out, const Run& run) {
   stream.next_in = reinterpret_cast<decltype(stream.next_out)>(const_cast<char*>(in.data()));

@@ -43,7 +43,9 @@ struct Place {
   std::string_view file = {};  // empty if the input is a single file
   std::uint64_t number = 0;    // the command's number, starting at 1; zero in a snapshot
   std::uint64_t offset = 0;
-  std::uint32_t count = 0;    // how many commands or keys of the input this command completes
+  // How many commands or keys of the input count as imported once the command at this place is
+  // done.
+  std::uint32_t count = 0;
   bool may_keep_key = false;  // for --only-missing: the command is a no-op if its key exists
 
   // Returns this position with a `count` of zero, for a command that the import generates itself.
@@ -64,7 +66,7 @@ inline Origin origin_of_redis(std::string_view version) {
   return version.find('.') == 1 && version[0] < '8' ? Origin::kRedisStack : Origin::kRedis8;
 }
 
-// Ends the message about data that Holdfast can't store.
+// The advice that is appended to an error about data that Holdfast can't store.
 inline constexpr const char* kHowToLeaveOut =
     ". --leave-out-unsupported goes on without it; --skip-unsupported also skips writes that fail";
 

@@ -13,7 +13,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// Tolerates two ULPs, because RedisJSON's parser can miss the nearest double by that much.
+// Whether two doubles are at most two representable values (ULPs) apart. That is tolerated, because
+// RedisJSON's parser can miss the nearest double by that much.
 bool are_neighbours(double one, double other) {
   return std::nextafter(std::nextafter(one, other), other) == other;
 }

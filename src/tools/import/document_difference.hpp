@@ -8,7 +8,8 @@ namespace holdfast::tools::importing {
 // How a key of the source differs from that of the cluster.
 struct KeyDifference {
   std::string text = {};  // a phrase to follow the key's name; empty if the keys are equal
-  // The path of the first double that differs only in its last digit, which `text` ignores.
+  // The JSON path of the first double that differs only in its last digit. Such a difference is
+  // tolerated, and does not appear in `text`.
   std::string last_digit_at = {};
 };
 

@@ -20,8 +20,8 @@ std::string significant_digits(std::string_view number) {
   return digits.erase(0, digits.find_first_not_of('0'));
 }
 
-// Returns nullopt if storing the number preserves it. Comparing the significant digits is enough:
-// if they match those of the nearest double, so does the exponent.
+// Describes how storing the number `text` would alter it, or returns nullopt if it would not. Only
+// the significant digits are compared, because rounding can't change the exponent alone.
 std::optional<AlteredNumber> alteration_of(std::string_view text, std::size_t position) {
   using Limits = std::numeric_limits<double>;
   if (text.size() <= Limits::digits10 && text.find_first_of("eE") == text.npos) return std::nullopt;

@@ -21,8 +21,8 @@ namespace {
 
 using collection::Direction;
 
-// HyperLogLogs are compared by their registers, because the string also contains a cached estimate,
-// and has two possible encodings.
+// Compares two strings. HyperLogLogs are compared by their registers, because equal ones can differ
+// in their bytes: they contain a cached estimate, and have two possible encodings.
 bool is_same_value(std::string_view one, std::string_view other) {
   if (one == other) return true;
   if (!kv::is_hyperloglog(one) || !kv::is_hyperloglog(other)) return false;
@@ -56,8 +56,8 @@ bool is_same_value(const collection::SortedSet& one, const collection::SortedSet
   return is_same;
 }
 
-// Ignores expired fields, which a server may still dump. Caps field expiries that are thousands of
-// years away, because an import may change them.
+// Compares two hashes, ignoring expired fields, which a server may still dump. Field expiries that
+// are thousands of years away all count as equal, because an import may change them.
 bool is_same_value(const collection::Hash& one, const collection::Hash& other,
                    std::uint64_t now_ms) {
   using Field = collection::Hash::Field;
@@ -107,7 +107,8 @@ bool is_same_value(const collection::Stream& one, const collection::Stream& othe
   return bytes_of(one) == bytes_of(other);
 }
 
-// Ignores the bits per item, whose last digit depends on the server's implementation of log().
+// Compares two Bloom filters. Their parameter "bits per item" is ignored, because its last digit
+// depends on the server's implementation of log().
 bool is_same_value(const collection::Bloom& one, const collection::Bloom& other) {
   const auto facts_of = [](const collection::Bloom::Layer& layer) {
     return std::tuple(layer.size.capacity, layer.size.error_rate, layer.size.hashes,
@@ -211,7 +212,8 @@ KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,
   if (!source.error.empty()) return {"can't be read at the source: " + source.error};
   if (!cluster.error.empty()) return {"can't be read in the cluster: " + cluster.error};
   if (!source.payload || !cluster.payload) {
-    // A key that is about to expire may be missing on one side, which has expired it earlier.
+    // Tolerate a key that is missing on one side if it is about to expire on the other, because the
+    // two sides don't expire it at the same instant.
     constexpr std::uint64_t kSoonMs = 1000;
     const std::uint64_t expires_ms = std::max(source.expires_ms, cluster.expires_ms);
     if (expires_ms != 0 && expires_ms <= now_ms + kSoonMs) return {};

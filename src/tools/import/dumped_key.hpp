@@ -17,7 +17,8 @@ struct DumpedKey {
   bool is_too_large = false;                // too large for DUMP; use KeyReader::read()
 };
 
-// Fetches keys with DUMP, many at a time, but holds only one in memory.
+// Fetches keys with pipelined DUMP commands. Replies are read one by one, so that only one value is
+// in memory at a time.
 class KeyReader {
  public:
   explicit KeyReader(Link& link) : link_(link) {
@@ -30,7 +31,7 @@ class KeyReader {
   DumpedKey next();
   // Fetches one key of any size. REQUIRES: next() has returned all requested keys.
   DumpedKey read(const std::string& name, std::uint64_t now_ms);
-  // Servers before Redis 7 tell only the time to live, so their expiries are approximate.
+  // Whether DumpedKey::expires_ms is exact. Servers before Redis 7 report only the remaining TTL.
   bool is_exact() const { return is_exact_; }
 
  private:

@@ -8,7 +8,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// A resumed import must choose the same databases, because only they were copied from the snapshot.
+// Throws unless a resumed import chooses the same databases as its first run, because only those
+// were copied from the snapshot.
 void require_same_databases(const ImportRecord& record, const Options& options) {
   for (const ImportRecord::Master& master : record.masters) {
     if (master.databases.target == options.databases.target &&
@@ -20,7 +21,7 @@ void require_same_databases(const ImportRecord& record, const Options& options) 
   }
 }
 
-// Whether `fits` holds for any pair of a recorded master and a present one.
+// Whether `fits` holds for any pair of a master in `record` and a current master of `source`.
 template <class Fits>
 bool has_fitting_master(const ImportRecord& record, const SourceView& source, const Fits& fits) {
   return std::ranges::any_of(record.masters, [&](const ImportRecord::Master& recorded) {
@@ -29,12 +30,13 @@ bool has_fitting_master(const ImportRecord& record, const SourceView& source, co
   });
 }
 
-// Whether a snapshot of the master may replace what one shard has got of it.
+// Whether a new snapshot of a master may replace the data that one shard has imported from it up to
+// position `stored`. It must not if the master has lost that data, as after a restart.
 bool may_replace_copy(const Position& stored, const Source& source, const SourceInfo& about,
                       bool has_moved) {
-  // The position is unknown before a copy's first write, or if the cluster is too old to record it.
-  // Then reject an empty source, unless it is one of several masters: those may well be empty, and
-  // are never followed by such an old cluster.
+  // No position is stored before a copy's first write, or if the cluster's release is too old. The
+  // only sign of lost data is then an empty source. One of several masters is accepted even if
+  // empty: that is normal for it, and old releases can't import it, so nothing was copied yet.
   if (stored.id.empty()) return !about.is_empty || !source.slots().empty();
   if (about.has_passed(stored)) return true;
   if (stored.id == about.position().id) {
@@ -42,8 +44,8 @@ bool may_replace_copy(const Position& stored, const Source& source, const Source
     throw LinkLost("the source is a replica that has not got as far as the cluster yet");
   }
   // Accept a promoted replica even if it lacks the last writes, because the applications now use it
-  // too. Unlike a server restarted from a file, it has a backlog from before its replication id
-  // changed, until new writes displace that backlog.
+  // too. A server that has restarted from a file looks similar, but must be rejected. Only the
+  // replica has a backlog from before its replication id changed (until new writes displace it).
   const bool was_replica = has_moved || about.info.number("repl_backlog_first_byte_offset") <
                                             about.info.number("second_repl_offset");
   return about.has_history(stored.id) && source.has_failovers() && was_replica;
@@ -140,13 +142,14 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
   const auto refusal = [&](const std::string& reason) {
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
-  // A source that an earlier switch-over has made read-only ("fenced") counts as known, even if it
-  // has restarted with a different address and replication id.
+  // Check whether the cluster has imported from this source before. If a switch-over has made the
+  // source read-only ("fenced"), assume so even if its address and replication id have changed.
   const auto is_fenced = [](const auto& master) { return master.about.is_fenced == true; };
   if (record.has_followed(source) ||
       (remembers && std::ranges::any_of(source.masters, is_fenced))) {
-    // After a switch-over, an empty cluster may still be in use, e.g. as a drained queue. So refill
-    // it only if the same source process accepts writes again, which shows that a trial was undone.
+    // After a switch-over, the cluster may be in use even if it is empty, e.g. as a drained queue.
+    // So import into it again only if the user has undone the switch-over, which shows in the same
+    // source process accepting writes again.
     const bool is_reopened =
         has_fitting_master(record, source, [](const auto& recorded, const SourceInfo& about) {
           return about.is_fenced == false && about.position().id == recorded.position.id;
@@ -175,8 +178,8 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
                       "Add --replace if that is what you want");
 }
 
-// During a copy, only the home shard's record is checked, because the other shards may still report
-// the positions of the old data.
+// While a snapshot is being copied, only shard 1's record is checked. The other shards may still
+// report the positions of the data that the snapshot replaces.
 void require_same_history(const ImportRecords& records, std::size_t master, bool is_cluster_empty,
                           const Source& source, const SourceInfo& about, bool has_moved) {
   const bool is_copying = records.front().masters.at(master).position.id.empty();

@@ -50,7 +50,7 @@ struct ImportRecord {
   std::string url;  // empty if the cluster remembers no import
   std::uint64_t number;
   std::vector<Master> masters;  // at least one
-  // Whether the shard is new enough to remember past imports: it supports `earlier_urls`, IMPORT
+  // Whether the shard's release remembers past imports. If so, it supports `earlier_urls`, IMPORT
   // BEGIN … IF, and IMPORT STEP … SNAPSHOT.
   bool has_memory;
   Words earlier_urls;
@@ -59,7 +59,8 @@ struct ImportRecord {
 // The records of all shards. The first is the home shard's (shard 1), which is authoritative for
 // the store, because that shard begins an import last and ends it first.
 using ImportRecords = std::vector<ImportRecord>;
-// Reads all shards' records. The home shard is asked last, so that its record is the newest.
+// Reads all shards' records. Shard 1 is asked last, so that its authoritative record is not older
+// than the others.
 ImportRecords read_records(TargetShards& shards, Attempts attempts = {});
 // Whether the store has no keys, indexes or functions. If a target database is chosen, only the
 // keys and indexes in that database count.
@@ -72,7 +73,8 @@ enum class Plan : std::uint8_t {
   kNothing,  // the cluster has been switched over from this source
 };
 
-// Throws Failure if the cluster must not follow this source.
+// Decides what --follow does with the cluster's data. Throws Failure if the cluster must not import
+// from this source.
 Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const SourceView& source,
                  const Options& options);
 

@@ -28,8 +28,9 @@ Fence::Fence(Environment& environment, Link link, const SourceInfo& about)
   }
 }
 
-// Sends a command and returns its reply, skipping replies that an interruption has left unread.
-// Reconnecting is not an option, because only this connection may lift the fence.
+// Sends a command and returns its reply, skipping earlier replies that an interruption has left
+// unread. Reconnecting would also discard those, but would lose the lock that this connection's
+// client name represents, and with it the right to make the source writable again.
 resp::Value Fence::ask(const Words& words) {
   ++replies_due_;
   link_.send_command(words);
@@ -49,9 +50,9 @@ std::string Fence::setting(const std::string& name) {
   return Fields::of_pairs(demand({"CONFIG", "GET", name})).text(name);
 }
 
-// If other switch-overs are connected, kills their connections when `must` is set, and otherwise
-// returns false. Each sets its client name before CLIENT LIST, so of any two, at least one sees the
-// other.
+// Looks for other switch-over processes among the source's clients. If there are any, kills their
+// connections when `must` is set, and otherwise returns false. Each process sets its client name
+// before it sends CLIENT LIST, so of two that start together, at least one sees the other.
 bool Fence::disconnect_others(bool must) {
   const std::string own = "id=" + text_in(ask({"CLIENT", "ID"}));
   ask({"CLIENT", "SETNAME", kSwitcherName});

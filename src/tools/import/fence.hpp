@@ -8,8 +8,9 @@
 
 namespace holdfast::tools::importing {
 
-// Makes a source server reject all writes. CLIENT PAUSE would time out, so the fence sets
-// min-replicas-to-write impossibly high. Keys still expire, and sentinels start no failover.
+// Makes a source server reject all writes ("fences" it), by setting min-replicas-to-write
+// impossibly high. Unlike CLIENT PAUSE, that never times out. Keys still expire, and sentinels
+// start no failover.
 //
 // A switch-over opens the cluster for writes only while the source is fenced. Two concurrent
 // switch-overs A and B must not leave both sides writable, like this:
@@ -31,13 +32,15 @@ class Fence {
   // Returns the end of the replication stream. Throws Failure if the server is a replica.
   Position position();
 
-  // Sets the fence. From now on, writes fail at once, even during pause().
+  // Makes the server reject writes. They fail at once from now on, even while pause() is in effect.
   void raise();
   // Before Redis 7, scripts ignore min-replicas-to-write. So stop_scripts() makes such a server a
-  // read-only replica of port 0. That disconnects the import, so it must come last.
+  // read-only replica of a master that does not exist (port 0). That also cuts the import's
+  // replication link, so call it only after the cluster has caught up.
   bool has_unchecked_scripts() const { return has_unchecked_scripts_; }
   void stop_scripts();
-  // Writes the fence to the server's configuration file, if it has one.
+  // Runs CONFIG REWRITE, so that a server with a configuration file rejects writes after a restart
+  // too.
   void save();
   bool is_saved() const { return is_saved_; }
 

@@ -17,8 +17,8 @@ bool is_lasting_refusal(const std::string& error) {
   return code == resp::ErrorCode::kNoPermission || code == resp::ErrorCode::kUnknownCommand;
 }
 
-// Maps the selected database that the cluster has stored back to the source's numbering. This
-// reverses OneDatabase::select().
+// Returns the source database in which a resumed stream begins, given the database `selected` that
+// the cluster has stored with its position. This reverses the mapping of OneDatabase::select().
 std::uint32_t selected_at_source(const DatabaseChoice& choice, std::uint32_t selected) {
   if (!choice.source) return selected;
   if (selected == choice.target_of(*choice.source)) return *choice.source;
@@ -89,8 +89,9 @@ void FetchedDocuments::apply(const Place& place, Args command, const Change& cha
   } else if (change.is_withheld && change.fate == Fate::kIsVacant) {
     writer_.add_words(place, {"UNLINK", change.key});
   } else if (change.is_withheld) {
-    // Write a placeholder: the key only has to exist until the document is fetched for a later
-    // command. If this command contains the whole document, use that instead of null, for readers.
+    // A later command such as RENAME needs this key, and the document is fetched only then. So
+    // write a placeholder for now: null, or the command's value if it sets the whole document,
+    // which is more useful to clients that read the key meanwhile.
     const bool is_whole = command.size() == 4 && kv::same_word(command[0], "json.set") &&
                           (command[2] == "$" || command[2] == ".") && json::to_compact(command[3]);
     writer_.add_words(place, {"JSON.SET", change.key, "$", is_whole ? command[3] : "null", "NX"});
@@ -126,8 +127,8 @@ void FetchedDocuments::fetch_first_changes() {
   for (Change* change : wanted) change->fetched.reset();
 }
 
-// Removes the keys that are not JSON documents from `changes`, because a DUMP of a large renamed
-// collection would block the source.
+// Removes the keys that are not JSON documents from `changes`, such as a renamed list. They need no
+// fetch, and the DUMP of a large collection would block the source.
 void FetchedDocuments::leave_other_types(std::vector<Change*>& changes) {
   for (const Change* change : changes) {
     if (!change->is_withheld) links_.queries.send_command({"TYPE", change->key});
@@ -142,7 +143,8 @@ void FetchedDocuments::leave_other_types(std::vector<Change*>& changes) {
   });
 }
 
-// Afterwards, `changes_` knows every write that the source has executed before the call.
+// Reads ahead in the replication stream until `changes_` has seen every write that the source
+// executed before this call.
 void FetchedDocuments::read_up_to_present() {
   const SourceInfo about{.info = Fields::of_info(links_.queries.demand({"INFO", "replication"}))};
   if (about.position().id != read_.id) throw LinkLost("the source has changed its history");

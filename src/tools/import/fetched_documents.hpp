@@ -14,25 +14,26 @@ namespace holdfast::tools::importing {
 // atomically with the stream position, so a later run can resume from that position alone.
 class FetchedDocuments : public Destination {
  public:
-  // The connections to the master that is being followed.
+  // The connections to the source's master.
   struct Links {
     ReplicaLink& stream;
     Link& queries;
     std::function<void()> while_waiting;  // called while waiting; may throw LinkLost
   };
 
-  // Whether the server lets its user fetch keys.
+  // Whether the server allows the commands that fetch a key, such as DUMP.
   static bool is_allowed(Link& server);
 
   // Non-JSON commands go to `next`, and fetched values to `writer`. The stream starts at `begin`.
-  // `foreseen` is raised to the highest stream offset whose writes the fetched values may reflect.
+  // A fetched value may contain writes from later in the stream; `foreseen` is raised to the
+  // highest offset that such a write can have.
   FetchedDocuments(Environment& environment, Links links, Destination& next, StoreWriter& writer,
                    const Target& target, const Options& options, const Position& begin,
                    std::uint64_t& foreseen);
 
   // Call this with all bytes taken from the stream, before passing their commands to add().
   void preview(std::string_view bytes);
-  // Throws LinkLost, also in the middle of a write.
+  // May throw LinkLost, even after a part of a transaction has been passed on.
   void add(const Place& place, Args args) override;
 
  private:

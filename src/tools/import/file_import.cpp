@@ -72,7 +72,7 @@ bool begins_like_append_only_file(Input& input) {
 }
 
 // Returns whether commands follow the snapshot. Like Redis, it ignores other trailing bytes, such
-// as the end marker of `redis-cli --rdb -`. With `tells`, it warns about unexpected ones.
+// as the end marker of `redis-cli --rdb -`. If `tells` is set, unexpected bytes cause a warning.
 bool has_commands_after(Environment& environment, const SnapshotReader& snapshot, Input& input,
                         bool tells) {
   const std::string_view rest = input.peek(2 * kSnapshotMarkBytes);
@@ -145,7 +145,8 @@ void look_for_damage(Input& input, CommandFormat format) {
     feed_all(input, commands);
     if (!commands.is_typed()) finish_commands(input, commands, false);
   } catch (const Mistyped&) {
-    while (!input.peek().empty()) input.skip(input.peek().size());  // for a decompressor's checksum
+    // Read to the end, so that a decompressor verifies its checksum.
+    while (!input.peek().empty()) input.skip(input.peek().size());
   }
 }
 
@@ -160,7 +161,7 @@ void read_snapshot_at(SnapshotReader& snapshot, Input& input, std::string_view n
   }
 }
 
-// Finds damage within the values of a snapshot that has no checksum.
+// Decodes each value and discards it, to detect corruption in a snapshot that has no checksum.
 struct TrialDecoder : SnapshotSink {
   std::size_t part_bytes() const override { return 1 << 20; }
   void add_command(const Place& /*place*/, Args /*args*/) override {}
@@ -218,7 +219,8 @@ class Survey : Destination {
   bool has_commands() const { return has_commands_; }
 
  private:
-  // Returns false if commands were too large for `kept_bytes_max`, and were skipped.
+  // Makes one checking pass over the input. Returns false if it has skipped commands with an
+  // argument longer than `kept_bytes_max`.
   bool read(Input& input, std::string_view name, std::size_t kept_bytes_max) {
     const LeaveOut note = [this](const Place& place, const std::string& what) {
       constexpr std::uint64_t kListedMax = 10;
@@ -285,8 +287,8 @@ class FileImport {
  private:
   void send_file(const InputFile& file, StoreImporter& importer, Translator& translator,
                  RepeatedDocuments& documents);
-  // Limits the argument size for pipes and handwritten input. A pipe has no first pass that could
-  // detect a corrupt length before the argument is buffered.
+  // Returns the parser's options, which limit the argument size for pipes and handwritten input. A
+  // pipe can't be checked in advance, so a corrupt length could otherwise exhaust the memory.
   CommandFormat format() const {
     if (!is_typed_ && !pipe_) return {};
     return {.may_be_typed = is_typed_,
@@ -400,7 +402,8 @@ int FileImport::send(Cluster& cluster) {
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
-  // Without commands, no later write can extend a key's TTL, so deadlines need not be held back.
+  // `held` keeps keys from expiring in case a later command extends their TTL. Bypass it if the
+  // input is only a snapshot.
   Destination& direct = has_commands_ ? static_cast<Destination&>(held) : importer;
   OnlyMissing missing(held, environment_.random(), importer.has_several_shards());
   Translator translator(environment_, options_.only_missing ? missing : direct, target_,

@@ -48,8 +48,9 @@ FilterDefaults::FilterDefaults(Link& server) {
   }
 }
 
-// BF.ADD always becomes BF.MADD or BF.INSERT, which do not fail on a full filter. This is needed
-// because RedisBloom replicates even a BF.ADD that a full filter has rejected.
+// Even if no option is added, BF.ADD is rewritten to BF.MADD or BF.INSERT, which do not fail on a
+// full filter. RedisBloom also replicates a BF.ADD that a full filter has rejected, and that
+// command's error would stop the import.
 std::vector<std::string_view> FilterDefaults::spelled_out(Args args) const {
   std::vector<std::string_view> words(args.begin(), args.end());
   const auto is = [&](std::string_view name) {

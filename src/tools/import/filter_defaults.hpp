@@ -7,14 +7,14 @@
 
 namespace holdfast::tools::importing {
 
-// The settings with which RedisBloom creates a filter, as far as they differ from Holdfast's fixed
-// values. Redis 8 shows them as `bf-*`, and Redis Stack 7 as the arguments of the module.
+// The source's defaults for new Bloom filters, where they differ from Holdfast's fixed values.
+// Redis 8 shows them as the settings `bf-*`, and Redis Stack 7 as the arguments of its module.
 class FilterDefaults {
  public:
   FilterDefaults() = default;
   explicit FilterDefaults(Link& server);
 
-  // Returns a sentence for each setting.
+  // Returns a message for the user about each default that differs.
   const Words& descriptions() const { return descriptions_; }
   // Rewrites a BF.* command with explicit options, so that Holdfast creates the same filter as the
   // source. The result points into `args` and this object.

@@ -7,7 +7,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-constexpr std::size_t kFirstRestoredKey = 3;  // in IMPORT RESTORE; each key has three words
+// The index of the first key in IMPORT RESTORE. Each key is followed by its expiry and its value.
+constexpr std::size_t kFirstRestoredKey = 3;
 
 std::string_view name_of(const kv::Call& call) {
   return call.is_valid() ? call.row->name : "";
@@ -27,7 +28,7 @@ std::size_t only_key_of(const kv::Call& call) {
   return keys == 1 ? last : 0;
 }
 
-// Returns the position of the database to which MOVE or COPY … DB writes, or zero.
+// Returns the index of the argument that names the target database of MOVE or COPY … DB, or zero.
 std::size_t find_target_database(const kv::Call& call) {
   if (name_of(call) == "move") return 2;
   for (std::size_t at = 3; name_of(call) == "copy" && at + 1 < call.args.size(); ++at) {
@@ -102,7 +103,8 @@ bool OneDatabase::passes(const Place& place, Args args, Destination& next) {
   return false;
 }
 
-// For MOVE or COPY … DB out of the chosen database.
+// Handles a MOVE or COPY … DB that runs in the imported database. If its target database is not
+// imported, a MOVE becomes a deletion and a COPY is dropped.
 void OneDatabase::add_transfer(const Place& place, const kv::Call& call, Args args,
                                Destination& next) const {
   if (target_database_of(call) != choice_.source) {
@@ -117,8 +119,8 @@ void OneDatabase::add_transfer(const Place& place, const kv::Call& call, Args ar
 }
 
 // Handles a command that is not tied to a database. With --target-database, other applications
-// share the cluster, so functions are never flushed, and only libraries of the same name are
-// replaced.
+// share the cluster, and their functions must survive. So FUNCTION FLUSH is dropped, and FUNCTION
+// RESTORE replaces only libraries of the same name.
 void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args,
                              Destination& next) const {
   const std::string_view name = name_of(call);
@@ -133,9 +135,9 @@ void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args
   }
 }
 
-// Selects the target database, or a placeholder that stands for all skipped databases. Nothing is
-// written to the placeholder, but with --follow the cluster stores the selection, so a resumed
-// import knows whether to skip the next commands.
+// Selects the target database if `is_ours` is set. Otherwise selects a different database, only to
+// record that the source is in one that is not imported. With --follow, the cluster stores the
+// selection, so a resumed import knows that it must skip the next commands.
 void OneDatabase::select(const Place& place, bool is_ours, Destination& next) const {
   const std::uint32_t ours = target();
   const std::uint32_t other = ours == 0 ? 1 : 0;
@@ -225,7 +227,8 @@ bool LiveFeeds::is_feed(std::uint32_t database, std::string_view key, bool is_re
   return found->second;
 }
 
-// A value of another type, or an expiry, for a feed's key is let through: the cluster rejects it.
+// Drops the commands that would overwrite a feed's stream with an imported stream. A command that
+// gives a feed's key another type or an expiry is kept, so that the cluster reports the conflict.
 std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t database) {
   if (feeds_.empty()) return std::nullopt;
   const kv::Call call = kv::parse_call(args);
@@ -252,7 +255,7 @@ std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t d
                         (name == "restore" && is_stream_payload(args[3])) ||
                         (name == "import|append" && is_stream_payload(args[4]));
   // Other stream commands, such as XGROUP, are dropped only if the input has already tried to
-  // overwrite the stream, because then they belong to the older copy.
+  // overwrite the feed's stream. They are then meant for the imported stream, which was dropped.
   const bool may_belong = name.starts_with('x') || name == "persist" || name == "import|xnack";
   if (at == 0 || !(replaces || may_belong)) return std::nullopt;
   const bool is_left_out = is_feed(target_database_of(call).value_or(database), args[at], replaces);

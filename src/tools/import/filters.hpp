@@ -20,7 +20,8 @@ struct DatabaseChoice {
   std::optional<std::uint32_t> source = {};
   // With a target, the import leaves the cluster's other databases and functions alone.
   std::optional<std::uint32_t> target = {};
-  // Only --target-database was given, so data in a source database other than 0 is an error.
+  // True if --target-database was given without --source-database. Data in a source database other
+  // than 0 is then an error.
   bool must_be_only = false;
 
   std::uint32_t target_of(std::uint32_t database) const { return target.value_or(database); }
@@ -32,7 +33,8 @@ struct DatabaseChoice {
 // Keeps only the commands for the chosen database, and directs them to its target.
 class OneDatabase {
  public:
-  // When a stream is resumed, `selected` is the selected database that the cluster has stored.
+  // When an import resumes, `selected` is the database of the last SELECT that the cluster
+  // received.
   explicit OneDatabase(DatabaseChoice choice = {}, std::optional<std::uint32_t> selected = {})
       : choice_(choice),
         is_selected_(!choice.source || (selected ? *selected == target() : choice.source == 0U)) {}
@@ -54,9 +56,10 @@ class OneDatabase {
   bool is_selected_;
 };
 
-// Implements --only-missing: imports only the keys that the cluster lacks. The input must write one
-// key after the other, as an export and the Translator do. A string uses SET … NX. Any other value
-// is built under a temporary name and moved by RENAMENX, so each key is decided atomically.
+// Implements --only-missing: imports only the keys that the cluster lacks. A string uses SET … NX.
+// Any other value is built under a temporary name and moved by RENAMENX, so it arrives whole or not
+// at all. The input must finish one key before it begins the next, as an export and the Translator
+// do.
 class OnlyMissing : public Destination {
  public:
   // With `keeps_slots`, a temporary name hashes to the same slot as its key, which shards require.
@@ -64,7 +67,7 @@ class OnlyMissing : public Destination {
 
   // Throws Failure if the command neither begins a new key nor continues the current one.
   void add(const Place& place, Args args) override;
-  // Finishes the current key. Drops it if its value may be incomplete.
+  // Finishes the current key. If its value may be incomplete, the key is not imported.
   void end_key(bool is_whole = true);
 
  private:

@@ -47,7 +47,8 @@ class FollowedImport {
   bool has_closed_a_shard() const { return has_closed_a_shard_; }
   SourceView& source() { return source_; }
   void stop_following() { followers_.clear(); }
-  // These end the task that switches over, if there is one, and return its exit code.
+  // finish_switch() waits for the switch-over task, if there is one, and stop_switch() interrupts
+  // it. Both return its exit code.
   int finish_switch();
   int stop_switch();
 
@@ -130,8 +131,9 @@ void FollowedImport::examine_both_sides() {
   }
 }
 
-// Sends IMPORT BEGIN to all shards, the home shard (shard 1) last. So until the home shard is in
-// import mode, no shard has received data, and a rerun of the tool chooses the same Plan.
+// Sends IMPORT BEGIN to all shards, and to shard 1 last. The Plan is derived from shard 1's record,
+// and no data is sent before that shard has begun. So if the tool dies midway, a rerun chooses the
+// same Plan.
 void FollowedImport::begin() {
   for (;; environment_.pause(100ms)) {
     ImportRecords records = read_records(shards_, kUntilItServes);
@@ -152,7 +154,8 @@ void FollowedImport::begin() {
   }
 }
 
-// The cluster keeps its old data until the snapshots of all masters have been verified.
+// Begins the import once the snapshots of all masters have been verified. Beginning earlier could
+// delete the cluster's old data for a snapshot that can't be imported.
 void FollowedImport::maybe_begin(const Reports& reports) {
   const auto is_verified = [](const auto& report) { return report.verified.has_value(); };
   if (!std::ranges::all_of(reports, is_verified) || has_begun()) return;
@@ -241,8 +244,9 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
       code == resp::ErrorCode::kUnknownCommand || code == resp::ErrorCode::kNoPermission;
   Cluster& home = shards.home();
   if (is_hosted && may_scan) {
-    // Record the source with an empty import. Otherwise, once the source allows PSYNC, a rerun with
-    // --replace would treat it as new and delete the cluster's data.
+    // Begin and end an import without data, only so that the cluster remembers this source.
+    // Otherwise, once the source allows PSYNC, a rerun with --replace would treat the source as new
+    // and delete the cluster's data.
     const ImportRecord record(home);
     if (record.has_memory && !record.is_active()) {
       home.demand(import_begin_words(shards, 0, record, source, Plan::kFill, options));

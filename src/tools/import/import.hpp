@@ -16,7 +16,7 @@ struct Options {
   bool skips_failed_writes = false;  // --follow goes on after a write that the cluster refuses
   bool only_missing = false;         // don't overwrite keys that the cluster already has
   bool replaces = false;             // --follow may delete what the cluster has; see evidence.hpp
-  std::uint64_t starts_over = 0;     // the number of the import whose data may be deleted
+  std::uint64_t starts_over = 0;     // --start-over: the import whose data may be deleted
   bool copies_users = false;
   bool only_named_node = false;      // the other masters of a Redis Cluster are left out
   std::string sentinel_master = {};  // the master's name; optional if the sentinel has only one
@@ -50,8 +50,8 @@ void load_snapshot(Environment& environment, const File& file, Translator& trans
 int copy_server(Environment& environment, const Server& source, Cluster& cluster,
                 const Options& options);
 
-// Makes the cluster follow the source until the import is ended. With `switches`, this process
-// switches over as soon as it has caught up.
+// Copies the source, and then replicates its writes to the cluster until the import is ended. If
+// `switches` is set, this process runs switch_over() as soon as it has caught up.
 int follow(Environment& environment, const Server& source, Cluster& cluster, const Options& options,
            bool switches);
 
@@ -80,8 +80,8 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
 void require_switchable(const SourceInfo& about);
 int switch_over(Environment& environment, const Server& source, TargetShards& shards,
                 const Options& options);
-// If the home shard has switched over, switches the other shards too. Returns the home shard's
-// record.
+// Completes a switch-over: if shard 1 has left import mode by one, opens the other shards for
+// clients' writes too. Returns shard 1's record.
 ImportRecord open_remaining_shards(TargetShards& shards);
 // Handles a rerun of the tool after the import has ended, without changing data. Succeeds if the
 // cluster was switched over from this source, and the source still rejects writes.

@@ -26,13 +26,15 @@ bool has_error(const Pipeline::Write& write) {
   return std::ranges::any_of(write.commands, [](const auto& one) { return !one.error.empty(); });
 }
 
-// After such a command, the replies could not be matched with their commands.
+// Whether the command ends the rule of one reply per request, on which the import relies to match
+// replies with their commands.
 bool confuses_replies(const frontend::ClientCall& call) {
   using enum frontend::LocalCommand::Kind;
   return call.is(kSubscribe) || call.is(kMonitor) ||
          (call.local != nullptr && call.local->spec.name == "client|reply");
 }
 
+// Returns the line that names a key that --only-missing has skipped because it exists.
 // REQUIRES: the command is SET … NX or RENAMENX.
 std::string describe_kept_key(const Pipeline::Command& command) {
   resp::ReplyParser parser;
@@ -136,7 +138,8 @@ void Importer::add_command(const Place& place, Args args) {
   Pipeline::Command command{place, selected_.number.value_or(0)};
   if (call.args.size() == 1 && local == (is_within ? "exec" : "multi")) {
     command.role = is_within || call.once ? kExec : kMulti;
-    // A transaction ends in the database in which it began, whether it is executed or not.
+    // Give EXEC the database of its MULTI. The connection then ends up in that database, whether or
+    // not the SELECT commands within the transaction are executed.
     if (is_within) command.database = open_.commands.front().database;
   }
   if (!tied_from_ &&
@@ -152,7 +155,8 @@ void Importer::add_command(const Place& place, Args args) {
   if (ends_write) stop_on_failure([this] { pipeline_.add(std::exchange(open_, {})); });
 }
 
-// An import may be repeated, so an index or alias that exists is an error only if it differs.
+// Whether the command creates an index or alias that the cluster already has in identical form.
+// Such a command must not count as an error, because an import may be run twice.
 bool Importer::is_repeated_definition(const kv::Call& call) {
   if (call.row == nullptr || !call.is_valid() || call.once || tied_from_) return false;
   if (call.row->name != "ft.create" && call.row->name != "ft.aliasadd") return false;
@@ -180,12 +184,13 @@ void Importer::check_database() {
 }
 
 void Importer::greet(Cluster::Node& node) {
-  if (selected_.highest > 0) {  // each node has its own number of databases
+  // Check that this node has the databases used so far, because `databases` is a per-node setting.
+  if (selected_.highest > 0) {
     node.link.demand({"SELECT", std::to_string(selected_.highest)});
     node.link.demand({"SELECT", "0"});
   }
-  // Don't batch writes in a session on an old cluster, which does not roll back a transaction that
-  // reaches a limit.
+  // Don't batch writes into a session's transactions if the cluster's release is too old. It does
+  // not roll back a transaction that reaches a limit, so a failed batch could not be retried.
   if (session_.id.empty() && !kv::has(node.status.number("rules"), kv::feature::kImport)) {
     session_.is_possible = false;
   }
@@ -232,8 +237,9 @@ Words Importer::exec_command() {
   return {"ONCE", session_.id, request, "ACK", request, "EXEC"};
 }
 
-// Bare writes (sent without a transaction) that failed with a transient error are retried, unless a
-// later write was executed.
+// Reports the results of a batch (Step), and decides what to retry. If the batch was sent without a
+// transaction ("bare"), only the writes at its end that failed with a transient error are retried.
+// Retrying earlier ones would change the order of the writes.
 Pipeline::Verdict Importer::settle(const Pipeline::Step& step, Pipeline::Writes writes) {
   if (!step.is_bare && !step.exec_error.empty()) return settle_refused(step, writes);
   const auto is_put_off = [&](const Pipeline::Write& write) {
@@ -246,7 +252,7 @@ Pipeline::Verdict Importer::settle(const Pipeline::Step& step, Pipeline::Writes 
   return {.done = writes.size(), .waits = writes.size() < step.writes};
 }
 
-// Handles a step whose EXEC failed, so that this attempt has executed none of its writes.
+// Handles a batch whose EXEC failed, which means that this attempt has executed none of its writes.
 Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline::Writes writes) {
   using enum resp::ErrorCode;
   const resp::ErrorRow& cause = resp::cause_of_error(step.exec_error);
@@ -272,7 +278,8 @@ Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline:
     has_dropped = write.is_dropped = true;
     if (write.commands.size() > 1) write.commands.back().error = step.exec_error;
   }
-  // If a step with a single write fails, resend it without a transaction to get its own error.
+  // If a batch of one write fails, resend the write without a transaction. That yields the
+  // command's own error rather than that of EXEC.
   session_.is_paused = !has_dropped && step.writes == 1;
   return {.halves = !has_dropped};
 }
@@ -290,7 +297,8 @@ void Importer::report(Pipeline::Writes writes) {
         report_error(command.place.text() + ": " + with_remedy(without_secrets(command.error)));
     }
   }
-  // List every skipped key now. A second import could not, because all keys exist by then.
+  // List all keys that --only-missing has skipped, however many. The user can't get the list from a
+  // second run, because all keys exist by then.
   if (!kept.empty()) environment_.notice(kept);
 }
 

@@ -25,8 +25,8 @@ class Importer : public Destination, Pipeline::Guard {
         feeds_(environment, cluster),
         evictions_(environment, cluster) {}
 
-  // Calls `produce`, which may use the functions below, and waits for all replies. Then it prints
-  // the outcome, with a Failure that `produce` has thrown, and returns the exit code.
+  // Calls `produce`, which may use the functions below, and waits for all replies. Then prints the
+  // outcome and returns the exit code. A Failure from `produce` is caught and printed too.
   int run(const std::function<void()>& produce);
   // These two throw Failure if the import can't go on.
   void add(const Place& place, Args args) override;
@@ -66,12 +66,12 @@ class Importer : public Destination, Pipeline::Guard {
     std::string id = {};
     std::uint64_t request = 0;
     bool is_possible = true;
-    // While writes keep failing, they are sent without the session, because each would need its own
-    // transaction.
+    // True while writes keep failing. They are then sent without the session's transactions,
+    // because each failure would abort a whole batch, so that each write would need its own.
     bool is_paused = false;
   } session_;
   // The number of writes before the first AUTH, HELLO, RESET or WATCH. After such a command, the
-  // import can't continue on another connection.
+  // import can't reconnect, because a new connection would lack the state that the command has set.
   std::optional<std::uint64_t> tied_from_;
   std::uint64_t answered_ = 0;
   std::uint64_t errors_ = 0;

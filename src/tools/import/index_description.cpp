@@ -54,8 +54,9 @@ struct DescribedAttribute {
   client::Words flags;
 };
 
-// Parses one attribute from FT.INFO. Its items are name-value pairs, except for RediSearch's flags.
-// valkey-search gives each flag the value 0 or 1, adds statistics, and nests a vector's options.
+// Parses one attribute (indexed field) from FT.INFO, which is a list of name-value pairs.
+// RediSearch mixes in flags that have no value. valkey-search gives each flag the value 0 or 1,
+// adds statistics, and nests a vector's options.
 void read_described_attribute(const resp::Value& reply, DescribedAttribute& attribute) {
   const auto& items = client::items_in(reply);
   for (std::size_t at = 0; at < items.size(); ++at) {

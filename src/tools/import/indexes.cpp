@@ -14,8 +14,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// Returns nullopt on an error, and stores the error in `indexes.refusal` unless the server simply
-// lacks search commands.
+// Sends an FT.* query, and returns its reply, or nullopt on an error. The error is stored in
+// `indexes.refusal`, unless it only means that the server has no search commands.
 std::optional<resp::Value> ask_about_search(Link& server, const Words& words,
                                             ServerIndexes& indexes) {
   resp::Value reply = server.call(words);
@@ -42,7 +42,8 @@ void note_alias(std::uint32_t database, const std::string& alias, const std::str
     indexes.defined.put_alias({database, alias}, index);
 }
 
-// Returns false if the server rejects FT._DEFINITIONS, which only Holdfast has.
+// Reads a database's indexes with FT._DEFINITIONS, which only Holdfast has. Returns false if the
+// server rejects that command.
 bool ask_holdfast_for_indexes(Link& server, std::uint32_t database, ServerIndexes& indexes) {
   const auto commands = ask_about_search(server, {"FT._DEFINITIONS"}, indexes);
   if (!commands) return false;
@@ -59,8 +60,8 @@ bool ask_holdfast_for_indexes(Link& server, std::uint32_t database, ServerIndexe
   return true;
 }
 
-// Returns false if the server has no search module or rejects the queries. An index that is dropped
-// between FT._LIST and FT.INFO is skipped.
+// Reads a database's indexes with FT._LIST and FT.INFO, skipping any that is dropped in between.
+// Returns false if the server has no search module or rejects the queries.
 bool ask_module_for_indexes(Link& server, std::uint32_t database, const UnshownOptions& unshown,
                             ServerIndexes& indexes) {
   const auto names = ask_about_search(server, {"FT._LIST"}, indexes);
@@ -78,7 +79,8 @@ bool ask_module_for_indexes(Link& server, std::uint32_t database, const UnshownO
   return true;
 }
 
-// Asks only about database 0. RediSearch has indexes only there, but lists them in every database.
+// Reads RediSearch's indexes and aliases. They all belong to database 0, although FT._LIST shows
+// them in every database.
 void ask_redis_for_indexes(Link& server, const Words& possible_aliases,
                            const UnshownOptions& unshown, ServerIndexes& indexes) {
   if (!ask_module_for_indexes(server, 0, unshown, indexes) || indexes.is_empty()) return;
@@ -90,7 +92,8 @@ void ask_redis_for_indexes(Link& server, const Words& possible_aliases,
   }
 }
 
-// Sorts the stop words and fields, because Redis reorders the former and Valkey the latter.
+// Returns the definition in a form for comparison. The stop words and fields are sorted, because
+// Redis reorders stop words and Valkey reorders fields.
 Words comparable_words(search::Definition definition) {
   if (definition.stop_words) std::ranges::sort(*definition.stop_words);
   std::ranges::sort(definition.fields, {}, &search::Field::name);
@@ -160,7 +163,8 @@ std::optional<kv::IndexDefinitions> indexes_to_import(Environment& environment, 
   }
   if (!indexes.has_all_aliases && names.empty())
     environment.notice("the aliases of search indexes are not copied; add them with FT.ALIASADD");
-  // Treat an empty list as unknown: a hosted server may hide FT._LIST although it has indexes.
+  // Finding no index does not prove that there is none, because a hosted server may hide FT._LIST.
+  // So report the indexes as unknown.
   if (snapshot != nullptr && indexes.is_empty() && databases.source.value_or(0) == 0)
     return std::nullopt;
   return std::move(indexes.defined);
@@ -213,7 +217,8 @@ Words compare_indexes(Environment& environment, Link& source, Link& node,
   Words aliases;
   for (const auto& name : copied.defined.aliases() | std::views::keys)
     aliases.push_back(name.second);
-  // Assume that options missing from the source's FT.INFO match those of the cluster's index.
+  // Old versions of RediSearch omit some options from FT.INFO. Take those from the cluster's index,
+  // so that they don't show up as differences.
   const auto find_field = [&](const std::string& index, const std::string& name) {
     const auto* found = copied.defined.find(databases.target_of(0), index);
     const auto at = found == nullptr ? std::nullopt : found->definition->find(name);

@@ -22,7 +22,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Ignores "temp-" files, which Redis writes before it renames them to the real manifest.
+// Whether the file is named like an AOF manifest. A "temp-" file does not count, because it is a
+// manifest that Redis is still writing.
 bool is_manifest_name(const fs::path& path) {
   return path.extension() == ".manifest" && !path.filename().string().starts_with("temp-");
 }
@@ -57,8 +58,8 @@ fs::path find_manifest(Environment& environment, const fs::path& folder) {
                 "as dump.rdb or appendonly.aof");
 }
 
-// Each line of a manifest has the form "file NAME seq NUMBER type b|i|h". The types are base,
-// incremental, and history (made obsolete by a rewrite).
+// Opens the files that an AOF manifest lists. Each line has the form "file NAME seq NUMBER type
+// b|i|h". The types are base, incremental, and history (made obsolete by a rewrite).
 std::vector<InputFile> open_listed_files(Environment& environment, const fs::path& manifest) {
   const auto bytes = read_small_file(manifest);
   if (!bytes) throw Failure(manifest.string() + ": " + bytes.error());
@@ -107,7 +108,8 @@ File File::open(Environment& environment, const std::string& path) {
   }
   const int descriptor = ::fileno(file.named_.get());
   struct ::stat status {};
-  // A regular file counts as a pipe if it is a standard input that the shell has partly read.
+  // A regular file whose offset is not zero, such as a partly read standard input, is treated as a
+  // pipe too, so that reading continues from that offset.
   file.is_pipe_ = ::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode) ||
                   ::lseek(descriptor, 0, SEEK_CUR) != 0;
   if (!file.is_pipe_) file.size_ = static_cast<std::uint64_t>(status.st_size);
@@ -141,7 +143,7 @@ std::size_t File::read(std::uint64_t offset, std::span<char> bytes) const {
   }
 }
 
-// Writes to the file directly, because SnapshotDraft::append() would sync it.
+// Bypasses SnapshotDraft::append(), which would sync the data. A temporary file needs no sync.
 void File::append(std::string_view bytes) {
   if (const auto done = spool_->file().write_at(size_, bytes); !done) {
     throw Failure("can't write a temporary file (" + done.error().message() +
@@ -172,7 +174,8 @@ std::uint64_t Input::end_checksum() {
   return std::exchange(checksum_, std::nullopt).value_or(0);
 }
 
-// The bytes that were skipped since the last call are still in the buffer.
+// Adds the bytes consumed since the last call to the checksum.
+// REQUIRES: those bytes are still in the buffer, just before `unread_`.
 void Input::update_checksum() {
   if (!checksum_) return;
   const std::size_t size = offset_ - std::exchange(checksum_offset_, offset_);

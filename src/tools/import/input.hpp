@@ -21,7 +21,7 @@ class File {
   static File open(Environment& environment, const std::string& path);  // "-": the standard input
   static File temporary(Environment& environment);                      // see make_spool()
 
-  bool is_pipe() const { return is_pipe_; }     // it can be read only once, in order
+  bool is_pipe() const { return is_pipe_; }     // a pipe can be read only once, in order
   std::uint64_t size() const { return size_; }  // zero for a pipe
   // Whether read() would return within this time.
   bool is_readable(int wait_ms) const;
@@ -61,7 +61,7 @@ class FileSource : public ByteSource {
   std::uint64_t offset_ = 0;
 };
 
-// A buffer in front of a source. The views that it returns are valid until it reads again.
+// A buffered reader for a ByteSource. The views that it returns are valid until it reads again.
 class Input {
  public:
   explicit Input(ByteSource& source) : source_(&source) {}
@@ -75,7 +75,8 @@ class Input {
     }
     return unread_;
   }
-  // Reads no more than is needed for the answer, so it does not wait for a slow pipe.
+  // Whether the unread input begins with `bytes`. Stops reading at the first mismatch, so that it
+  // does not wait needlessly for a slow pipe.
   bool starts_with(std::string_view bytes);
   // REQUIRES: peek() has returned at least `size` bytes.
   void skip(std::size_t size) {
@@ -83,7 +84,8 @@ class Input {
     offset_ += size;
   }
   std::uint64_t offset() const { return offset_; }
-  // Null until the source has ended without an error.
+  // Returns the facts that tell truncation from corruption, or null until the source has reached
+  // EOF without an error.
   const InputEnd* end() const { return source_ == nullptr ? &end_ : nullptr; }
 
   // end_checksum() returns the RDB checksum of all bytes that were skipped between the two calls.
@@ -113,14 +115,14 @@ struct InputFile {
   bool is_named_rdb = false;  // a file named *.rdb counts as truncated if it is empty
 };
 
-// Opens a file, or the files of an append-only folder of Redis 7 in their order. `path` may name
-// the folder, its manifest, or the server's folder above it. All are opened at once, because a
-// running server may delete them. Throws Failure.
+// Opens a single file, or all files of Redis 7's appendonlydir in order. For the latter, `path` may
+// name that folder, its manifest, or its parent. All files are opened up front, because a running
+// server may delete them during the import. Throws Failure.
 std::vector<InputFile> open_input_files(Environment& environment, const std::string& path);
 
-// Both take the first bytes of a file. describe_container_or_part() recognizes files that no tool
-// accepts: containers such as tar, and single files from an archive or a data directory. It returns
-// a description with advice, to follow "it is", or an empty string.
+// In both functions, `head` is the first bytes of a file. describe_container_or_part() recognizes
+// files that no tool accepts: containers such as tar, and single files out of a Holdfast archive or
+// data directory. It returns text that completes "it is …" and gives advice, or "" for other files.
 bool begins_like_backup(std::string_view head);
 std::string describe_container_or_part(std::string_view head);
 

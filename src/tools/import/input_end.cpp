@@ -12,8 +12,9 @@ namespace {
 
 constexpr std::size_t kTailBytes = 64;
 
-// A value may look like commands or a snapshot's end by chance, so the error also explains how to
-// import a file that really is truncated.
+// Throws the error for an input that seems corrupt rather than truncated. That guess can be wrong,
+// because a value may look like commands or a snapshot's end by chance. So the message also
+// explains how to import a file that really is truncated.
 [[noreturn]] void refuse_false_cut(std::uint64_t begin, std::string_view evidence) {
   throw Failure(fmt::format(
       "the input seems to be damaged, and not cut off: the data at offset {0} has no end, although "
@@ -31,7 +32,8 @@ void InputEnd::note(std::string_view bytes) {
   tail_.erase(0, tail_.size() - std::min(tail_.size(), kTailBytes));
 }
 
-// A command begins with "*COUNT\r\n$".
+// Records in `commands_` where the last two commands begin, by searching backwards for the pattern
+// "*COUNT\r\n$".
 void InputEnd::note_commands(std::string_view bytes, std::uint64_t offset) {
   constexpr std::size_t kHeadBytesMax = 14;
   for (std::size_t at = bytes.size(); at > 0 && offset + at > commands_[1];) {
@@ -47,8 +49,9 @@ void InputEnd::note_commands(std::string_view bytes, std::uint64_t offset) {
   }
 }
 
-// A snapshot ends with the byte 255 and a checksum. An all-zero checksum may have been misparsed as
-// more keys, so in that case the end marker counts even if it lies before `begin`.
+// Whether the input ends like a snapshot, with the byte 255 and a checksum, at or after offset
+// `begin`. If the checksum is all zeros, `begin` may also lie within it, because the reader may
+// have misparsed the zeros as further keys.
 bool InputEnd::has_end_of_snapshot(std::uint64_t begin) const {
   constexpr std::size_t kEndBytes = 9;
   const std::size_t hex_digits = tail_.size() - (tail_.find_last_not_of("0123456789abcdef") + 1);

@@ -14,7 +14,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// A setting on which applications rely. A difference is not reported if the source has `usual`.
+// A setting on which applications rely, so that the user is told if source and cluster differ in
+// it. Nothing is reported if the source has the default value, `usual`.
 struct ReliedSetting {
   const char* name;
   const char* usual;
@@ -94,7 +95,7 @@ void compare_settings(const Setup& source, const Setup& cluster, Words& lines) {
   }
 }
 
-// INFO describes each replica as "ip=…,port=…,state=…".
+// Lists the source's replicas, except import tools. INFO shows each as "ip=…,port=…,state=…".
 Words replicas_in(const Fields& info) {
   Words replicas;
   for (std::size_t i = 0; info.fields.contains("slave" + std::to_string(i)); ++i) {

@@ -15,11 +15,12 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kCacheCheckInterval = 5s;
-// By default, an idle server sends PING to its replicas every ten seconds.
+// A healthy source is silent for less than this: by default, it pings its replicas every 10 s.
 constexpr Duration kSourceSilenceUsual = 12s;
 
-// The backoff for reconnecting to the source. Each snapshot makes the source fork, so attempts with
-// a snapshot back off much further. A stream that lasts a minute resets the backoff.
+// The backoff for reconnecting to the source. It grows to minutes if the failed attempts have
+// requested snapshots, because each snapshot makes the source fork. It is reset once replication
+// has run for a minute.
 class AttachPace {
  public:
   void note_snapshot() { has_forked_ = true; }
@@ -80,8 +81,9 @@ class MasterFollower {
   std::optional<StoreWriter> writer_;  // set once the cluster is in import mode
   std::vector<std::uint64_t> owners_;  // each shard's import number, from IMPORT BEGIN
   std::optional<Address> followed_;    // the server whose stream was applied last
-  // JSON documents fetched from the source may reflect its writes up to this position, which can be
-  // ahead of the stored one. The id is empty while it is unknown how far an earlier run has read.
+  // The JSON documents fetched from the source may contain its writes up to this position, which
+  // can be ahead of the position that the cluster has stored. An empty id means unknown, as when an
+  // earlier run of the tool did the fetching.
   Position foreseen_;
   AttachPace pace_;
   std::string last_trouble_;
@@ -140,7 +142,8 @@ void MasterFollower::wait_for_source(const LinkLost& lost) {
   }
 }
 
-// Throws Failure if a snapshot of the source must not replace the cluster's copy.
+// Returns the source's current state. Throws Failure if the source may have lost data that the
+// cluster has, in which case a new snapshot must not replace the cluster's copy.
 SourceInfo MasterFollower::check_source() {
   const ImportRecords records = read_own_records();
   Link link = source_.connect();
@@ -158,9 +161,9 @@ SourceInfo MasterFollower::check_source() {
   return about;
 }
 
-// Returns the position for PSYNC, or an empty one if a new snapshot is needed. PSYNC validates only
-// the earliest shard's position. So this also checks that no other shard and no fetched document
-// has writes that the master lacks after a failover.
+// Returns the position for PSYNC, which is that of the shard furthest behind, or an empty one if a
+// new snapshot is needed. After a failover, the other shards or fetched JSON documents may have
+// later writes that the new master lacks. PSYNC would not notice that, so it is checked here.
 Position MasterFollower::resumable_position(const SourceInfo& about) const {
   if (!has_begun()) return {};
   const std::vector<Position> positions = writer_->positions();
@@ -210,9 +213,9 @@ void MasterFollower::follow_one_connection() {
   apply_stream(replica, answer.position, about);
 }
 
-// Returns the options with the source's current index definitions, which are newer than the
-// snapshot. The stream may repeat some index changes, but Redis replicates them in idempotent forms
-// such as FT._CREATEIFNX.
+// Returns a copy of the options with the source's current index definitions added. These are newer
+// than the snapshot, so the stream may repeat index changes that they already include. That is
+// harmless, because Redis replicates them in idempotent forms such as FT._CREATEIFNX.
 Options MasterFollower::with_indexes(const File& snapshot) {
   Options options = options_;
   Link link = source_.connect_again();
@@ -221,8 +224,9 @@ Options MasterFollower::with_indexes(const File& snapshot) {
   return options;
 }
 
-// The cluster keeps its old data until the new snapshot has been verified. Returns false if
-// another process has begun to copy meanwhile, so that this one must look at the source again.
+// Receives a snapshot, verifies it, and only then replaces the cluster's data with it. Returns
+// false if another process has begun to copy meanwhile; the caller must then check the source
+// again.
 bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
   // Check again: the source may have restarted or failed over between the last check and PSYNC.
   SourceInfo about = check_source();
@@ -301,8 +305,8 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   }
 }
 
-// Fails early if a cache is too full. The cluster evicts nothing while it follows, but the
-// switch-over would be rejected later.
+// Throws if a cache in the cluster is full enough to evict keys. Nothing is evicted during
+// --follow, but the switch-over would be refused, and the user should learn that early.
 void MasterFollower::check_caches() {
   writer_->flush();
   try {

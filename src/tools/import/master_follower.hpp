@@ -11,11 +11,11 @@ namespace holdfast::tools::importing {
 
 inline constexpr Attempts kUntilItServes{.patience = Attempts::kForever};
 
-// State shared between an import's main task and the tasks that each follow one master.
+// State shared between an import's main task and the tasks that each replicate one master.
 class FollowBoard {
  public:
   struct Report {
-    // Set when the master's first snapshot has been verified, and waits for IMPORT BEGIN.
+    // Set once the task has verified the master's first snapshot and is waiting for IMPORT BEGIN.
     std::optional<SourceInfo> verified = {};
     bool is_streaming = false;
     std::uint64_t offset = 0;
@@ -26,7 +26,7 @@ class FollowBoard {
     Plan plan;
   };
 
-  // `importer` is woken when a report needs its action.
+  // `importer` is the main task's environment. That task is woken when it must act on a report.
   FollowBoard(Environment& importer, std::size_t masters)
       : importer_(importer), reports_(masters) {}
 

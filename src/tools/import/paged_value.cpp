@@ -77,7 +77,7 @@ class PagedValue {
     document = std::move(*parsed);
   }
 
-  // If the filter grows another layer during the read, that layer is omitted.
+  // Reads a Bloom filter with BF.SCANDUMP. A sub-filter that is added during the read is omitted.
   void read(collection::Bloom& filter) {
     const auto chunk_at = [&](std::uint64_t iterator) {
       return text_in(item(server_.demand({"BF.SCANDUMP", key_, std::to_string(iterator)}), 1));
@@ -108,7 +108,8 @@ class PagedValue {
     });
   }
 
-  // `command` asks for count_ elements. That number is halved until the reply fits.
+  // Fetches one page. `command` must build a request for `count_` elements, and `count_` is halved
+  // for as long as the server rejects the reply as too large.
   resp::Value page(const std::function<Words()>& command) {
     for (;; count_ /= 2) {
       const Words words = command();

@@ -68,7 +68,8 @@ void Pipeline::add(Write write) {
   if (uncut_.writes >= kStepWritesMax || uncut_.bytes >= kStepBytes) send(false);
 }
 
-// Each Cluster::run() call completes at most one step, so the timeout `patience_` applies per step.
+// Sends all queued writes, and if `is_all_due` is set, waits until they are acknowledged. Each
+// Cluster::run() call completes at most one batch, so the timeout `patience_` applies per batch.
 void Pipeline::send(bool is_all_due) {
   const auto is_due = [&] { return is_all_due ? !writes_.empty() : uncut_.writes > 0; };
   const auto advance = [&](Cluster::Node& node) {
@@ -122,7 +123,8 @@ void Pipeline::transmit(Link& link) {
   link.send(out);
 }
 
-// Each step begins and ends in database 0, so that a failed step can't affect the next one.
+// Appends the requests of one batch to `out`. Each batch begins and ends in database 0, so that the
+// next one finds the same database selected whether or not this one fails.
 void Pipeline::encode(Step& step, std::size_t first, std::string& out) {
   const Writes writes = writes_at(first, step.writes);
   std::uint32_t selected = 0;
@@ -174,8 +176,9 @@ void Pipeline::receive(Link& link) {
   if (verdict.waits) throw LinkLost(error, error);
 }
 
-// Cancels all remaining steps, so that their writes are batched again. Steps whose EXEC was already
-// sent need no DISCARD: the cluster rejects them as out of order.
+// Cancels the remaining batches after a failed one, so that their writes are batched again. An open
+// transaction gets a DISCARD. If its EXEC was already sent, the cluster rejects it anyway, because
+// the batch before it is missing.
 void Pipeline::take_back_steps(Link& link) {
   std::string out;
   for (Step& step : std::exchange(steps_, {})) {
@@ -187,8 +190,8 @@ void Pipeline::take_back_steps(Link& link) {
   link.send(out);
 }
 
-// Marks all steps as unsent, but keeps their boundaries, because a session recognizes a retry only
-// if the transaction is identical.
+// Marks all batches as unsent after the connection is lost. Each keeps exactly its writes, because
+// a session recognizes a retry only if the transaction is identical.
 void Pipeline::forget_connection() {
   is_in_doubt_ = !doubtful_writes().empty();
   for (Step& step : steps_) step = {.writes = step.writes, .is_bare = step.is_bare};

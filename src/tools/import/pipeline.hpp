@@ -26,7 +26,7 @@ class Pipeline {
     Role role = Role::kPlain;
     std::string request = {};
     std::string error = {};    // the error reply to the latest attempt, if any
-    bool is_declined = false;  // the latest result is null or zero
+    bool is_declined = false;  // the reply was null or zero, as when NX finds the key existing
   };
   struct Write {
     std::vector<Command> commands = {};
@@ -44,9 +44,10 @@ class Pipeline {
 
   struct Step {
     std::size_t writes = 0;
-    bool is_bare = false;    // its writes are sent as they are, without a transaction and a guard
+    bool is_bare = false;    // sent without a transaction, and so not protected against duplicates
     bool is_closed = false;  // completely sent, so the cluster may have executed it
-    std::vector<Command*> sent = {};  // null for the requests that the pipeline adds
+    // The command behind each request sent, or null for one that the pipeline adds, such as MULTI.
+    std::vector<Command*> sent = {};
     std::size_t answered = 0;
     std::string passing_error = {};  // the first transient error of any request
     std::string own_error = {};      // the first error of a request the pipeline added, except EXEC
@@ -63,11 +64,12 @@ class Pipeline {
     virtual ~Guard() = default;
     // Prepares a new connection, and leaves it in database 0.
     virtual void greet(Cluster::Node& /*node*/) {}
-    // The connection is lost. Throws Failure if the import can't go on with another one.
+    // Called when the connection is lost. Throws Failure if the import can't go on with a new one.
     virtual void check_repeatable(bool /*is_oldest_step_bare*/) {}
     virtual bool joins(const Write& /*write*/) { return true; }
-    // Returns the command by which the cluster checks the order of the steps, if there is one.
-    // `first` is the number of the step's first write, from one.
+    // Returns the command that opens a step and lets the cluster check the steps' order, or no
+    // words if the order is not checked. `first` is the number of the step's first write, counted
+    // from 1.
     virtual Words first_command(std::uint64_t /*first*/, Writes /*writes*/) { return {}; }
     virtual Words exec_command() { return {"EXEC"}; }
     // Called when the oldest step has all its replies, to decide what to retry. May throw Failure.
@@ -87,7 +89,8 @@ class Pipeline {
   void send_all() { send(false); }
   void flush() { send(true); }
 
-  // The pipeline's own connection, which others may use right after flush().
+  // The pipeline's own connection. Callers may use it right after flush(), when no reply is
+  // pending.
   Cluster& cluster() { return cluster_; }
   std::uint64_t confirmed() const { return confirmed_; }  // the number of acknowledged writes
   std::uint64_t confirmed_offset() const { return confirmed_offset_; }

@@ -34,8 +34,9 @@ std::vector<TextLine> text_lines(std::string_view bytes) {
   return lines;
 }
 
-// A line that begins with a command name ends the search. "save" is exempt, as the only name of
-// both a command and a setting.
+// Scans the lines for a common setting or a `user` line. The scan stops at a line that begins with
+// a command name, because that suggests a file of commands. "save" does not stop it, because it is
+// also a setting.
 TextKind kind_of_text(std::string_view head) {
   constexpr std::string_view kUsualSettings =
       " aclfile appendonly bind daemonize dir include masterauth maxmemory port primaryauth "

@@ -19,7 +19,8 @@ struct TextLine {
   Words words() const;
 };
 
-// Returns the lines other than comments and empty ones. The bytes are read as by plain_text().
+// Converts the bytes to UTF-8 with plain_text(), and returns all lines except comments and empty
+// ones.
 std::vector<TextLine> text_lines(std::string_view bytes);
 
 enum class TextKind : std::uint8_t { kOther, kUsers, kSettings };

@@ -13,8 +13,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// A JSON.DEL that keeps the key and its expiry even if the root becomes empty. To do so, it
-// temporarily wraps the document in an array. ARGV[1] is the path without its "$".
+// A Lua script that acts like JSON.DEL, but keeps the key and its expiry even if the root becomes
+// empty. To do so, it temporarily wraps the document in an array. ARGV[1] is the path without "$".
 constexpr std::string_view kDeleteButKeepRoot = R"(
 local key, steps, call = KEYS[1], ARGV[1], redis.call
 local size = call('JSON.OBJLEN', key, '$')[1] or call('JSON.ARRLEN', key, '$')[1] or 0
@@ -23,7 +23,8 @@ call('JSON.SET', key, '$', '[' .. call('JSON.GET', key) .. ']')
 call('JSON.DEL', key, '$[0]' .. steps)
 return call('JSON.SET', key, '$', call('JSON.GET', key, '[0]')))";
 
-// Only a path with a single segment selects children of the root, and so can empty it.
+// Whether deleting `path` may leave the document's root empty. That takes a path with a single
+// segment, such as $.a, which selects children of the root.
 bool may_empty_root(const json::Path& path) {
   bool has_parent = false;
   const json::Document empty = json::Document::of("{}");
@@ -47,16 +48,16 @@ void RepeatedDocuments::add(const Place& place, Args args) {
   if (is("json.set") || is("json.mset")) return add_setting(place, args);
   if (is("json.arrtrim") && args.size() == 5) return add_trimming(place, args);
   if (args.size() > 3) name_rounding(args[1], args.subspan(3));
-  // Warn, because Valkey's JSON.CLEAR also clears strings and booleans, and its arithmetic turns a
-  // result such as 3.0 into an integer.
+  // Warn about commands whose result may differ from Holdfast's. Valkey's JSON.CLEAR also clears
+  // strings and booleans, and its arithmetic turns a result such as 3.0 into an integer.
   if (is("json.clear") || is("json.nummultby") ||
       (is("json.numincrby") && !parse_integer(args.back())))
     name_doubt(args);
   next_.add(place, args);
 }
 
-// Redis 8 and Holdfast delete a key whose root becomes empty. Other servers keep it, which a script
-// emulates.
+// Handles JSON.DEL. If the root becomes empty, Redis 8 and Holdfast delete the key, but other
+// servers keep it. For input from those servers, the command is replaced by a script that keeps it.
 void RepeatedDocuments::add_deletion(const Place& place, Args args) {
   const auto path = json::Path::parse(args[2]);
   if (!path || !may_empty_root(*path)) return next_.add(place, args);
@@ -68,8 +69,9 @@ void RepeatedDocuments::add_deletion(const Place& place, Args args) {
   next_.add(place, args);
 }
 
-// Handles JSON.SET and JSON.MSET. Unlike Holdfast, Valkey removes the expiry when the root is
-// replaced, and creates members below wildcards and filters.
+// Handles JSON.SET and JSON.MSET, which differ in Valkey in two ways. Replacing the root removes
+// the expiry there, so a PERSIST is added. Paths with wildcards or filters can create members
+// there, which causes a warning.
 void RepeatedDocuments::add_setting(const Place& place, Args args) {
   next_.add(place, args);
   const std::size_t step = kv::same_word(args[0], "json.mset") ? 3 : args.size();

@@ -17,8 +17,8 @@ constexpr auto kPollTime = 100ms;
 }  // namespace
 
 ReplicaLink::Answer ReplicaLink::attach(const Position& position) {
-  // Older servers refuse some of these, which does no harm. Valkey 9 sends a snapshot with the
-  // expiries of fields only to a replica that names its version.
+  // Errors in this handshake are ignored, because older servers lack some of the options. The
+  // version is sent because Valkey 9 otherwise refuses to send a snapshot with hash field expiries.
   link_.call({"CLIENT", "SETNAME", "holdfast-import"});
   link_.call({"REPLCONF", "listening-port", kAnnouncedPort});
   link_.call({"REPLCONF", "capa", "eof", "capa", "psync2"});
@@ -49,7 +49,7 @@ void ReplicaLink::receive_more() {
   buffer_ += bytes;
 }
 
-// Skips empty lines.
+// Returns the next non-empty line. The server sends empty ones as a keepalive.
 std::string ReplicaLink::receive_line() {
   for (;; receive_more()) {
     buffer_.erase(0, buffer_.find_first_not_of("\r\n"));
@@ -92,8 +92,9 @@ void ReplicaLink::start(std::uint64_t offset) {
   receiver_ = environment_.spawn([this](Environment& own) { receive_stream(own); });
 }
 
-// After a diskless snapshot, the server starts the stream only when it gets a REPLCONF ACK, and
-// ignores one that comes too early. So ACKs are sent frequently until the first bytes arrive.
+// The background task, which receives the stream and sends REPLCONF ACK. After a diskless snapshot,
+// the server starts the stream only when it gets an ACK, and ignores one that comes too early. So
+// ACKs are sent frequently until the first bytes arrive.
 void ReplicaLink::receive_stream(Environment& own) {
   Duration pause = kPollTime;
   Instant sent_at = own.now() - pause;
@@ -112,8 +113,8 @@ void ReplicaLink::receive_stream(Environment& own) {
       link_.send_command({"REPLCONF", "ACK", std::to_string(sent)});
       sent_at = own.now();
     }
-    // Poll faster while an ACK is outstanding, because a client of the source may be waiting for
-    // it.
+    // Poll faster while received bytes are unacknowledged, so that the ACK goes out promptly. A
+    // client of the source may be blocked in WAIT until then.
     buffer_ = link_.receive_bytes(sent < received_ ? 5ms : kPollTime);
   }
 }

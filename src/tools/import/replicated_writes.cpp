@@ -54,15 +54,15 @@ void ReplicatedWrites::add(const Place& place, Args args) {
   if (!is_of("bf.")) return next().add(place, args);
   if (!is_valkey) return next().add(place, filters_.spelled_out(args));
   if (!translator_.is_selected()) return;
-  // Valkey's Bloom filters can't be imported. Replaying the command would create a filter that
-  // lacks the earlier items.
+  // Valkey's Bloom filters can't be imported from a snapshot, so their commands are unsupported
+  // too. Replaying them would create a filter that lacks the earlier items.
   const std::string what = "the Bloom filter " + in_quotes(args[1]) + ", which has Valkey's hashes";
   if (!leave_out_(place, what)) throw Failure("Holdfast can't store " + what + kHowToLeaveOut);
 }
 
-// Copies all index definitions from the source again. This replaces any valkey-search command,
-// because that module has other defaults for FT.CREATE, and a private command in cluster mode.
-// Returns false if the source does not list its indexes.
+// Copies all index definitions from the source again, and returns false if it does not list them.
+// This is done in place of replaying a valkey-search command, because that module's FT.CREATE has
+// different defaults than Holdfast's, and in cluster mode it replicates a private command.
 bool ReplicatedWrites::copy_indexes() {
   if (!queries_) return false;
   const auto indexes =

@@ -13,17 +13,17 @@ namespace holdfast::tools::importing {
 // StoreWriter. For module commands, it queries the source.
 class ReplicatedWrites : public Destination {
  public:
-  // REQUIRES: the writer has begun the stream.
+  // REQUIRES: writer.begin_stream() has been called.
   ReplicatedWrites(Environment& environment, Source& source, const SourceInfo& about,
                    StoreWriter& writer, const Target& target, const Options& options);
 
-  // Enables FetchedDocuments, which explains the arguments. Without this call, or if the source
-  // denies DUMP, JSON commands are replayed through RepeatedDocuments.
+  // From now on, changed JSON documents are fetched from the source; see FetchedDocuments for the
+  // arguments. Without this call, or if the source denies DUMP, the JSON commands are replayed.
   void fetch_documents(ReplicaLink& stream, const Position& begin, std::uint64_t& foreseen,
                        std::function<void()> while_waiting);
   // Call this with all bytes of the stream, before passing their commands to add().
   void preview(std::string_view bytes);
-  // Throws LinkLost, also in the middle of a write.
+  // May throw LinkLost, even after a part of a transaction has been passed to the writer.
   void add(const Place& place, Args args) override;
 
  private:

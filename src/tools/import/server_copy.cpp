@@ -10,8 +10,9 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// Throws Failure if the source was written to since the INFO reply `before`. A save resets the
-// change counter, so after one, a count of zero proves nothing and causes a warning.
+// Throws Failure if the source was written to since the INFO reply `before`. The check uses a
+// counter that each RDB save resets. If the source has saved meanwhile and the counter is zero,
+// writes can't be ruled out, so a warning is printed.
 void require_unchanged(Environment& environment, Link& source, const Fields& before) {
   constexpr const char* kChanges = "rdb_changes_since_last_save";
   const Fields after = Fields::of_info(source.call({"INFO", "persistence"}));
@@ -84,8 +85,8 @@ std::vector<std::uint32_t> databases_to_copy(Environment& environment, Link& sou
   return used;
 }
 
-// Rejects a copy from a source that the cluster has already taken over from, because its stale
-// values would overwrite what clients have written since.
+// Rejects a copy if an import with --follow from this source has already ended. Clients may have
+// written to the cluster since then, and the source's stale values would overwrite that.
 void refuse_after_following(TargetShards& shards, const SourceView& source,
                             std::optional<std::uint32_t> target) {
   const ImportRecord record(Fields::of_pairs(shards.home().call({"IMPORT", "STATUS"})));
@@ -100,8 +101,8 @@ void refuse_after_following(TargetShards& shards, const SourceView& source,
       record.how_to_start_over());
 }
 
-// Existing keys cause a warning rather than an error, because scripts repeat a copy to refresh a
-// cluster, as they do with the import of a file.
+// Warns if the cluster has keys that the copy may overwrite. This is no error, because users repeat
+// a copy to refresh a cluster, just as they repeat the import of a file.
 void warn_of_replacing(Environment& environment, TargetShards& shards,
                        std::optional<std::uint32_t> target) {
   const std::string field = (target ? "db" + std::to_string(*target) : "") + ":keys=";

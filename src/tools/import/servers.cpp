@@ -58,15 +58,16 @@ constexpr std::string_view kEvictionRemedy =
     ". Holdfast needs more memory than Redis for the same data: raise --maxmemory or the cache's "
     "budget, and import again";
 
-// The nodes need this time to measure their memory, and to tell the leader their limits.
+// How long the nodes need to measure their memory, and to tell the leader their limits.
 constexpr std::chrono::milliseconds kMeasuringTime(1200);
 
 Fields cache_facts(Cluster& cluster, Attempts attempts = {}) {
   return Fields::of_info(cluster.call({"INFO", "caches", "memory"}, attempts));
 }
 
-// Mirrors the thresholds of replica::Evictor and replica::DataLimit. `line` is from INFO CACHES,
-// and ends with ",budget=…,policy=…,keys=…,bytes=…".
+// Whether a cache is full enough to evict keys, by the same thresholds as in replica::Evictor and
+// replica::DataLimit. `line` is from INFO CACHES, and ends with
+// ",budget=…,policy=…,keys=…,bytes=…".
 bool is_about_to_evict(const std::string& line, bool is_whole_store, const Fields& facts) {
   const auto number = [&](const std::string& name) {
     return parse_unsigned<std::uint64_t>(part_of_info(line, name)).value_or(0);
@@ -134,7 +135,8 @@ std::optional<std::string> setting_of(Link& link, const std::string& name) {
 std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial, const Doubt& doubt) {
   std::vector<std::uint32_t> numbers;
   const resp::Value info = link.call({"INFO", "keyspace"});
-  // A database listed with no keys may have keys in other shards.
+  // If INFO lists a database with zero keys, its keys may be in other shards, so don't rely on
+  // INFO.
   is_info_partial |= text_in(info).contains(":keys=0,");
   if (is_info_partial || !text_in(info).contains("# Keyspace")) return probe_databases(link, doubt);
   const Fields keyspace = Fields::of_info(info);
@@ -179,7 +181,8 @@ Link connect(Cluster& cluster) {
   return std::move(cluster.take_node().value().link);
 }
 
-// Waits up to 5 s, because a new cluster enables its newest features only after its first election.
+// Whether the cluster has enabled `feature`. Waits up to 5 s for that, because a new cluster
+// enables its newest features only after its first election.
 bool has_feature(Environment& environment, Link& node, kv::Feature feature) {
   const auto end = environment.now() + stretched(std::chrono::seconds(5));
   for (;;) {
@@ -197,8 +200,8 @@ Target examine_target(Environment& environment, Link& node) {
   };
   if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
   target.databases = number_of("databases").value_or(target.databases);
-  // Probe the permission for IMPORT with a dummy key. A denial of that key has a different error
-  // code and is ignored, because the user may still be allowed to write the imported keys.
+  // Test whether the user may run IMPORT, using a dummy key. If the ACL denies only that key, the
+  // error code differs and the test passes, because the real keys may still be allowed.
   target.takes_import_commands = has_feature(environment, node, kv::feature::kImport) &&
                                  !refuses_with(resp::ErrorCode::kNoPermission, node,
                                                {"IMPORT", "RESTORE", "0", "key", "0", ""});
@@ -216,7 +219,8 @@ void check_limits(Link& node, const Target& target, const LargestParts& largest)
                kv::feature::kDocuments))
     throw Failure(
         "the input has JSON documents or Bloom filters. Upgrade all nodes to 0.5.0 first");
-  // Skip this check if CONFIG GET is denied, because `value_bytes_max` is then only the default.
+  // Check the longest value only if the node reveals its limit. If it denies CONFIG GET,
+  // `value_bytes_max` is just the default, and the real limit may be higher.
   if (largest.longest_value > target.value_bytes_max && setting_of(node, "proto-max-bulk-len")) {
     throw Failure(largest.place_of_longest_value + " has a value of " +
                   std::to_string(largest.longest_value) + " bytes, and the cluster takes " +
@@ -273,8 +277,8 @@ void EvictionCheck::check() {
   refuse_full_cache(facts);
 }
 
-// The buffers of the last writes may make a cache look full, so that is checked again after a
-// pause.
+// A cache that looks full is checked again after a pause, because the buffers of recent writes may
+// have inflated the measured memory.
 void require_room_in_caches(Environment& environment, Cluster& cluster, Attempts attempts) {
   if (find_full_cache(cache_facts(cluster, attempts)).empty()) return;
   environment.pause(kMeasuringTime);

@@ -45,11 +45,12 @@ Words libraries_in(const resp::Value& reply);
 // Selects the database, and passes all its keys to `take` in batches. A key may appear twice.
 void scan(Link& link, std::uint32_t database, const std::function<void(const Words& keys)>& take);
 
-// Tries each node once, and prefers the leader, which need not forward commands.
+// Connects to the cluster, trying each node once. Prefers the leader, which need not forward
+// commands.
 Link connect(Cluster& cluster);
 
 bool has_feature(Environment& environment, Link& node, kv::Feature feature);
-// Asks a node for its limits. It needs no leader for that.
+// Asks a node for its limits. This works even if the cluster has no leader.
 Target examine_target(Environment& environment, Link& node);
 // Throws Failure if the input has something above the node's limits.
 struct LargestParts;
@@ -57,7 +58,7 @@ void check_limits(Link& node, const Target& target, const LargestParts& largest)
 // If `error` comes from one of the cluster's limits, appends the option that sets this limit.
 std::string with_remedy(const std::string& error);
 
-// Notices if a cluster with caches evicts keys during an import, because data is missing then.
+// Detects that the cluster's caches evict keys during an import, which leaves the copy incomplete.
 class EvictionCheck {
  public:
   // Notes how many keys each node has evicted so far.

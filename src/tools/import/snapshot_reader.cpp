@@ -15,7 +15,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-constexpr std::size_t kSnapshotHeaderBytes = 9;  // the name of the server, and the version
+constexpr std::size_t kSnapshotHeaderBytes = 9;  // "REDIS" or "VALKEY", and the RDB version
 
 // Redis Enterprise writes these opcodes, each with one number that is no part of the data.
 constexpr unsigned kEnterpriseIdleTime = 107;
@@ -38,8 +38,9 @@ std::optional<unsigned> snapshot_version(std::string_view header) {
   return parse_unsigned<unsigned>(header.substr(header.starts_with("REDIS") ? 5 : 6));
 }
 
-// The format of RediSearch keeps changing, so this only looks for the names. In all versions, an
-// index begins with its name, its flags, the number of its fields, and the name of the first one.
+// Names the indexes in RediSearch's record, for a message. The format keeps changing, so this only
+// looks for a pattern common to all versions: an index begins with its name, its flags, its number
+// of fields, and the name of its first field.
 std::string describe_stored_indexes(RdbInput& in) {
   Words names;
   std::string text;                    // the last string
@@ -64,9 +65,9 @@ std::string describe_stored_indexes(RdbInput& in) {
   return fmt::format("the search indexes ({})", fmt::join(names, ", "));
 }
 
-// Returns whether a module's record has anything but zeros; modules such as RedisGraph write a zero
-// count into every snapshot. The first number is ignored: it only says whether the record comes
-// before or after the keys.
+// Whether a module's record holds data, meaning anything but zeros. Modules such as RedisGraph
+// write a zero count into every snapshot, even if they are unused. The first number is ignored: it
+// only says whether the record comes before or after the keys.
 bool has_module_content(RdbInput& in) {
   bool has_content = false;
   bool is_first = true;
@@ -110,7 +111,7 @@ void SnapshotReader::read(std::string_view file) {
   }
   const std::uint64_t computed = input_.end_checksum();
   if (key_.version < kFirstWithChecksum) return;
-  // With `rdbchecksum no`, Redis writes zero.
+  // A checksum of zero means that there is none: Redis writes that with `rdbchecksum no`.
   const std::uint64_t stored = in_.little(8);
   has_checksum_ = stored != 0;
   if (sink_ == nullptr && has_checksum_ && stored != computed) {
@@ -202,7 +203,8 @@ bool SnapshotReader::read_opcode(unsigned opcode) {
 void SnapshotReader::read_auxiliary() {
   const std::string name = in_.string();
   const std::string value = in_.string();
-  // Redis 5 and 6 store their scripts, because EVALSHA may follow in the replication stream.
+  // Load the scripts that Redis 5 and 6 put here, because the replication stream may call them by
+  // EVALSHA.
   if (name == "lua") give_command({"SCRIPT", "LOAD", value});
   if (name == "aof-preamble" || name == "aof-base") precedes_commands_ = value != "0";
   if (name == "redis-ver" && origin_ == Origin::kUnknown) origin_ = origin_of_redis(value);

@@ -17,7 +17,8 @@ struct StoredKey {
   unsigned version = 0;          // the RDB format version
 };
 
-// The parts of an input that come closest to the limits of a cluster.
+// The largest key, value and database number in an input, to be checked against the cluster's
+// limits.
 struct LargestParts {
   std::string longest_key;
   std::uint64_t longest_value = 0;  // bytes of a string or an element
@@ -34,10 +35,10 @@ struct LargestParts {
 class SnapshotSink {
  public:
   virtual ~SnapshotSink() = default;
-  virtual std::size_t part_bytes() const = 0;  // see ValueReader
+  virtual std::size_t part_bytes() const = 0;  // the size at which a value is split into parts
   // For SELECT, and for the commands that load functions and scripts.
   virtual void add_command(const Place& place, Args args) = 0;
-  // end_key() follows the last part.
+  // Receives a value, or one part of a large value. end_key() is called after the key's last part.
   virtual void add_part(const StoredKey& key, const ValuePart& part) = 0;
   virtual void end_key(const StoredKey& key) = 0;
 };
@@ -64,10 +65,11 @@ class SnapshotReader {
   bool has_checksum() const { return has_checksum_; }
   // The snapshot says that it is the beginning of an append-only file.
   bool precedes_commands() const { return precedes_commands_; }
-  // The database that the replication stream after the snapshot has selected.
+  // The database that is selected at the start of the replication stream that follows the snapshot.
   const std::string& stream_database() const { return stream_database_; }
   Origin origin() const { return origin_; }
-  // Describes the search indexes of the snapshot, whose definitions are not read. Empty: none.
+  // Names the snapshot's search indexes for a message, or is empty if there are none. This class
+  // does not read their definitions.
   const std::string& indexes() const { return indexes_; }
 
  private:

@@ -31,7 +31,8 @@ bool is_surely_no_cluster(Link& server, const Fields& info, const resp::Value& r
   if (error != nullptr && error->contains("cluster support disabled")) return true;
   std::string mode = info.text(info.fields.contains("server_mode") ? "server_mode" : "redis_mode");
   if (mode.empty()) mode = Fields::of_pairs(server.call({"HELLO", "2"})).text("mode");
-  // A proxy that reports no mode and lacks CLUSTER counts too: no cluster client could use it.
+  // A proxy that reports no mode and lacks the CLUSTER command also counts as standalone, because
+  // no cluster client could use it.
   return mode == "standalone" || (mode.empty() && !info.fields.empty() && lacks_command(refusal));
 }
 
@@ -72,7 +73,8 @@ bool SourceInfo::has_passed(const Position& earlier) const {
   return has_history(earlier.id) && earlier.offset < info.number("second_repl_offset");
 }
 
-// Avoids PING, because a server that can't save its data answers it with MISCONF.
+// Judges the server's state without PING, which fails with MISCONF if the server can't save its
+// data. Such a server can still be imported.
 SourceInfo ask_about(Link& server) {
   const resp::Value info = ask_if_allowed(server, {"INFO"});
   SourceInfo about{
@@ -88,7 +90,8 @@ SourceInfo ask_about(Link& server) {
     const Fields cluster = Fields::of_info(reply);
     about.may_be_shard = cluster.fields.empty() && !is_surely_no_cluster(server, about.info, reply);
     about.is_shard = cluster.number("cluster_size") > 1;
-    // Except at its shard port, a Holdfast node serves all keys, so treat it as a single server.
+    // A Holdfast node claims to be a cluster, but serves all keys by forwarding, so treat it as a
+    // single server. The exception is its shard port, which answers MOVED for other shards' keys.
     const bool forwards =
         about.is_holdfast() && !is_error(server.call({"EXISTS", ""}), resp::ErrorCode::kMoved);
     about.is_cluster = about.is_shard || (!cluster.fields.empty() && !forwards);
@@ -110,7 +113,8 @@ Source::Source(Environment& environment, const Server& named, const Options& opt
       master_(options.sentinel_master),
       url_(url_of_source(named, master_)) {}
 
-// The cluster records the only master of a Redis Cluster like a single server, without slots.
+// If one master has all slots, `slots_` stays empty, so that the import records it like a
+// standalone server.
 Source::Source(const Source& named, SourceCluster cluster, SlotSet slots) : Source(named) {
   cluster_ = std::move(cluster);
   if (slots.size() < kSlotCount) slots_ = std::move(slots);
@@ -136,8 +140,8 @@ Link Source::connect() {
     return link;
   }
   if (!has_sentinel()) {
-    // Connect without credentials first, and tolerate a failed AUTH at a sentinel: many sentinels
-    // have no password, and the credentials may be only for the master.
+    // The address may be a sentinel's. Many sentinels have no password, and the credentials may be
+    // only for the master. So send AUTH separately, and tolerate its failure if this is a sentinel.
     const Server without_login{server_.address, {.tls = server_.access.tls}};
     Link link = routes_.open(*environment_, without_login, kSourceConnectTime);
     const Words login = server_.access.auth_command();
@@ -217,7 +221,8 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
       sentinels_.push_back(other);
     }
   }
-  // Unlike the list of masters, this reply names a promoted replica before the failover has ended.
+  // Ask for the address separately. During a failover, this command already names the promoted
+  // replica, while SENTINEL MASTERS still shows the old master.
   const resp::Value reply =
       sentinel.demand({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master_}, kSentinelTime);
   const auto& parts = items_in(reply);
@@ -227,8 +232,9 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
           flags.contains("_down") || flags.contains("failover")};
 }
 
-// Throws if this master is moving slots. It is asked directly, because only the two masters
-// involved know of an unfinished move, and the receiver may have no slots yet.
+// Throws if this master is migrating slots. Only the two masters involved know of an unfinished
+// migration, so the master itself is asked. The receiver may have no slots yet, in which case the
+// import does not watch it.
 void Source::require_settled() {
   if (!cluster_) return;
   Link link = connect_again();
@@ -242,8 +248,9 @@ bool Source::is_failing_over() {
   return master.is_in_doubt || master.node.announced != announced();
 }
 
-// Polls the sentinels or the other nodes, because a hung or partitioned master does not close its
-// connections. MustStartOver also ends the task, and the next connect() throws it again.
+// The task polls the sentinels or the other nodes, because a hung or partitioned master does not
+// close the replication link. If slots move, the task ends by throwing MustStartOver; the caller
+// gets the same error from its next connect().
 std::unique_ptr<Task> Source::watch_for_failover() {
   if (!has_failovers()) return nullptr;
   return environment_->spawn([this, source = *this](Environment& own) mutable {
@@ -251,7 +258,8 @@ std::unique_ptr<Task> Source::watch_for_failover() {
       own.pause(std::chrono::seconds(1));
       try {
         const Master master = source.find_master();
-        // Keep the updated node list, because a newly added replica may be the only survivor.
+        // Copy the updated node list back to this object. After a failover, a newly added replica
+        // may be the only node left to ask.
         cluster_ = source.cluster_;
         if (master.node.announced != source.announced()) return;
         source.require_settled();

@@ -32,10 +32,11 @@ struct SourceInfo {
   bool has_passed(const Position& earlier) const;
   // Before Redis 7, scripts can write although min-replicas-to-write is not met.
   bool has_unchecked_scripts() const { return info.maybe_number("redis_version").value_or(7) < 7; }
-  // A replica of port 0 does not count: that is how Fence blocks writes before Redis 7.
+  // Whether the server replicates a real master. Port 0 does not count, because Fence uses
+  // REPLICAOF with that port only to block writes before Redis 7.
   bool is_replica() const { return info.number("master_port") != 0; }
-  // Whether INFO reports function libraries. This distinguishes a hosted server that hides FUNCTION
-  // from a server before Redis 7, which has no functions.
+  // Whether INFO reports any function libraries. If a server rejects FUNCTION, this shows whether
+  // it hides existing functions, as a hosted server may, or has none, as before Redis 7.
   bool counts_functions() const { return info.number("number_of_libraries") > 0; }
   bool is_holdfast() const { return info.text("server_name") == "holdfast"; }
   // Whether INFO may miss keys: a Holdfast node may serve all shards' keys, but counts only its
@@ -43,7 +44,8 @@ struct SourceInfo {
   bool is_partial() const { return is_holdfast() && !is_cluster; }
 };
 
-// Throws LinkLost if the server is loading its data, or is a replica that has lost its master.
+// Queries the server's state. Throws LinkLost if the server is loading its data, or is a replica
+// that has lost its master.
 SourceInfo ask_about(Link& server);
 
 // Returns the URL, without a password, under which the cluster records a source.
@@ -65,8 +67,9 @@ class Source {
   Link connect_again();
   // Like ask_about(), but also throws LinkLost if a Redis Cluster master has become a replica.
   SourceInfo examine(Link& link) const;
-  const Server& server() const { return server_; }              // the server of the last connect()
-  const Address& announced() const { return node_.announced; }  // it changes only by a failover
+  const Server& server() const { return server_; }  // the server of the last connect()
+  // The master's address as the source announces it, which changes only by a failover.
+  const Address& announced() const { return node_.announced; }
   const SlotSet& slots() const { return slots_; }  // empty unless there are several masters
   // These two are for messages.
   std::string name() const { return slots_.empty() ? url_ : server_.url(); }
@@ -117,7 +120,7 @@ struct SourceView {
     SourceInfo about;
   };
 
-  // The names of the masters in IMPORT BEGIN. That of a single server is empty.
+  // The names that identify the masters in IMPORT BEGIN. A lone server has the empty name.
   Words names() const;
   bool is_empty() const;
   // Throws Failure if the source has moved slots. The masters are read at different moments, so a

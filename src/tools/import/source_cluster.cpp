@@ -59,9 +59,10 @@ SourceCluster::SourceCluster(SourceRoutes routes, Link& named)
       named_ids_(ask_for_own_ids(named)),
       nodes_{Node{named.address()}} {}
 
-// Returns the addresses to try for `node`, in order. Containers often announce internal addresses,
-// but publish their ports on the host that the user has given. The user's address may lead to any
-// node, so it precedes the announced one only if there is a single master.
+// Returns the addresses to try for `node`, in order. Besides the announced address, these include
+// the host that the user has given, because containers often announce internal addresses but
+// publish their ports there. With several masters, the user's address is tried after the announced
+// one, because it may lead to any of them.
 std::vector<Address> SourceCluster::addresses_of(const Node& node) const {
   const Address& named = routes_.named().address;
   if (node.ids.empty() && node.announced == named) return {named};
@@ -117,8 +118,9 @@ void SourceCluster::remember(const Node& node) {
   }
 }
 
-// Unserved slots are a transient error, because during a failover a node may learn of the old
-// master's demotion before it learns of the new master.
+// If some slots have no master, this throws LinkLost, so that the caller retries. That state occurs
+// briefly in a failover, when a node has learned of the old master's demotion but not of the new
+// master.
 const SourceCluster::Master& SourceCluster::Layout::master_of(const SlotSet& slots) const {
   const auto found = std::ranges::find(masters, slots, &Master::slots);
   if (found != masters.end()) return *found;
@@ -128,7 +130,8 @@ const SourceCluster::Master& SourceCluster::Layout::master_of(const SlotSet& slo
       slots.text()));
 }
 
-// Each row of CLUSTER SLOTS has the first slot, the last slot, the master, and its replicas.
+// Returns the masters as this node sees them. Each row of CLUSTER SLOTS has the first slot, the
+// last slot, the master, and its replicas.
 SourceCluster::Layout SourceCluster::ask_node(Link& node) {
   const Fields about = Fields::of_info(node.demand({"CLUSTER", "INFO"}, kClusterNodeTime));
   const resp::Value rows = node.demand({"CLUSTER", "SLOTS"}, kClusterNodeTime);
@@ -157,8 +160,8 @@ SourceCluster::Layout SourceCluster::ask_node(Link& node) {
   return layout;
 }
 
-// Prefers a node that reports cluster_state:ok. A partitioned node may still list an old master,
-// but it also reports the cluster as down.
+// Prefers the answer of a node that reports cluster_state:ok. That rules out a partitioned node,
+// which may still list an old master, because such a node reports the cluster as down.
 SourceCluster::Layout SourceCluster::ask(Environment& environment) {
   std::optional<Layout> doubtful;
   std::exception_ptr failure;
@@ -181,7 +184,8 @@ SourceCluster::Layout SourceCluster::ask(Environment& environment) {
   throw LinkLost("no master of the source has any slots");
 }
 
-// A node shows only its own open moves, as [SLOT->-TARGET] or [SLOT-<-SOURCE].
+// CLUSTER NODES shows the asked node's own unfinished slot migrations, as [SLOT->-TARGET] or
+// [SLOT-<-SOURCE].
 void SourceCluster::require_settled(Link& master, const SlotSet& slots) {
   const std::string nodes = text_in(master.demand({"CLUSTER", "NODES"}, kClusterNodeTime));
   if (const std::size_t mark = std::min(nodes.find("->-"), nodes.find("-<-"));

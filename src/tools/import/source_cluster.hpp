@@ -8,7 +8,7 @@
 
 namespace holdfast::tools::importing {
 
-// The import can't go on from its stored position, however often it is repeated.
+// Thrown if the import can never resume from its stored position, so that it needs a new full copy.
 struct MustStartOver : Failure {
   using Failure::Failure;
 };
@@ -31,8 +31,8 @@ class SourceCluster {
     SlotSet unserved;
     bool is_up = false;
 
-    // Throws LinkLost if nobody has these slots at the moment, and MustStartOver if some have
-    // moved.
+    // Returns the master that has exactly these slots. If there is none, throws LinkLost while some
+    // slots are unserved, and otherwise MustStartOver, because slots have moved.
     const Master& master_of(const SlotSet& slots) const;
   };
 
@@ -42,9 +42,11 @@ class SourceCluster {
   // Returns the current masters, and remembers all nodes for later calls. Throws Failure if no node
   // answers.
   Layout ask(Environment& environment);
-  // Tries the addresses at which the node may be, until the server there has the node's id.
+  // Connects to `node`. Tries its possible addresses until the server that answers has the node's
+  // id.
   Link open(Environment& environment, const Node& node);
-  // Throws MustStartOver if this master moves slots, or has seen that its slots were moved.
+  // Throws MustStartOver if `master` is migrating slots, or no master owns exactly `slots` any
+  // more.
   void require_settled(Link& master, const SlotSet& slots);
 
  private:

@@ -42,7 +42,8 @@ Link SourceRoutes::open_with_tls(Environment& environment, const Server& server,
       certified = name;
       return link;
     } catch (const LinkLost& lost) {
-      // OpenSSL says "hostname mismatch" or "IP address mismatch".
+      // Try the next name only if the certificate does not match this one, which OpenSSL reports as
+      // "hostname mismatch" or "IP address mismatch".
       if (!std::string_view(lost.what()).ends_with(" mismatch")) throw;
       tried.push_back(name);
     }

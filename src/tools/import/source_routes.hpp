@@ -19,7 +19,7 @@ class SourceRoutes {
   SourceRoutes(Server named, AddressMap map) : named_(std::move(named)), map_(std::move(map)) {}
 
   const Server& named() const { return named_; }  // the server that the user has given
-  // Returns `announced` itself if the map does not have it.
+  // Translates an announced address through the AddressMap. An unlisted address stays unchanged.
   Address mapped(const Address& announced) const;
   // Connects and logs in, each within `time`. Servers announce IP addresses, but certificates are
   // issued for host names. So a certificate for the host of named(), or one of `names`, is accepted

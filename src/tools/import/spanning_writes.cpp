@@ -26,8 +26,9 @@ void give_spanning_advice(Environment& environment, Cluster& home, const std::st
            : " The data gets into another database only by an import with --target-database."));
 }
 
-// Lists the multi-key read commands in INFO commandstats. Reads are not replicated, so their keys
-// are unknown.
+// Lists the multi-key read commands that the source has executed, according to INFO commandstats.
+// Whether their keys spanned slots is unknown, because reads don't appear in the replication
+// stream.
 kv::SpanningExamples reads_of_several_keys(Link& server) {
   const Fields called = Fields::of_info(server.call({"INFO", "commandstats"}));
   kv::SpanningExamples examples;
@@ -62,8 +63,8 @@ void SpanningWrites::add(Args args, std::uint32_t database) {
   }
 }
 
-// An older store rejects IMPORT NOTE. That is ignored: the switch-over just won't repeat the
-// warning.
+// IMPORT NOTE stores the examples, so that the switch-over can repeat the warning. Older releases
+// reject the command; the error is ignored, because only that repetition is lost.
 void SpanningWrites::report() {
   const Attempts patiently{.patience = Attempts::kForever};
   const kv::SpanningExamples& examples = seen_.examples();

@@ -9,14 +9,15 @@
 
 namespace holdfast::tools::importing {
 
-// Detects cross-slot writes in a source's stream, which a sharded store would reject from the
-// application after the switch-over. The import itself applies them by splitting them.
+// Detects cross-slot writes in a source's stream, in order to warn the user. The import can split
+// such writes, but a sharded store will reject them when the application sends them directly.
 class SpanningWrites {
  public:
   SpanningWrites(Environment& environment, TargetShards& shards)
       : environment_(environment), shards_(shards) {}
 
-  // Call this for each command of the stream, including MULTI and EXEC. `database` is the target's.
+  // Call this for each command of the stream, including MULTI and EXEC. `database` is the number of
+  // the command's database in the cluster, not at the source.
   void add(Args args, std::uint32_t database);
   bool has_news() const { return examples_size() > reported_size_; }
   // Warns the user, and stores the examples in the home shard, so that the switch-over can repeat
@@ -35,7 +36,7 @@ class SpanningWrites {
   std::size_t reported_size_ = 0;
 };
 
-// These tell the user which of the application's requests will fail, or may, after a switch-over.
+// These warn about the application's cross-slot requests, which may fail after a switch-over.
 void warn_of_spanning_writes(Environment& environment, TargetShards& shards);
 void warn_of_spanning_reads(Environment& environment, SourceView& source, TargetShards& shards,
                             const DatabaseChoice& databases);

@@ -23,8 +23,8 @@ struct FailedCommand {
   bool is_executed = false;  // the error is the command's own, and does not come from a limit
 };
 
-// Finds the command that made a step fail. Either it was rejected when it was queued, or the error
-// of EXEC contains its number.
+// Finds the command that made a batch's transaction fail. Either the command was rejected when it
+// was queued, or the error of EXEC gives its position in the transaction.
 FailedCommand find_failed_command(const Pipeline::Step& step) {
   for (const Pipeline::Command* command : step.sent) {
     if (command != nullptr && !command->error.empty()) return {command, command->error};
@@ -97,7 +97,9 @@ Pipeline::Verdict StepWriter::settle(const Pipeline::Step& step, Pipeline::Write
   const std::uint64_t confirmed = pipeline_.confirmed();
   if (code == kImportEnded) throw ImportEnded("the import was ended");
   if (code == kImportTaken) throw Failure("another `holdfast import` has taken over");
-  if (code == kImportAt) {  // a step whose reply was lost has been executed
+  // The cluster has already executed a batch whose reply was lost. The error says how many writes
+  // it has stored, so continue from there.
+  if (code == kImportAt) {
     const auto stored = parse_unsigned<std::uint64_t>(resp::error_detail(failed.error, 0));
     if (!stored || *stored < confirmed || *stored - confirmed > pipeline_.unconfirmed()) {
       throw Failure("the cluster is not the one to which the earlier writes went");
@@ -111,8 +113,8 @@ Pipeline::Verdict StepWriter::settle(const Pipeline::Step& step, Pipeline::Write
       describe_command(failed.command != nullptr ? failed.command : first) +
       (stream_.empty() ? " in the snapshot" : " after offset " + std::to_string(stored_offset())) +
       " has failed: " + with_remedy(failed.error);
-  // Skip a change to an unknown index. The source may have dropped the index after this change, but
-  // before the tool queried the definitions.
+  // Skip an FT.* command for an index that the cluster lacks. The index definitions were copied
+  // later than this point in the stream, and the source may have dropped the index in between.
   if (failed.is_executed && text.starts_with("FT.") && code == kUnknownIndex &&
       lenient_ != confirmed + 1) {
     lenient_ = confirmed + 1;

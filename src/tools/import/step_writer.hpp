@@ -24,14 +24,14 @@ class StepWriter : Pipeline::Guard {
   StepWriter(Environment& environment, Cluster& cluster, const ImportRecord& begun,
              std::size_t master, bool skips_errors);
 
-  // Sets the replication id for the following writes. An empty id means that they copy a snapshot,
-  // and each command is a separate write. Discards commands added since the last end_write().
+  // Sets the replication id for the following writes. Pass an empty id while a snapshot is copied;
+  // each command is then a separate write. Discards commands added since the last end_write().
   void use_stream(const std::string& id);
-  // Until the next use_stream(), each step tells the cluster which snapshot it copies.
+  // Until the next use_stream(), each batch tells the cluster which snapshot its data comes from.
   void name_snapshot(const Position& position, const DatabaseChoice& databases);
   void add(Pipeline::Command command, Args args);
-  // The commands that were added since the last call are one write. After it, the stream is at this
-  // offset, and has selected this database.
+  // Groups the commands added since the last call into one atomic write. `offset` and `database`
+  // are the replication stream's offset and selected database after that write.
   void end_write(std::uint64_t offset, std::uint32_t database);
   void send() { pipeline_.send_all(); }
   // Returns when the cluster has stored all writes.
@@ -58,7 +58,7 @@ class StepWriter : Pipeline::Guard {
   std::uint64_t first_offset_;
   std::uint32_t database_;
   Pipeline::Write open_;
-  std::uint64_t lenient_ = 0;  // the number of a write whose errors are skipped
+  std::uint64_t lenient_ = 0;  // the sequence number of the one write whose errors are ignored
 };
 
 }  // namespace holdfast::tools::importing

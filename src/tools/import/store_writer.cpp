@@ -95,16 +95,16 @@ void StoreWriter::add(const Place& place, Args args) {
       args[0], in_quotes(args[1])));
 }
 
-// Skips writes that the shard already has. Only the home shard (index 0) has databases other than
-// 0.
+// Passes a command to one shard's writer, unless the shard already has this part of the stream.
+// Shards other than the first always get database 0, because they have no other.
 void StoreWriter::add_to(std::size_t shard, const Place& place, Args args) {
   if (offset_ < first_offsets_[shard]) return;
   writers_[shard].add({place, shard == 0 ? database_ : 0}, args);
 }
 
-// Functions and indexes are taken only from the master of slot 0, because clients apply the same
-// changes to every master. A key outside this master's slots reveals that the source has moved
-// slots.
+// Function and index commands pass only from the master of slot 0, because clients send the same
+// ones to every master. FLUSHALL and FLUSHDB are limited to this master's slots. A key outside
+// these slots stops the import, because it shows that the source has moved slots.
 bool StoreWriter::passes_from_cluster(const Place& place, Args args) {
   const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
   if (is("function") || kv::same_word(args[0].substr(0, 3), "ft.")) return slots_.contains(0);
@@ -168,7 +168,8 @@ void StoreWriter::flush_slot(const Place& place, std::uint16_t slot, bool in_all
 }
 
 void StoreWriter::end_write(std::uint64_t offset) {
-  // Report cross-slot examples first, so that a store that has this write also has its IMPORT NOTE.
+  // If this write is a new example of a cross-slot request, store the warning (IMPORT NOTE) before
+  // the write. A switch-over that finds the write stored is then sure to find the warning too.
   if (spanning_.has_news()) {
     flush();
     spanning_.report();
@@ -179,7 +180,7 @@ void StoreWriter::end_write(std::uint64_t offset) {
   }
 }
 
-// Sends to all shards before waiting for any, so that they sync in parallel.
+// Sends to all shards before waiting for any, so that they write their logs to disk in parallel.
 void StoreWriter::flush() {
   for (StepWriter& writer : writers_) writer.send();
   for (StepWriter& writer : writers_) writer.flush();

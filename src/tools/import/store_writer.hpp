@@ -15,8 +15,8 @@ namespace holdfast::tools::importing {
 // own position, so after a failure some are ahead. The stream is then repeated from the earliest
 // position, and each shard gets only the writes after its own.
 //
-// The home shard (shard 1) is the first to begin copying a snapshot, and the last to finish. So if
-// it has a stream position, all shards have one.
+// A shard has no stream position while it copies a snapshot. Shard 1 is the first to begin copying
+// and the last to finish, so if it has a position, all shards have one.
 class StoreWriter : public Destination {
  public:
   // `begun` has the shards' replies to IMPORT BEGIN, and `master` is an index into their `masters`.
@@ -25,10 +25,12 @@ class StoreWriter : public Destination {
   StoreWriter(Environment& environment, TargetShards& shards, const ImportRecords& begun,
               std::size_t master, SlotSet slots, const Target& target, bool skips_errors);
 
-  // Deletes the master's data. The commands up to end_copy() rebuild it from this snapshot.
+  // Deletes the data that the cluster has from this master. The commands added until end_copy()
+  // rebuild it from `snapshot`.
   void begin_copy(const Position& snapshot, const DatabaseChoice& databases);
   void end_copy(const Position& snapshot);
-  // The next write begins at `position`. REQUIRES: all positions() lie on the stream from there on.
+  // Starts applying the replication stream at `position`.
+  // REQUIRES: each shard's stored position is in the same stream, at or after `position`.
   void begin_stream(const Position& position);
 
   void add(const Place& place, Args args) override;

@@ -16,9 +16,10 @@ using StoredNumbers = std::span<const std::uint64_t>;
 constexpr std::uint64_t kStoredTag = 0x08;
 constexpr std::uint64_t kStoredVector = 0x10;
 
-// `numbers` has the vector's size in bytes, the algorithm, the element type, the dimensions and the
-// metric. For HNSW it ends with M, EF_CONSTRUCTION and EF_RUNTIME. Since RediSearch 2.8, HNSW is
-// algorithm 2, and two more numbers precede the element type.
+// Decodes a vector field's options. `numbers` has the vector's size in bytes, the algorithm, the
+// element type, the dimensions and the metric. For HNSW it ends with M, EF_CONSTRUCTION and
+// EF_RUNTIME. Since RediSearch 2.8, HNSW is algorithm 2, and two more numbers precede the element
+// type.
 search::VectorFormat stored_vector_format(StoredNumbers numbers) {
   using enum search::Metric;
   constexpr std::array kMetrics{kL2, kInnerProduct, kCosine};
@@ -35,7 +36,8 @@ search::VectorFormat stored_vector_format(StoredNumbers numbers) {
   return format.bytes() == numbers[0] ? format : search::VectorFormat();
 }
 
-// `numbers` has the field's type, its option flags, its sort index, and then type-specific values.
+// Decodes a field's options. `numbers` has its type, its flags, its sort index, and then
+// type-specific values.
 search::Field stored_field(StoredNumbers numbers) {
   constexpr std::uint64_t kUnnormalized = 0x20;
   constexpr std::uint64_t kCaseSensitive = 0x01;

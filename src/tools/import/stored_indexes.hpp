@@ -18,10 +18,11 @@ class StoredIndexes {
   StoredIndexes() = default;
   explicit StoredIndexes(const File& snapshot);
 
-  // Returns all strings in the record. In every version of the format, they include the aliases.
+  // Returns all strings in the record, as candidates for alias names. Redis can't list its aliases,
+  // but every version of the format has them among these strings.
   Words strings() const;
-  // Returns a field with those options that FT.INFO lacks before RediSearch 2.8.10. In later
-  // versions, the result has no meaning.
+  // Looks up the options of an index's field that FT.INFO omits before RediSearch 2.8.10. For a
+  // snapshot of a later version, the result is meaningless.
   std::optional<search::Field> find_field(const std::string& index, const std::string& name) const;
 
  private:

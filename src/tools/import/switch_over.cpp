@@ -17,12 +17,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The writers of the source wait for at most this long.
+// The longest time for which a switch-over pauses the clients that write to the source.
 constexpr Duration kPauseMax = 10s;
 
 using Positions = std::vector<Position>;  // one for each master
 
-// Throws ImportEnded if the cluster follows no server.
+// Returns the shards' import records. Throws ImportEnded if no import with --follow is active.
 ImportRecords active_import(TargetShards& shards, Attempts attempts = {}) {
   ImportRecords records = read_records(shards, attempts);
   if (!records.front().is_active()) throw ImportEnded("the import has ended");
@@ -53,12 +53,13 @@ std::string describe_positions(const Positions& positions) {
                                : fmt::format("at all {} masters", positions.size());
 }
 
-// Transfers the right to write from the source to the cluster. The cluster is opened for writes
-// only after all masters reject writes (see Fence), and it has reached the offsets read after that.
-// CLIENT PAUSE only spares the writers errors, so it is safe if the pause times out.
+// Transfers the right to write from the source to the cluster:
+// 1. Make all masters reject writes (see Fence), and then read their final offsets.
+// 2. Wait until all shards have reached these offsets.
+// 3. Open shard 1 for writes. This is the commit point: now any process may open the other shards.
 //
-// Opening the home shard (shard 1) is the commit point. It happens once all shards have reached
-// those offsets. After that, any process may open the other shards.
+// A CLIENT PAUSE before step 1 lets writers wait rather than fail while the cluster catches up.
+// Safety does not depend on it, so it may time out.
 class SwitchOver {
  public:
   SwitchOver(Environment& environment, SourceView& source, TargetShards& shards)
@@ -107,7 +108,8 @@ bool SwitchOver::reaches(const Positions& positions, Instant end) {
   }
 }
 
-// Waits until the cluster is only a moment behind, so that the pause is short.
+// Waits until the cluster lags only slightly behind the source, so that the source's writers need
+// to be paused only briefly.
 void SwitchOver::await_small_lag() {
   const Instant end = environment_.now() + 60s;
   for (Duration enough = 100ms;; enough += 50ms) {
@@ -129,7 +131,8 @@ void SwitchOver::require_same_servers() {
   }
 }
 
-// Returns the positions after the last writes that the source will ever acknowledge.
+// Makes all masters reject writes, and waits for the cluster to catch up. Returns the positions
+// after the last writes that the source will ever acknowledge.
 Positions SwitchOver::stop_writers(Instant end) {
   Positions last;
   const auto catch_up = [&](Duration time) {
@@ -151,13 +154,13 @@ Positions SwitchOver::stop_writers(Instant end) {
     catch_up(1s);
   }
   for (Fence& fence : fences_) fence.save();
-  // Check again: a slot move or a failover may have happened before the last master was fenced.
+  // Check again: a slot move or a failover may have happened before all masters rejected writes.
   if (source_.masters.front().source.is_of_cluster()) require_same_servers();
   return last;
 }
 
-// IMPORT END can't be undone. Once it may be in flight, the source must stay fenced, and the
-// command is retried.
+// Opens shard 1 for writes with IMPORT END, which can't be undone. If the outcome is unknown, the
+// command is retried and the source must stay read-only, or else both sides might accept writes.
 void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   const Words words = import_end_words(last);
   Cluster& home = shards_.home();
@@ -173,8 +176,9 @@ void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   } catch (const Failure& failure) {
     may_be_open_ = true;
     if (home.group().may_be_executed()) throw;
-    // This error also occurs if `holdfast import --end` has opened the cluster. In that case
-    // active_import() throws, and `may_be_open_` stays true.
+    // A refusal normally proves that the cluster is still closed. But kImportBehind also occurs if
+    // `holdfast import --end` has opened it. Then active_import() throws, and `may_be_open_` stays
+    // true.
     if (failure.error().code == resp::ErrorCode::kImportBehind) active_import(shards_, until(end));
     may_be_open_ = false;
     throw;
@@ -221,7 +225,8 @@ int SwitchOver::run() {
   warn_of_spanning_writes(environment_, shards_);
   for (Cluster& shard : shards_) EvictionCheck(environment_, shard).check();
   for (Fence& fence : fences_) fence.take_turn();
-  // This call throws if the import has ended during the wait, before any writer is paused.
+  // The import may have ended while take_turn() waited. If so, throw now, before pausing any
+  // writer.
   active_import(shards_);
   const Instant begin = environment_.now();
   Positions last;
@@ -257,7 +262,8 @@ int SwitchOver::run() {
   return 0;
 }
 
-// Restores the expiries that a killed file import has left in the far future; see HeldDeadlines.
+// Restores the real expiry times after a file import was killed. Such an import shifts them into
+// the far future while it runs; see HeldDeadlines.
 void release_held_deadlines(Cluster& shard) {
   Link node = connect(shard);
   for (const std::uint32_t database : databases_of(node)) {
@@ -275,7 +281,7 @@ void release_held_deadlines(Cluster& shard) {
 }  // namespace
 
 void require_switchable(const SourceInfo& about) {
-  // Blocking scripts before Redis 7 needs REPLICAOF, which a Redis Cluster rejects.
+  // Before Redis 7, only REPLICAOF can stop scripts from writing, and a Redis Cluster rejects it.
   if (about.is_cluster && about.has_unchecked_scripts()) {
     throw Failure(
         "a Redis Cluster before version 7 can't be made to refuse the writes of scripts. Follow "

@@ -16,8 +16,9 @@ namespace {
 std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts attempts) {
   return cluster.run(attempts, [](Cluster::Node& node) -> std::optional<client::ShardMap> {
     const resp::Value read = node.link.call({"IMPORT", "STATUS"});
-    // Ignore a permanent error (old release, no permission): following and switching over are then
-    // impossible anyway.
+    // Retry only after a transient error. After a permanent one (old release, no permission),
+    // accept a possibly stale map, because --follow and --switch-over can't run in that case
+    // anyway.
     if (read.is_error() && resp::classify_error(*error_in(read)).is_passing())
       node.link.throw_if_error(read, "IMPORT");
     if (!client::shard_in(node.link.call({"RAFT", "ID"}))) return std::nullopt;

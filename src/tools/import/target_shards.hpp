@@ -16,7 +16,9 @@ class TargetShards {
  public:
   struct OwnSlots {
     SlotSet slots;
-    std::string digest;  // also changes if a slot leaves and comes back; empty in version 0.4.0
+    // A digest that detects slot moves, even if a slot has left and come back. Empty in release
+    // 0.4.0.
+    std::string digest;
   };
 
   struct Layout {
@@ -29,10 +31,12 @@ class TargetShards {
   TargetShards(Environment& environment, Cluster& entry, Attempts attempts = {});
   TargetShards(Environment& environment, Layout layout);
   Layout layout();
-  // Pauses all slot moves while this object exists, and then refreshes each shard's slots.
+  // Pauses all slot moves until this object is destroyed. Once they are paused, rereads which slots
+  // each shard owns.
   void hold_slots(Environment& environment);
   // Throws Failure if a slot has moved since hold_slots(). Call it after scanning the shards,
-  // because the hold has no effect without the permission for it, and expires if the tool stalls.
+  // because the pause is not guaranteed: it needs the permission for SHARD HOLD, and expires if the
+  // tool stalls.
   void require_unmoved_slots();
 
   std::size_t size() const { return clusters_.size(); }
@@ -42,7 +46,7 @@ class TargetShards {
   auto end() { return clusters_.end(); }
   const SlotSet& slots_of(std::size_t shard) const { return slots_[shard]; }
   std::size_t owner_of_slot(std::uint16_t slot) const;
-  // Only database 0 is sharded.
+  // Returns the index of the key's shard. Databases other than 0 are entirely on the first shard.
   std::size_t owner_of(std::string_view key, std::uint32_t database) const {
     return database == 0 && size() > 1 ? owner_of_slot(key_slot(key)) : 0;
   }

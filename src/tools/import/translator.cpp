@@ -63,8 +63,8 @@ std::size_t size_in_command(Args words) {
   return size;
 }
 
-// Names an unsupported command. The first argument is shown only for Redis and module commands,
-// where it is a key.
+// Names an unsupported command for a message. For a Redis or module command, it adds the first
+// argument, which is a key. The arguments of any other line are hidden, as they may be secrets.
 std::string describe_unknown(Args args) {
   const bool is_known = args[0].contains('.') || !frontend::find_redis_command(args[0]).empty();
   return "the command " + name_unknown_command(args[0]) +
@@ -86,7 +86,8 @@ void Translator::add(const Place& place, Args args) {
     words[0].remove_prefix(1);
     return add(place, words);
   }
-  // Drop only the index: Redis replicates a separate DEL for each document deleted with it.
+  // This is a replicated FT.DROP or FT.DROPINDEX. Keep the documents: if they were deleted with the
+  // index, Redis replicates a separate DEL for each.
   if (args.size() == 3 && same_word(args[0].substr(0, 3), "ft.") && args[2] == "_FORCEKEEPDOCS")
     return next_.add_words(place, {"FT._DROPINDEXIFX", args[1]});
   const frontend::ClientCall call = frontend::resolve(args);
@@ -123,8 +124,8 @@ void Translator::add_index(const Place& place, Args args) {
     next_.add(place, args);
 }
 
-// Treats the FPHA option of JSON.SET as unsupported. Redis 8.8 rounds the numbers in arrays for it,
-// whereas Holdfast would store them unrounded.
+// Handles JSON.SET, and treats its option FPHA as unsupported. With FPHA, Redis 8.8 rounds the
+// numbers in arrays to a lower precision, whereas Holdfast would store them unrounded.
 void Translator::add_document(const Place& place, Args args) {
   Views words(args.begin(), args.end());
   const auto option = std::find_if(words.begin() + 4, words.end(),
@@ -146,8 +147,8 @@ void Translator::add_filter_chunk(const Place& place, Args args) {
   next_.add_words(place, {args[0], args[1], args[2], rest});
 }
 
-// Removes LIMIT from an exact XADD or XTRIM. Redis replicates "~" as "=" but keeps the LIMIT, and
-// that combination is an error when a client sends it.
+// Removes LIMIT from an XADD or XTRIM that trims exactly ("="). Redis replicates approximate
+// trimming ("~") as "=" but keeps the LIMIT, and the cluster would reject that combination.
 void Translator::add_trimming(const Place& place, Args args) {
   Views words(args.begin(), args.begin() + 2);
   bool is_exact = false;
@@ -177,8 +178,8 @@ void Translator::add_trimming(const Place& place, Args args) {
 }
 
 void Translator::add_field_expiry(const Place& place, const kv::Call& call) {
-  // Cap the expiry at this time (year 4199), because Valkey allows later ones than Redis and
-  // Holdfast.
+  // Cap the expiry at the latest time that Redis and Holdfast accept, in the year 4199. Valkey
+  // allows later ones.
   constexpr std::uint64_t kLatestMs = (std::uint64_t{1} << 46) - 1;
   const IntegerText latest(kLatestMs);
   Views words(call.args.begin(), call.args.end());
@@ -187,7 +188,8 @@ void Translator::add_field_expiry(const Place& place, const kv::Call& call) {
       deadline->number > kLatestMs) {
     words[deadline->at] = latest.view();
   }
-  // Redis 8.4 also accepts NX, XX, GT or LT after the fields. Move that word in front of FIELDS.
+  // Redis 8.4 also accepts NX, XX, GT or LT after the fields. Move that word in front of FIELDS,
+  // where the standard syntax has it.
   if (call.row->name == "hpexpireat" && same_word(words[3], "fields") &&
       parse_unsigned<std::size_t>(words[4]) == words.size() - 6) {
     std::rotate(words.begin() + 3, words.end() - 1, words.end());
@@ -195,7 +197,8 @@ void Translator::add_field_expiry(const Place& place, const kv::Call& call) {
   next_.add(place, words);
 }
 
-// Returns false if the command can be sent as it is.
+// If a RESTORE's payload is large or may hold unsupported data, imports it like a key of a
+// snapshot. Returns false if the caller should send the command unchanged.
 bool Translator::add_restore(const Place& place, const kv::Call& call) {
   const std::string_view payload = call.args[3];
   const unsigned type = payload.empty() ? 0 : static_cast<unsigned char>(payload[0]);
@@ -211,7 +214,8 @@ bool Translator::add_restore(const Place& place, const kv::Call& call) {
   return is_added;
 }
 
-// Returns false if the command can be sent as it is, or can't be split.
+// Splits an oversized command such as RPUSH or MSET into several. Returns false, and sends nothing,
+// if the command is small enough or can't be split.
 bool Translator::add_in_parts(const Place& place, const kv::Call& call) {
   const Args args = call.args;
   const std::size_t bytes_max = std::min(target_.value_bytes_max, 16 * kPartBytesMax);
@@ -259,8 +263,8 @@ void Translator::add_part(const StoredKey& key, const ValuePart& part) {
   const std::string rounding = describe_rounding(key.name, *text);
   if (!rounding.empty() && rounded_keys_.insert(key.name).second) environment_.notice(rounding);
   if (!is_cbor_document(part.bytes)) return add_value(key, part);
-  // Convert a CBOR document to text here. Otherwise the cluster would give its low-precision floats
-  // (JSON.SET … FPHA) more digits than the source shows.
+  // The document is in the binary format CBOR, so convert it to JSON text here. If the cluster
+  // decoded it, low-precision floats (JSON.SET … FPHA) would get more digits than the source shows.
   std::string as_text;
   kv::put_rdb_collection(kv::to_content(json::Document::parse(*text).value()), as_text);
   add_value(key, {as_text, text->size()});
@@ -270,8 +274,8 @@ void Translator::add_value(const StoredKey& key, const ValuePart& part) {
   constexpr std::uint64_t kBatchBytes = 128 << 10;
   constexpr std::uint32_t kBatchKeys = 500;
   const std::uint64_t bytes = std::max<std::uint64_t>(part.bytes.size(), part.unpacked);
-  // Leave a margin, because the value may grow when HeldDeadlines shifts the expiries of hash
-  // fields.
+  // Leave a margin below the cluster's size limit. A later stage (HeldDeadlines) rewrites the
+  // expiries of hash fields, which may make the value larger.
   const std::uint64_t room = part.bytes.size() / 4;
   const bool fits = target_.takes_import_commands &&
                     std::max(part.bytes.size() + room, part.unpacked) <= target_.value_bytes_max;
@@ -299,8 +303,8 @@ void Translator::add_value(const StoredKey& key, const ValuePart& part) {
                   {"IMPORT", "APPEND", std::to_string(key.version), key.name, part.bytes});
 }
 
-// The fallback for IMPORT APPEND: rebuilds the value with ordinary Redis commands, in which each
-// element is a separate argument.
+// Rebuilds the value with ordinary Redis commands, in which each element is a separate argument.
+// This is used if IMPORT APPEND is unavailable, or the serialized value is too large for it.
 void Translator::add_as_plain_commands(const StoredKey& key, const ValuePart& part) {
   constexpr std::int64_t kBytesMax = INT32_MAX;
   const auto entry = kv::load_rdb_value(key.name, part.bytes, key.version, kBytesMax);
@@ -325,8 +329,8 @@ void Translator::add_as_plain_commands(const StoredKey& key, const ValuePart& pa
   }
 }
 
-// Finishes a key that was sent in parts. The final command counts the key in the statistics, so a
-// key without an expiry gets a PERSIST.
+// Finishes a key that was sent in parts, by setting its expiry. A key without an expiry gets a
+// no-op PERSIST, because this last command is also what counts the key as imported.
 void Translator::end_key(const StoredKey& key) {
   if (!std::exchange(unfinished_key_, std::nullopt)) return;
   if (key.expires_ms == 0) return next_.add_words(key.place, {"PERSIST", key.name});

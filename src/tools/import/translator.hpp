@@ -55,7 +55,8 @@ class Translator : public Destination, public SnapshotSink {
   Target target_;
   LeaveOut leave_out_;
   OneDatabase database_;
-  // The keys for the next IMPORT RESTORE, each as three strings in the format of base/codec.hpp.
+  // The batch for the next IMPORT RESTORE. `words` has each key's name, expiry and value, encoded
+  // as in base/codec.hpp.
   struct WaitingKeys {
     Place place = {};
     unsigned version = 0;

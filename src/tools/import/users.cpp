@@ -19,7 +19,8 @@ namespace {
 
 constexpr std::string_view kRedacted = "(redacted)";
 
-// In an ACL file and in ACL LIST, a quote is an ordinary character.
+// Splits a line at blanks. Quotes don't group words, because ACL files and ACL LIST have no
+// quoting.
 Words words_between_blanks(std::string line) {
   std::ranges::replace(line, '\t', ' ');
   Words words;
@@ -29,7 +30,8 @@ Words words_between_blanks(std::string line) {
   return words;
 }
 
-// Normalizes ACL rules for comparison. Drops words that grant nothing and only some versions print.
+// Normalizes ACL rules for comparison. Some server versions print extra words that grant nothing,
+// so those are dropped.
 std::set<std::string> essence_of(const Words& rules) {
   std::set<std::string> essence;
   for (std::string rule : rules) {
@@ -43,7 +45,8 @@ std::set<std::string> essence_of(const Words& rules) {
   return essence;
 }
 
-// Checks a line as a node checks ACL SETUSER. The result has only the hashes of passwords.
+// Validates a `user` line as ACL SETUSER would. Returns its rules as ACL LIST shows them, with
+// passwords replaced by their hashes, or an error message.
 std::expected<Words, std::string> listed_rules_of(const Words& line) {
   if (line.size() < 2 || !kv::same_word(line[0], "user") || line[1].find_first_of("><#") == 0)
     return std::unexpected("it does not have the form `user NAME RULE …`");
@@ -151,7 +154,8 @@ std::string without_secrets(const std::string& error) {
     return before + std::string(kRedacted);
   const std::size_t close = rest.rfind("': ");
   if (!before.ends_with("SETUSER modifier ") || close == std::string::npos) return error;
-  // Check each word of the quoted modifier, because it may be a selector with several rules.
+  // The error quotes the rejected ACL rule. Check each of its words for a password, because it may
+  // be a selector, which has several rules in parentheses.
   const bool has_secret =
       std::ranges::any_of(words_between_blanks(rest.substr(0, close)), [](std::string word) {
         std::erase_if(word, [](char c) { return c == '(' || c == ')'; });

@@ -6,8 +6,8 @@
 
 #include "tools/import/redis_text.hpp"
 
-// Brings users into a cluster. An import changes no user that the cluster has, so it locks nobody
-// out and may be repeated.
+// Imports ACL users into a cluster. Existing users are never changed, so an import locks nobody out
+// and may be repeated.
 namespace holdfast::tools::importing {
 
 using UserRules = std::map<std::string, Words>;  // by name, as ACL LIST shows them

@@ -36,8 +36,8 @@ std::string_view RdbInput::fetch(std::uint64_t size) {
 }
 
 void RdbInput::pass(std::uint64_t size) {
-  // No server writes larger elements or listpacks. Reject a greater length before it exhausts
-  // memory.
+  // No server writes an element or listpack above this size. So a greater length is corrupt, and is
+  // rejected before copying it exhausts the memory.
   constexpr std::uint64_t kCopiedBytesMax = 1 << 30;
   if (copy != nullptr && size > kCopiedBytesMax) fail();
   while (size > 0) size -= fetch(std::clamp<std::uint64_t>(input_.peek().size(), 1, size)).size();
@@ -103,7 +103,8 @@ void ValueReader::read_string() {
   }
 }
 
-// `head.count` is the total number of items on entry, and is reused to count the current part's.
+// Reads a collection, and emits it in parts if it is large. `head.count` arrives as the total
+// number of items, and is then reused to count the items in the current part.
 void ValueReader::read_collection(kv::RdbHead head) {
   bool is_whole = true;
   for (std::uint64_t left = std::exchange(head.count, 0); left > 0; --left, ++head.count) {
@@ -128,7 +129,8 @@ void ValueReader::read_collection(kv::RdbHead head) {
   give_groups(head.type);
 }
 
-// A module's value is never split here. A later stage sends an oversized Bloom filter in chunks.
+// Reads a module's value, such as a JSON document or a Bloom filter, without splitting it. If a
+// Bloom filter is too large for one command, a later stage sends it in chunks.
 void ValueReader::read_module_value() {
   const kv::ModuleId id{in_.length()};
   const bool is_document = id.type() == kv::Type::kJson;
@@ -164,7 +166,7 @@ void ValueReader::read_module_value() {
 void ValueReader::pass_array() {
   enum Tag : std::uint8_t { kText, kInteger, kFloat, kShortText };
   const std::uint64_t count = in_.length();
-  if (in_.length() == 1) in_.length();  // the place of the next insertion
+  if (in_.length() == 1) in_.length();  // skip the array's optional insertion cursor
   for (std::uint64_t i = 0; i < count; ++i) {
     in_.length();
     const std::uint64_t tag = in_.length();
@@ -186,7 +188,8 @@ void ValueReader::give_items(const kv::RdbHead& head, bool is_whole) {
     kv::put_rdb_head(head, bytes);
     return give(bytes, is_whole);
   }
-  // Decode and re-encode a partial stream, because it needs its own counters to be a valid value.
+  // Each part of a split stream must be a valid stream, with its own length and last id. Decoding
+  // and re-encoding the entries produces these.
   kv::RdbReader reader(bytes_, kAnyStringBytes);
   kv::Content part = kv::make_content(kv::Type::kStream);
   for (std::uint64_t i = 0; i < head.count; ++i) kv::read_rdb_item(head, reader, &part);
@@ -196,7 +199,7 @@ void ValueReader::give_items(const kv::RdbHead& head, bool is_whole) {
 }
 
 void ValueReader::give_groups(unsigned type) {
-  constexpr std::size_t kRecordBytes = 64;  // at most, for a consumer or a pending entry
+  constexpr std::size_t kRecordBytes = 64;  // upper bound for one consumer or pending entry
   kv::RdbReader reader(bytes_, kAnyStringBytes);
   Stream rest;
   kv::read_stream_rest(type, reader, &rest);
@@ -209,8 +212,8 @@ void ValueReader::give_groups(unsigned type) {
   std::size_t size = 0;
   for (const auto& named : rest.groups) {
     const ConsumerGroup& group = named.second;
-    // Reserves space for one more record, and returns the group's copy in `part`. A full part is
-    // emitted first.
+    // Accounts for one more consumer or pending entry in `part`, and returns the copy of the group
+    // to add it to. If `part` is full, it is emitted and emptied first.
     const auto room_for = [&](std::string_view name) -> ConsumerGroup& {
       if (size >= part_bytes_) {
         give(part);

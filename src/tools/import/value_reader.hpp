@@ -18,7 +18,7 @@ class RdbInput final : public kv::RdbReader {
 
   std::uint64_t offset() const { return input_.offset(); }
   void pass(std::uint64_t size) override;
-  // Skips data in the format in which modules write.
+  // Skips a module's serialized fields, up to their end marker.
   void pass_module_data();
 
   std::string* copy = nullptr;  // if set, all bytes that are read are appended to it

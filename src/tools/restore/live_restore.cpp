@@ -53,7 +53,8 @@ void send_restored_pair(std::uint32_t database, const kv::Pair& pair, RestoreTar
   if (pair.type != kv::Type::kString) out.put(pair.piece);
 }
 
-// Sessions and feeds come after the keys, so that they don't expire during a long restore.
+// Sends one shard the rest of the backup after its keys. Sessions and feeds have a TTL, so if they
+// were sent first, they could expire during a long restore.
 void send_all_but_keys(const MergedStore& store, const kv::Feeds& feeds, bool long_numbers,
                        RestoreTarget& target) {
   for (const kv::ScriptSource& script : store.scripts()) {
@@ -110,7 +111,7 @@ class LiveRestore {
       needs.front().highest_database = std::max(needs.front().highest_database, name.first);
     const kv::Feeds feeds = backup.feeds();
     if (is_restored(source)) {
-      home().commit(catalog.encoded());  // waits until all shards serve
+      home().commit(catalog.encoded());  // repeated only to wait until all shards serve
       return environment_.print(
           "This backup is restored already, and no key has changed since. Later changes of users, "
           "functions and indexes stay.\n");
@@ -137,8 +138,8 @@ class LiveRestore {
         targets_.size() == 1 ? "the cluster" : fmt::format("{} shards", targets_.size())));
   }
 
-  // Aborts the home shard (shard 1) first, so that no other process can commit the restore while
-  // the remaining shards drop their data.
+  // Aborts an unfinished restore on all shards. Shard 1 comes first: it decides the commit, so
+  // after that no other process can commit while the remaining shards drop their data.
   bool abort() {
     if (is_committed() && std::ranges::any_of(targets_, [&](const RestoreTarget& target) {
           return target.is_restoring() &&
@@ -215,8 +216,8 @@ class LiveRestore {
     return attempt;
   }
 
-  // Closes all shards to clients. A shard may refuse, because a client has written since
-  // expect_empty(), or a slot move has begun. A newly begun restore is then aborted.
+  // Closes all shards to clients. A shard refuses if a client has written since expect_empty(), or
+  // a slot move has begun. The restore is then aborted, unless an earlier run had begun it.
   void close_store(const RestoreSource& source) {
     const std::string stored = home().state().text("source");
     const bool was_closed = home().is_restoring();
@@ -258,7 +259,7 @@ class LiveRestore {
   Environment& environment_;
   importing::TargetShards shards_;
   std::deque<RestoreTarget> targets_;  // in the same order as shards_
-  std::uint64_t number_ = 0;           // see RestoreSource
+  std::uint64_t number_ = 0;           // identifies the backup; see RestoreSource
 };
 
 }  // namespace

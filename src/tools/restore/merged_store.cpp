@@ -30,7 +30,8 @@ class StateFileWriter {
     return out_;
   }
 
-  // The snapshot format groups pairs into counted runs. This writes each pair as a run of length 1.
+  // Writes one key-value pair. The snapshot format stores pairs in groups that begin with their
+  // count; here each pair is a group of its own.
   void add(std::uint32_t database, const kv::Pair& pair) {
     next(database == 0 ? kv::ChunkKind::kKeys : kv::ChunkKind::kOtherKeys, database);
     const bool is_string = pair.type == kv::Type::kString;
@@ -88,8 +89,10 @@ MergedStore::MergedStore(Environment& environment, const StoreBackup& backup,
   }
   header_.feeds = backup.feeds().encoded();
   header_.shards.clear();
-  header_.runaways.clear();  // its format depends on the version, which may differ between shards
-  // Drop an active import. It can't resume, because each shard had its own position in the source.
+  // Drop the records of runaway scripts, whose format may differ between the shards' versions.
+  header_.runaways.clear();
+  // Forget an import from Redis that was running during the backup. The merged cluster can't resume
+  // it, because each shard had its own position in the replication stream.
   if (header_.import.is_active()) header_.import = {};
 }
 
@@ -104,8 +107,8 @@ void MergedStore::add_numbers(const StoreBackup::Part& part) {
         std::max(state.databases[0].last, part.shards.slots.last_handover().revision));
   raise(header_.databases[0].all_changed, state.databases[0].all_changed);
   raise(header_.last_session_id, state.last_session_id);
-  // Raise the session id to the time-based floor, so that it also exceeds the ids issued by a shard
-  // that is missing from the backup.
+  // New session ids must also exceed those of a shard that is missing from the backup. floor_at()
+  // derives a number from the time that is above every id that any shard can have issued by then.
   if (part.shards.has_several())
     raise(header_.last_session_id, kv::floor_at(state.cluster_time_ms));
 }
@@ -120,7 +123,8 @@ void MergedStore::add_script(const StoreBackup::Part& part, const kv::ScriptSour
   }
 }
 
-// Merges one shard's copy of a session. The result is valid for the union of the copies' slots.
+// Merges one shard's copy of a session into `sessions_`. A copy can detect retries only for the
+// slots outside its `excluded`, so the merged session excludes the slots that all copies exclude.
 void MergedStore::add_session(const StoreBackup::Part& part, const kv::Session& session) {
   const auto [found, is_new] = sessions_.try_emplace(session.id);
   kv::Session& merged = found->second;

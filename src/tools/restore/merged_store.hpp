@@ -18,10 +18,10 @@ class MergedStore {
 
   std::uint64_t id() const { return backup_.id(); }
   const kv::StateHeader& header() const { return header_; }
-  // The views are valid while this object exists. The libraries come last.
+  // Returns the scripts, followed by the function libraries. Their texts point into this object.
   std::vector<kv::ScriptSource> scripts() const;
-  // Returns the sessions that are valid for any of `slots`, without the recorded replies for other
-  // slots. The least recently used session comes first.
+  // Returns the sessions for a shard that owns `slots`, least recently used first. Omits recorded
+  // replies that concern other slots, and sessions that are valid only for other slots.
   std::vector<kv::Session> sessions_for(const SlotSet& slots) const;
   // Reads the backup again and visits each key-value pair. `activity` labels the progress bar.
   void for_each_pair(Environment& environment, std::string_view activity,

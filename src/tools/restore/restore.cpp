@@ -24,9 +24,9 @@ Failure lacks_shard(const RestoreOptions& options) {
   return Failure(fmt::format("{} has no shard {}", options.file, options.shard.value()));
 }
 
-// Verifies the backup first, so that nothing is created from a corrupt one. If the file is one
-// shard of a larger backup or of an archive's restore point, `whole` identifies that; otherwise it
-// is zero.
+// Creates a data directory from one backup file, after verifying the file. If the file holds one of
+// several shards, `whole` is the id of the backup or archive restore point that they all come from.
+// Otherwise it is zero.
 BackupSummary restore_file(Environment& environment, storage::File& file, const std::string& name,
                            const RestoreOptions& options, std::uint64_t whole = 0) {
   BackupSummary backup = or_throw(read_backup(file, name));
@@ -106,8 +106,8 @@ BackupSummary restore_shard_of_archive(Environment& environment, const RestoreOp
                       archive.has_shards() ? checksum(options.replay.until) : 0);
 }
 
-// Whether --until names a log entry, and so means the same whenever it is evaluated. A large number
-// may be a Unix time instead, which is just as stable.
+// Whether --until names a log entry, whose meaning does not depend on the current time as "10m ago"
+// does. Also true for a Unix time, which is harmless, because that is absolute too.
 bool names_entry(const std::string& until) {
   return until.find_first_not_of("0123456789") == std::string::npos || until.contains('/');
 }
@@ -200,7 +200,8 @@ int restore_to_store(Environment& environment, const Endpoints& endpoints,
 
 int restore(Environment& environment, const RestoreOptions& options) {
   if (bucket::is_url(options.data)) throw BadValue("--data must be a folder on a disk");
-  // Fail early on a rerun, before temporary files use up disk space of a node that may be running.
+  // Reject a used directory before any work. Its node may be running, and the restore's temporary
+  // files would take that node's disk space.
   if (exists(environment.disk(), storage::identity_path(options.data))) {
     throw Failure(options.data +
                   " is not empty: it has a node's data. Name an empty folder, or one that does "

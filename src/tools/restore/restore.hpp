@@ -23,19 +23,20 @@ struct RestoreOptions {
   std::vector<std::string> skipped_users = {};  // only for a running store
 };
 
-// restore() creates a node's data directory, and restore_to_store() loads a running store. Both use
-// the operating system directly, for file ownership, pipes, devices and the standard streams.
+// restore() creates a node's data directory, and restore_to_store() loads the backup into a running
+// store. Both bypass the Environment for file ownership, pipes, devices and the standard streams.
 int restore(Environment& environment, const RestoreOptions& options);
 int restore_to_store(Environment& environment, const Endpoints& endpoints,
                      const RestoreOptions& options);
 
-// These use only the environment, so the simulator can run them.
+// These two do all I/O through the Environment, so the simulator can run them.
 int load_into_store(Environment& environment, const Endpoints& endpoints, const StoreBackup& backup,
                     const RestoreOptions& options, RestoreSource::Choice choice = {});
 int abort_restore(Environment& environment, const Endpoints& endpoints);
 
-// Warns if key revisions after the restore will have too many digits for Lua, or may not exceed all
-// revisions that clients have seen.
+// A restore makes key revisions jump ahead, because clients use them as fencing tokens. This warns
+// if the new revisions have more digits than Lua prints, or may still be below ones that clients
+// have seen.
 void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers);
 // Says how many search indexes were restored, if there are any.
 void mention_indexes(Environment& environment, const kv::StateHeader& state);

@@ -6,8 +6,11 @@
 namespace holdfast::tools {
 namespace {
 
-// The number for an archive: bit 0 is zero, bit 1 is set for a restore to the archive's end, the
-// next 20 bits come from the backup id, and the next 41 hold the --until time or the cluster id.
+// The layout of RestoreSource::number() for an archive:
+// - Bit 0 is zero.
+// - Bit 1 is set for a restore to the archive's end, and clear for one with --until.
+// - The next 20 bits come from the backup id.
+// - The next 41 bits come from the cluster id if bit 1 is set, and otherwise hold the --until time.
 constexpr std::uint64_t kSourceKindMask = 3;
 constexpr std::uint64_t kSourceIsTime = 0;
 constexpr std::uint64_t kSourceIsEnd = 2;

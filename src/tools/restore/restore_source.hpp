@@ -8,9 +8,10 @@ namespace holdfast::tools {
 
 // The number that a store records to identify the backup being restored into it.
 //
-// For a backup, it is StoreBackup::id(), which is odd. For an archive, a rerun of the same command
-// may select different data, because "10m ago" and the archive's end both move. The number is then
-// even, and combines part of the id with the chosen time or the archive's cluster id.
+// For a backup, it is StoreBackup::id(), which is odd. For an archive, that id is not enough to
+// recognize a rerun of the same command: "10m ago" and the archive's end both move, and so select
+// different data. An archive's number is even, and adds the chosen time or the archive's cluster id
+// to a part of the backup id.
 class RestoreSource {
  public:
   // How the user has chosen the restore point in an archive. Both fields are zero for a plain
@@ -23,7 +24,7 @@ class RestoreSource {
   RestoreSource(std::uint64_t backup_id, Choice choice);
 
   std::uint64_t number() const { return number_; }
-  // These take the field `source` of IMPORT CHECK.
+  // In the next three, `stored` is the field `source` of IMPORT CHECK, such as "backup://NUMBER".
   static std::uint64_t number_in(std::string_view stored);
   bool has_same_data(std::string_view stored) const;
   bool is_later_end_than(std::string_view stored) const;

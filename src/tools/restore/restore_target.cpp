@@ -37,8 +37,8 @@ std::string RestoreTarget::name() const {
   return cluster_.shard() ? fmt::format("shard {}", cluster_.shard().value()) : "the cluster";
 }
 
-// If the cluster has not enabled live restores yet, this retries by throwing LinkLost, because a
-// new cluster enables its newest features within seconds.
+// Rereads the shard's state. If live restores are not enabled yet, LinkLost is thrown to make run()
+// retry, because a new cluster enables its newest features within seconds.
 void RestoreTarget::refresh() {
   constexpr std::string_view kRemedy =
       "Upgrade all nodes to 0.5.0, or restore into data folders with --data";
@@ -73,7 +73,7 @@ void RestoreTarget::check_limits(const RestoreNeeds& needs) {
   }
 }
 
-// The data counts twice for disk space: once in the log, and once in a snapshot.
+// Each member needs disk space for twice the data: once in the log, and once in a snapshot.
 void RestoreTarget::check_room(const RestoreNeeds& needs) {
   const auto view = health::decode_view(text_in(demand({"RAFT", "HEALTH", "RAW"})));
   if (!view) throw Failure(name() + " gives a malformed reply to RAFT HEALTH");
@@ -107,8 +107,9 @@ void RestoreTarget::prepare(std::uint64_t attempt, std::uint64_t backup) {
   is_skipping_ = state_.number("records") > 0;
 }
 
-// Sends a batch once it exceeds half of max-value-bytes, so that it fits even with a large last
-// record. The size limit of a request is at least twice max-value-bytes.
+// First sends the pending batch if it exceeds 512 KiB or half of max-value-bytes. A request may
+// have at least twice max-value-bytes, so the batch then fits even if the next record is very
+// large.
 Writer RestoreTarget::next_record(kv::RestoreRecord kind) {
   constexpr std::uint64_t kRequestBytes = 512 << 10;
   if (unsent_.size() > std::min(kRequestBytes, value_bytes_max_ / 2)) send_records();

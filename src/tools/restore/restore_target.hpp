@@ -32,7 +32,8 @@ struct OtherRecords : Failure {
 // One shard of a running store, into which a backup is loaded. Errors are thrown as Failure.
 class RestoreTarget {
  public:
-  // Asks the shard for its state. `slots` has kHomeSlot for the home shard.
+  // Asks the shard for its state. `slots` are the shard's slots; for shard 1, they include the
+  // pseudo-slot kHomeSlot, which stands for the data that is not sharded.
   RestoreTarget(Cluster& cluster, SlotSet slots);
 
   std::string name() const;
@@ -40,17 +41,18 @@ class RestoreTarget {
   const Fields& state() const { return state_; }  // the last reply to IMPORT CHECK
   bool is_restoring() const { return state_.text("phase") == "restoring"; }
   void refresh();
-  // Whether commit() keeps the logins of the store's replicated users.
+  // Whether the store's existing ACL logins still work after commit() has added the backup's users.
   bool keeps_logins() const { return kv::has(rules_, kv::feature::kLoginsOfBoth); }
-  // Makes `default` a replicated user. Until then, its password is only in the nodes' settings.
+  // Stores the user `default` in the replicated state, so that commit() can keep its login. Until
+  // then, its password is only in the nodes' settings.
   void store_default_user() { demand({"ACL", "SETUSER", std::string(kv::kDefaultUser)}); }
 
   // These throw if the shard's settings, or the memory or disk of a member, don't suffice.
   void check_limits(const RestoreNeeds& needs);
   void check_room(const RestoreNeeds& needs);
 
-  // Closes the shard to clients. If the shard has already begun `attempt`, the records that it has
-  // loaded are not sent again.
+  // Closes the shard to clients, and begins the restore with the id `attempt`. If the shard has
+  // begun that attempt before, the restore resumes, and skips the records that are already loaded.
   void prepare(std::uint64_t attempt, std::uint64_t backup);
   // Returns the writer for one more record. This and finish() may throw OtherRecords.
   Writer next_record(kv::RestoreRecord kind);

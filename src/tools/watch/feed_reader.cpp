@@ -39,7 +39,8 @@ Nodes::Nodes(Environment& environment, Cluster& cluster, const WatchOptions& opt
       prefix_(options.prefix),
       select_{"SELECT", std::to_string(options.database)},
       patience_(timeout) {
-  // Stop only between requests. An abandoned FEED CREATE might execute after the final FEED DROP.
+  // If the output is closed, stop only while no request is in flight. An abandoned FEED CREATE
+  // might execute after the final FEED DROP, and leave the feed behind.
   cluster_.while_waiting([this](const Address* awaited) {
     if (awaited == nullptr) stop_if_output_is_closed();
   });
@@ -49,14 +50,15 @@ Nodes::~Nodes() {
   cluster_.while_waiting({});
 }
 
-// Throws OutputClosed if the output is closed. Calls with a time limit skip this check, so that the
-// feed can still be dropped.
+// Throws OutputClosed if the output is closed, to end a call that would retry forever. Calls with a
+// timeout are exempt, because the final FEED DROP must work with a closed output.
 void Nodes::stop_if_output_is_closed() {
   if (patience_ == Attempts::kForever) environment_.print({});
 }
 
 std::vector<resp::Value> Nodes::exchange(const MakeCommands& make_commands) {
-  // Longer than a node waits for a leader by default.
+  // The reply timeout. It exceeds the default time for which a node holds a request while it waits
+  // for a leader.
   constexpr auto kReplyTime = std::chrono::seconds(10);
   const bool selects = select_.back() != "0";
   return cluster_.run({Choice::kAny, patience_}, [&](Cluster::Node& node) {
@@ -238,8 +240,9 @@ Words FeedReader::read_command(std::size_t count, Instant wait_end) const {
   return words;
 }
 
-// All retries share one BLOCK deadline. Otherwise repeated slot moves or connection failures could
-// restart the wait forever, and the feed's TTL would not be renewed.
+// Reads the feed's next entries, blocking briefly if there are none. Retries don't restart the
+// BLOCK timeout. Otherwise repeated slot moves or connection failures could keep this call from
+// returning, and the caller could not renew the feed's TTL.
 resp::Value FeedReader::read_entries() {
   const Instant wait_end = environment_.now() + kWaitForEntries;
   // Ask for fewer entries if large values make the reply too long.
@@ -257,7 +260,8 @@ std::vector<Change> FeedReader::read() {
   if (end_ < position_) throw FeedGap("the cluster has gone back to earlier data");
   const resp::Value reply = read_entries();
   const auto& streams = items_in(reply);
-  // If expected entries are absent, the stream was deleted or trimmed, with nothing added since.
+  // An empty reply although more entries are known to exist means that the feed's stream was
+  // deleted or trimmed.
   if (streams.empty() && (is_behind() || is_inside_request())) {
     throw FeedGap("changes are missing in the feed");
   }

@@ -20,7 +20,7 @@ struct Change {
   std::string type;  // as TYPE replies it
   // A string, or the elements of a collection; nullopt if they are not known.
   std::optional<std::vector<std::string>> value = {};
-  std::uint64_t more = 0;  // further changes by the same request
+  std::uint64_t more = 0;  // how many changes by the same request follow this one
 };
 
 // Thrown if the feed is missing changes, so that the watch must scan all keys again.
@@ -39,8 +39,8 @@ class Nodes {
   Nodes(const Nodes&) = delete;
   Nodes& operator=(const Nodes&) = delete;
 
-  // Sends a pipeline, and returns its replies. Throws an error reply as Failure, unless it says
-  // that a key has another type or that the reply is too long.
+  // Sends a pipeline, and returns its replies. WRONGTYPE and "reply too long" errors are returned
+  // like other replies. Any other error reply is thrown as Failure.
   // Throws FeedGap if another cluster has taken the place of the old one, as after a restore.
   // REQUIRES: the commands may be executed several times.
   std::vector<resp::Value> call_all(const std::vector<Words>& commands);
@@ -79,7 +79,7 @@ class FeedReader {
   FeedReader(const FeedReader&) = delete;
   FeedReader& operator=(const FeedReader&) = delete;
 
-  // Skips all entries that exist.
+  // Starts reading at the feed's current end, skipping all existing entries.
   void begin_now();
   // From now on, is_behind() is true until all entries that exist now have been read.
   void note_end();

@@ -99,7 +99,8 @@ class Printer {
 constexpr std::size_t kElementsMax = 100;  // larger collections are shown without their elements
 constexpr std::size_t kKeysAtOnce = 500;
 
-// Only the beginning of a long prefix is used, because the length of a pattern is limited.
+// Returns a SCAN pattern for the keys with `prefix`. Patterns have a length limit, so a long prefix
+// is truncated, and the pattern may then match other keys too.
 std::string pattern_for(std::string_view prefix) {
   constexpr std::size_t kUsedBytes = 400;
   std::string pattern;
@@ -245,8 +246,8 @@ class KeyWatcher {
     }
   }
 
-  // A fetched value is used only if the key still has the change's revision after the read.
-  // Otherwise the change gets no value, and the feed will deliver a newer change.
+  // Reads the values of the changed keys. A value is used only if its key still has the change's
+  // revision afterwards. Otherwise the change gets no value, and the feed will deliver a newer one.
   void fetch_some_values(std::span<Change* const> changes) {
     feed_.keep_alive();
     std::vector<Words> commands;

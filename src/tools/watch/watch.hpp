@@ -16,7 +16,7 @@ struct WatchOptions {
 };
 
 // Prints the keys with a prefix, and then their changes, until it is interrupted or the output is
-// closed. `timeout` is for the first answer.
+// closed. `timeout` limits only the wait for the first reply; later requests are retried forever.
 int watch_prefix(Environment& environment, Cluster& cluster, const WatchOptions& options,
                  Duration timeout);
 
