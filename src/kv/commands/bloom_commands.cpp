@@ -1,4 +1,4 @@
-// The commands of RedisBloom for Bloom filters, with its texts for errors.
+// The BF.* commands for Bloom filters. Their error texts are the same as in RedisBloom.
 
 #include <algorithm>
 #include <expected>
@@ -29,7 +29,8 @@ struct FilterOptions {
   bool creates = true;
 };
 
-// A probe in a large filter counts several times, because it misses the processor's caches.
+// Scales a number of probes (accesses to one bit) by the filter's size. A probe in a large filter
+// counts several times, because it misses the processor's caches.
 std::uint64_t weighted_probes(const Bloom& filter, std::uint64_t probes) {
   return probes * (1 + depth_of(filter.bit_bytes() / 4096));
 }
@@ -51,9 +52,12 @@ std::uint64_t filter_work_max(const Execution& execution) {
                                      : execution.request_limits.work();
 }
 
-// A short command can ask for gigabytes, so the limits are checked before allocating. A small layer
-// is checked afterwards, like any other write. With caches, the limit may be exceeded up to
-// MemoryGrowth::ceiling(), because eviction frees memory only after the write.
+// Returns an error if allocating `bytes` for a filter would exceed the work limit or the memory
+// limit. This is checked in advance, because a short command can ask for gigabytes. Allocations up
+// to kSmallBytes are left to the usual memory check after the write.
+//
+// If the store has evictable keys, the higher limit MemoryGrowth::ceiling() applies, because
+// eviction frees memory only after the write.
 std::optional<Reply> refuse_filter_bytes(Execution& execution, Args args, std::uint64_t bytes) {
   constexpr std::uint64_t kSmallBytes = 1 << 20;
   if (bytes > filter_work_max(execution)) return too_much_filter_work(execution, args);
@@ -77,7 +81,8 @@ class FilterInsertion {
         items_(items),
         probes_max_(filter_work_max(execution) / kProbeWork) {}
 
-  // `old` is the filter of the key, or null. After an error, nothing has changed.
+  // Adds the items, and returns their replies. `old` is the key's filter, or null if a filter must
+  // be created. If the result is an error, the key is unchanged.
   std::expected<Reply::Array, Reply> run(const Bloom* old, const FilterOptions& options,
                                          std::string_view event) {
     Keyspace& keyspace = execution_.keyspace();
@@ -185,7 +190,8 @@ class FilterInsertion {
   std::uint64_t probes_max_;
   std::uint64_t probes_ = 0;
   std::uint64_t new_bytes_ = 0;
-  std::uint64_t copied_bytes_ = 0;  // upper bound on the bytes copied if an undo shares the pages
+  // An upper bound on the bytes that this command copies to keep the old filter for an undo.
+  std::uint64_t copied_bytes_ = 0;
   bool has_changed_ = false;
   Reply::Array replies_;
   std::optional<Reply> refusal_;
@@ -289,7 +295,8 @@ Reply do_bf_mexists(const Keyspace& keyspace, Args args) {
   Reply::Array replies;
   replies.reserve(args.size() - 2);
   for (const std::string_view item : args.subspan(2)) replies.push_back(filter_has(filter, item));
-  keyspace.note_work(0);  // the probes were counted, and replace the estimate
+  // Cancel the estimated work, because filter_has() has already counted the actual work.
+  keyspace.note_work(0);
   return Reply::array(std::move(replies));
 }
 
@@ -352,7 +359,8 @@ Reply do_bf_scandump(const Keyspace& keyspace, Args args) {
                          Reply::bulk(std::move(chunk)));
 }
 
-// Redis writes its filters into append-only files with this command.
+// BF.LOADCHUNK loads one chunk of a filter, as returned by BF.SCANDUMP. Redis also uses this
+// command to store filters in append-only files.
 Reply do_bf_loadchunk(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
   const auto iterator = parse_unsigned<std::uint64_t>(args[2]);

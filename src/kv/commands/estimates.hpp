@@ -6,7 +6,8 @@
 #include "kv/core/command.hpp"
 #include "kv/store/keyspace.hpp"
 
-// Estimates of work (see kv/core/work.hpp), and the parts of them that several files need.
+// Functions that estimate a command's work before it runs (see kv/core/work.hpp), and helpers that
+// the estimates of several commands share.
 
 namespace holdfast::kv {
 
@@ -18,13 +19,13 @@ inline constexpr std::uint64_t kInsertWork = 256;
 inline constexpr std::uint64_t kAllSlotsWork = kVisitWork * kSlotCount;
 inline constexpr std::uint64_t kCopiedBytesInUnit = 4;
 
-// The work of a command besides its arguments and its reply.
+// Estimates a command's work, excluding the cost of reading its arguments and building its reply.
 // REQUIRES: the number of words matches the command's arity.
 std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
                       Args words);
-// The work of a command in a transaction or script, without its reply and without the growth of the
-// data. It is never zero, so an endless loop reaches the limit. The command is charged more if a
-// WorkMeter counts more while it runs.
+// The estimated work of one command in a transaction or script. It excludes the cost of the reply
+// and of added data. It is never zero, so that an endless loop of commands reaches the work limit.
+// If a WorkMeter counts more work while the command runs, the higher amount is charged.
 struct PartWork {
   std::uint64_t fixed = 0;
   std::uint64_t on_data = 0;  // an upper bound; Keyspace::note_work() may lower it
@@ -35,17 +36,17 @@ PartWork work_of_part(const Command& command, const Keyspace& keyspace, std::uin
 // the result of a log entry.
 std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, Args words);
 
-// The size of a collection, in which long elements count as several.
+// Returns the number of elements in the collection at `key`. Long elements count as several.
 std::uint64_t elements_at(const Keyspace& keyspace, std::string_view key);
 std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key);
 std::uint64_t work_of_values(const EstimatedCall& call);  // treats every argument as a key
-// The option COUNT of SCAN and similar commands.
+// Returns an upper bound on the COUNT option in the words of SCAN or a similar command.
 std::uint64_t scan_count(Args words);
 // The work to visit `count` keys, and to match them against a pattern among the arguments.
 std::uint64_t work_of_keys(const EstimatedCall& call, std::uint64_t fixed, std::uint64_t count);
 // The number of elements that a command such as `SRANDMEMBER key count` picks.
 std::uint64_t count_picks(const EstimatedCall& call);
-// These are for commands that combine sets or sorted sets. `result` is the type that they store.
+// Estimates for commands that combine sets or sorted sets. `result` is the type of their result.
 std::uint64_t work_of_intersection(const EstimatedCall& call);
 std::uint64_t work_of_difference(const EstimatedCall& call);
 std::uint64_t work_of_union(const EstimatedCall& call, Type result);
@@ -69,7 +70,8 @@ inline constexpr Work kOnRandomPicks{
     .replied = [](const EstimatedCall& call, std::uint64_t) { return count_picks(call); },
     .fills_memory = true};
 
-// For Work::replied. Returns `size`, capped by the number in words[at] if that is positive.
+// Estimates how many of `size` elements a reply has, if words[at] is the command's count argument.
+// A count that is not positive sets no limit. Used for Work::replied.
 std::uint64_t limited_by(Args words, std::size_t at, std::uint64_t size);
 
 }  // namespace holdfast::kv

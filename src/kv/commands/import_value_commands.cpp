@@ -30,7 +30,8 @@ Reply unloadable(const Execution& execution, std::string_view key, DumpError err
                       printable(key, kShownMax) + "'");
 }
 
-// Like Redis, skips a collection without elements. Returns the error, if there is one.
+// Stores one value; `words` are its key, its expiry and its RDB bytes. An empty collection is
+// skipped, as in Redis. Returns an error reply, or nullopt on success.
 std::optional<Reply> restore_value(Execution& execution, unsigned version, Args words) {
   Keyspace& keyspace = execution.keyspace();
   const std::string_view key = words[0];
@@ -96,7 +97,8 @@ bool add_value_part(const Hash& part, Hash& whole) {
   return true;
 }
 
-// A stream's entries arrive first. The later parts have no entries, but its counters and groups.
+// A large stream arrives in two kinds of parts: first those with its entries, and then those with
+// only its counters and consumer groups.
 bool add_value_part(const Stream& part, Stream& whole) {
   if (part.count() > 0) {
     if (part.at(0).id <= whole.last_id) return false;
@@ -184,7 +186,8 @@ void release_fields(Execution& execution, std::string_view key, const Hash& hash
   });
 }
 
-// IMPORT RELEASE key [key …]. See DeadlineShift.
+// IMPORT RELEASE key [key …]. Gives the keys their real expiry times. The import has stored those
+// times shifted far into the future, so that nothing expires meanwhile; see DeadlineShift.
 Reply do_import_release(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
   for (const std::string_view key : args.subspan(2)) {
@@ -236,9 +239,9 @@ std::expected<Nack, Reply> parse_nack(Args words) {
   return in.result(std::move(nack));
 }
 
-// IMPORT XNACK key group … does what XNACK of Redis 8.8 does. In Holdfast a pending entry needs a
-// consumer, so the released entries go to a consumer with an empty name. Any consumer can claim
-// them at once, because their delivery time is zero.
+// IMPORT XNACK key group … takes pending entries away from their consumers, like XNACK of Redis
+// 8.8. In Holdfast every pending entry needs a consumer, so the entries go to a consumer with an
+// empty name. Their delivery time is set to zero, so that any consumer can claim them at once.
 Reply do_import_xnack(Execution& execution, Args args) {
   const auto nack = parse_nack(args.subspan(4));
   if (!nack) return nack.error();

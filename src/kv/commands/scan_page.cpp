@@ -18,7 +18,8 @@ std::size_t replied_bytes(std::string_view name, ScannedValue value, const ScanO
   return name.size() + (value && !options.no_values ? value->size() : 0);
 }
 
-// As in Redis, a collection comes in one page only if its elements are both few and short.
+// Whether any name or value is longer than kShortMax. As in Redis, a scan returns a small
+// collection in a single page only if it has no such element.
 bool has_long_element(const ScannedCollection& collection) {
   constexpr std::size_t kShortMax = 64;
   bool has_long = false;
@@ -29,8 +30,9 @@ bool has_long_element(const ScannedCollection& collection) {
   return has_long;
 }
 
-// For a collection with `has_few`, returns the hash position at which the next page begins, or zero
-// after the last page. These cursors stay valid when the collection grows.
+// Returns the cursor of the next page of a small collection (`has_few`), or zero if this page is
+// the last. The cursor is a hash position, as for a large collection, so it stays valid if the
+// collection grows and changes its encoding.
 std::uint64_t end_among_few(const ScannedCollection& collection, std::uint64_t cursor,
                             const ScanOptions& options) {
   std::vector<std::pair<std::uint64_t, std::size_t>> rest;  // hash positions and bytes

@@ -14,7 +14,8 @@ namespace holdfast::kv {
 // A page of a scan ends when it has this many bytes, whatever COUNT says.
 inline constexpr std::size_t kScanPageBytes = 4 << 20;
 
-// Convert between a slot and a SCAN cursor. cursor_of_slot() gives the slot's start; see scan.cpp.
+// These functions convert between a slot and a SCAN cursor. cursor_of_slot() returns the cursor at
+// which the slot's keys begin; see scan.cpp.
 std::uint64_t cursor_of_slot(std::size_t slot);
 std::uint16_t slot_of_cursor(std::uint64_t cursor);
 

@@ -1,5 +1,6 @@
-// Before feature::kUndo, a request that reaches a limit keeps the changes that it has made, and
-// only its remaining commands fail. The total work of a log entry is limited too.
+// The executors for rules older than feature::kUndo. Under those rules, a request that reaches a
+// limit keeps the changes that it has made, and only its remaining commands fail. The total work of
+// a log entry is limited too.
 
 #include "kv/compat/executors.hpp"
 
@@ -21,10 +22,14 @@ Reply too_much_work(const Command& command) {
   return Reply::error(resp::ErrorCode::kTooMuchWork, {command.name, kWorkRemedy});
 }
 
-// A write whose reply would be too long is refused before it changes anything: a command that
-// returns a value checks `replied_bytes_max`, and no other write has a reply that is much longer
-// than its arguments. A read with too long a reply is refused after it has run. That may have taken
-// long, so the transaction's later reads are not executed.
+// Executes one command of a transaction, within the transaction's remaining work and reply bytes.
+//
+// A read's reply size is checked after the read has run. If the reply is too long, the later reads
+// are refused without running, so that they waste no more time.
+//
+// A write can't be refused after it has run. So a write that returns a stored value checks
+// `replied_bytes_max` itself, before it changes anything. Other writes need no check, because their
+// replies are not much longer than their arguments.
 Reply execute_within(const Command& command, Execution& execution, Args words) {
   const std::uint64_t work_left = kWorkMax - execution.noted_work;
   const std::uint64_t work = work_of(command, execution.keyspace(), execution.rules, words);
@@ -38,8 +43,8 @@ Reply execute_within(const Command& command, Execution& execution, Args words) {
   if (reads && reply_bytes_left == 0) return transaction_replies_too_long();
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   Reply reply = execute(command, execution, words);
-  // Charge the growth afterwards, because SETRANGE and SETBIT can make long values from short
-  // arguments. So one command may exceed the remaining work budget.
+  // Charge the added bytes as work, because SETRANGE and SETBIT can make long values from short
+  // arguments. The growth is known only now, so the command may have exceeded the work limit.
   execution.note_work(execution.databases.growth_since(weight, execution.rules));
   const std::size_t bytes = full_bytes(reply);
   const bool is_refused = reads && bytes > reply_bytes_left;
@@ -92,7 +97,8 @@ Reply read(const Command& command, const Reading& reading, Args args) {
   return reply;
 }
 
-// A command that takes more work than is left gets an error, and the script goes on.
+// Executes the commands that a script calls, and counts their work. A command that needs more work
+// than is left gets an error, but the script continues.
 class CountedCalls final : public ScriptCalls {
  public:
   using ScriptCalls::ScriptCalls;

@@ -6,7 +6,8 @@
 // clusters in which a member still runs one of them. No new features are added here.
 namespace holdfast::kv {
 
-// `is_of_first_release` describes the log entry that has the request; see first_release.hpp.
+// Returns the executor for this version of the rules. `is_of_first_release` says whether Holdfast's
+// first release wrote the request's log entry; see first_release.hpp.
 const Executor& executor_for(std::uint32_t rules, bool is_of_first_release = false);
 
 }  // namespace holdfast::kv

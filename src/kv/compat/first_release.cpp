@@ -19,7 +19,8 @@ bool is_one_of(const Command& command, std::initializer_list<std::string_view> n
   return std::ranges::find(names, command.name) != names.end();
 }
 
-// A payload of DUMP ends with its version in two bytes and its checksum in eight.
+// Whether a DUMP payload has an RDB version that was too new for the first release. A payload ends
+// with its version in two bytes and its checksum in eight.
 bool has_refused_version(std::string_view payload) {
   constexpr std::size_t kFooterBytes = 10;
   constexpr std::uint16_t kVersionMax = 12;
@@ -31,11 +32,12 @@ bool has_refused_version(std::string_view payload) {
 std::vector<std::string_view> translated(const Command& command, Args args) {
   std::vector<std::string_view> words(args.begin(), args.end());
   if (command.name == "restore") {
-    // An empty payload gives the same error as the first release gave for this DUMP version.
+    // The first release rejected this payload, but today's RESTORE may accept it. Pass an empty
+    // payload, which fails with the same error as back then.
     if (has_refused_version(words[3])) words[3] = {};
     return words;
   }
-  // In the first release, SCAN with an empty TYPE found no keys.
+  // In the first release, SCAN with an empty TYPE found no keys. TYPE none has that effect today.
   for (std::size_t i = 2; i + 1 < words.size(); i += 2) {
     if (same_word(words[i], "type") && words[i + 1].empty()) words[i + 1] = "none";
   }
@@ -47,8 +49,8 @@ Reply execute_command(const Command& command, Execution& execution, Args args) {
   Reply reply = is_one_of(command, {"restore", "scan"})
                     ? execute(command, execution, translated(command, args))
                     : execute(command, execution, args);
-  // In the first release, only these commands consumed a random seed. That decides what a later
-  // RANDOMKEY returns.
+  // In the first release, only these commands advanced the random generator. Rewind it after any
+  // other command, or a later RANDOMKEY would return a different key than it did then.
   if (!is_one_of(command, {"ttl", "pttl", "randomkey"})) execution.draws = draws;
   return reply;
 }
@@ -76,7 +78,8 @@ struct Budget {
   std::uint64_t work = 1 << 30;
 };
 
-// In the first release, a write took effect even if its reply exceeded the budget.
+// Executes one command of a transaction, and subtracts its cost from `left`. As in the first
+// release, a write takes effect even if its reply exceeds the budget.
 Reply execute_within(Budget& left, const Command& command, Execution& execution, Args words) {
   const std::uint64_t work = estimate(command, execution.keyspace(), words);
   if (left.work == 0 || work > left.work) {

@@ -7,10 +7,11 @@
 // Executes log entries that the first release, commit 4d25288, has written.
 //
 // After an upgrade, one node may have such an entry in its snapshot while another node replays it.
-// Both must get the same state, including the replies that sessions have recorded. Version 1 of the
-// rules is nearly what the first release did, but the next release changed a few things and may
-// still have logged entries under version 1. So entries of the first release are marked when their
-// log is converted, and this file implements the differences.
+// Both must get the same state, including the replies that sessions have recorded.
+//
+// The version of the rules does not identify these entries: the second release also logged under
+// version 1, but behaved slightly differently. So entries of the first release are marked when
+// their log is converted to the newer format, and this file implements the differences.
 namespace holdfast::kv {
 
 inline bool is_of_first_release(std::string_view payload) {

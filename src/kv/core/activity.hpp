@@ -46,8 +46,8 @@ class Activity {
   }
   void end_script() { is_in_script_.store(false, kRelaxed); }
 
-  // If requests follow each other quickly, the fields of the result may describe different
-  // requests.
+  // Returns what is being executed now. The fields are not read atomically, so they may describe
+  // different requests if one request ends during the call.
   Seen look() const {
     Seen seen{request_.load(kRelaxed), command_.load(kRelaxed)};
     if (!is_in_script_.load(kRelaxed)) return seen;

@@ -40,9 +40,11 @@ std::vector<std::string_view> split_at_any(std::string_view text, std::string_vi
   return parts;
 }
 
-// A trailing '*' is accepted, because users are used to writing prefixes as glob patterns.
+// Parses a cache's key prefix, or returns nullopt if it is invalid. A trailing '*' is ignored,
+// because people are used to writing prefixes as glob patterns.
 std::optional<std::string> parse_cache_prefix(std::string_view text) {
-  // Reject an empty prefix, so that an unset variable can't turn a whole database into a cache.
+  // Reject an empty text, which may come from an unset shell variable. As a prefix it would match
+  // all keys, and so make the whole database evictable.
   if (text.empty()) return std::nullopt;
   if (text.ends_with('*')) text.remove_suffix(1);
   std::string prefix;
@@ -64,7 +66,7 @@ std::optional<std::string> parse_cache_prefix(std::string_view text) {
   return prefix;
 }
 
-// Returns why the value is refused, or null.
+// Sets the field `name` of `rule`. Returns an error message, or null on success.
 const char* set_cache_field(std::string_view name, std::string_view value, CacheRule& rule) {
   if (name == "db") {
     rule.scope.database = parse_unsigned<std::uint32_t>(value);

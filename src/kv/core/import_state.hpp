@@ -13,9 +13,9 @@ namespace holdfast::kv {
 
 // The progress of importing the writes of one Redis server, the source.
 struct ImportProgress {
-  // A snapshot of the source, and the part of it that the import takes.
+  // Identifies an RDB snapshot of the source, and says which of its databases are imported.
   struct Copied {
-    std::string replication_id = {};  // empty if `holdfast import` has not named the snapshot
+    std::string replication_id = {};  // empty if `holdfast import` has not sent the id
     std::uint64_t offset = 0;
     std::optional<std::uint32_t> only_database = {};
     // The destination of `only_database` in this cluster. Set only with feature::kImportTarget.
@@ -24,7 +24,8 @@ struct ImportProgress {
 
   std::uint64_t writes = 0;      // writes executed for the current ImportState::owner
   std::uint64_t stepped_ms = 0;  // cluster time of the last IMPORT STEP or IMPORT BEGIN
-  // The position in the source's replication stream. The id is empty during a copy.
+  // The position in the source's replication stream. The id is empty while the source's snapshot is
+  // still being copied.
   std::string replication_id = {};
   std::uint64_t offset = 0;
   std::uint32_t database = 0;  // the database that the stream has selected at `offset`
@@ -32,11 +33,12 @@ struct ImportProgress {
   Copied snapshot = {};
 };
 
-// Says whether the cluster follows a Redis server, and how far it has got. While an import is
-// active, only IMPORT STEP transactions may write, and nothing expires: the source sends a DEL for
-// each key that expires there. See kv/request/import_commands.cpp.
+// Says whether the cluster is replicating from a Redis server (the source), and how far it has got.
+// While an import is active, only IMPORT STEP transactions may write. Keys don't expire either,
+// because the source sends a DEL for each key that expires there. See
+// kv/request/import_commands.cpp.
 struct ImportState : ImportProgress {
-  // Snapshots contain these numbers.
+  // Snapshots store the numeric values, so they must not change.
   enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched, kRestoring };
   struct Master {
     std::string name;  // `holdfast import` uses the master's slot ranges as its name
@@ -55,9 +57,10 @@ struct ImportState : ImportProgress {
   // Examples of cross-slot requests that the source has executed. Needs feature::kStoreScope.
   SpanningExamples spanning = {};
 
-  // A restore is described in kv/shard_commands/restore_commands.cpp.
+  // Whether a backup is being restored; see kv/shard_commands/restore_commands.cpp.
   bool is_restoring() const { return phase == Phase::kRestoring; }
-  // Stays true after the end of the restore, unless it was aborted.
+  // Whether the source is a backup. This stays true after a restore completes, but not after an
+  // abort.
   bool is_of_backup() const { return source.starts_with("backup://"); }
   bool is_active() const { return phase != Phase::kNone && phase != Phase::kSwitched; }
   std::string_view phase_name() const;
@@ -83,7 +86,8 @@ struct DeadlineShift {
   }
 };
 inline constexpr DeadlineShift kKeyShift{4'000'000'000'000'000'000, 4'000'000'000'000'000'000};
-// The expiry time of a hash field has only 46 bits. The shifted range ends in the year 2286.
+// Hash fields need a smaller shift than keys, because their expiry times have only 46 bits. This
+// shift works for deadlines up to the year 2286.
 inline constexpr DeadlineShift kFieldShift{60'000'000'000'000, 10'000'000'000'000};
 
 }  // namespace holdfast::kv

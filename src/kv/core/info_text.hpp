@@ -18,8 +18,9 @@ class InfoText {
   // `asked` are the arguments of INFO. They must outlive this object.
   explicit InfoText(Args asked) : asked_(asked) {}
 
-  // Begins a section and returns true if the client has asked for it. The caller must not add lines
-  // otherwise. A non-default section must be requested by its title, `all` or `everything`.
+  // If the client has asked for this section, writes its title and returns true. Otherwise returns
+  // false, and the caller must skip the section's lines. If `is_default` is false, a plain INFO
+  // omits the section: the client must give its title, `all` or `everything`.
   [[nodiscard]] bool begin(std::string_view title, bool is_default = true) {
     const auto names_it = [&](std::string_view name) {
       return same_word(name, lower_case(title)) || (is_default && same_word(name, "default")) ||

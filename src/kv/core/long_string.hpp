@@ -6,8 +6,9 @@
 
 namespace holdfast::kv {
 
-// The bytes of a long string in the store. Unlike std::string, it has no zero byte at its end,
-// which would push a value of 1, 4 or 16 KiB into the allocator's next size, a quarter larger.
+// The bytes of a long string in the store. Unlike std::string, it has no terminating zero byte.
+// That extra byte would push a value of exactly 1, 4 or 16 KiB into the allocator's next size
+// class, which is 25% larger.
 class LongString {
  public:
   // Copies `bytes` into a buffer of max(capacity, bytes.size()) bytes.

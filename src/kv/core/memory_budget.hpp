@@ -4,24 +4,27 @@
 #include <cstdint>
 
 // Enforces `maxmemory` for log entries. Heap usage differs between replicas, so it must not decide
-// what an entry does. Instead, the state has a footprint: an estimate of its memory that is equal
-// on all replicas. The node that receives a write records in its batch the footprint at which its
-// own memory will be full. This limit is absolute, so it also covers the node's earlier writes that
-// are not applied yet.
+// what an entry does. Decisions use the state's footprint: an estimate of its memory that is equal
+// on all replicas.
+//
+// The node that receives a write computes the footprint at which its own memory will be full, and
+// logs that limit with the write. It logs a total and not the free bytes, so the limit stays right
+// even if earlier writes are still waiting to be applied.
 
 namespace holdfast::kv {
 
-// No node fits into less memory than this. A lower `maxmemory` is set only to provoke OOM errors,
-// by operators or application tests. With such a setting, commands are refused by their flags, as
-// in Redis, whether or not they would grow the data.
+// The lowest realistic `maxmemory`. No node fits into less, so operators and application tests set
+// a lower value only to provoke OOM errors. Below this value, a command's flags alone decide
+// whether it is refused, as in Redis, even if it would not grow the data.
 inline constexpr std::uint64_t kRealMaxmemoryMin = 1 << 20;
 
 struct MemoryBudget {
   std::uint64_t maxmemory = 0;  // as set on the node that received the write; zero: no limit
   std::uint64_t footprint_max = 0;
-  // Derived from the memory-limit of the node that received the write, and zero if it has none. It
-  // separately limits a request's Lua memory, its replies, its published messages, and the amount
-  // by which the data plus the old values kept for an undo may exceed footprint_max.
+  // The memory limit for one request. It is derived from the setting memory-limit of the node that
+  // received the write, and is zero if that is unset. It applies separately to:
+  //  - the request's Lua memory, its replies, and its published messages;
+  //  - the excess over footprint_max, counting both the data and the old values kept for an undo.
   std::uint64_t request_bytes_max = 0;
 
   // The budget of a node that uses `used_bytes` of memory while its state has this footprint.

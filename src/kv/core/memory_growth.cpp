@@ -6,7 +6,9 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::uint64_t kTakingDivisor = 8;  // see is_too_much()
+// Requests that begin by removing an element may exceed the memory limit by `maxmemory` divided by
+// this number; see is_too_much().
+constexpr std::uint64_t kTakingDivisor = 8;
 
 }  // namespace
 
@@ -15,8 +17,8 @@ std::uint64_t MemoryGrowth::end_of_reserves(const MemoryBudget& budget) {
   return budget.footprint_max + std::min(reserves, UINT64_MAX - budget.footprint_max);
 }
 
-// A deletion is never refused, even if the feed entries that it causes are larger than the data
-// that it frees.
+// Whether the command may grow the data, even if it lacks flag::kDenyOom. Deletions must never be
+// refused, so they don't count, although their feed entries may be larger than the data they free.
 bool MemoryGrowth::may_add_data(const Command& spec) {
   return spec.is_write() && spec.reach == Reach::kKeys && !spec.is_internal() &&
          !spec.has(flag::kFreesSpace | flag::kAdmin);
@@ -33,7 +35,8 @@ void MemoryGrowth::note_write(const Command& spec, const Write& write) {
   }
 }
 
-// A request may copy data before it deletes the original, so it may exceed the limit temporarily.
+// The ceiling lies above the memory limit, because a request may need extra memory temporarily, for
+// example to copy data before it deletes the original.
 std::uint64_t MemoryGrowth::ceiling() const {
   constexpr std::uint64_t kRoomBytes = 16 << 20;
   const std::uint64_t limit = std::max(first_, budget_.footprint_max);
@@ -46,10 +49,11 @@ bool MemoryGrowth::has_grown_beyond_limit() const {
   return has_growing_command_ && !may_exceed_ && now_ > std::max(first_, budget_.footprint_max);
 }
 
-// A queue worker must be able to write a lock or an event for each job, or a full queue would never
-// drain. So there are two reserves above the limit. The smaller reserve is for requests that only
-// do such bookkeeping. The larger one is for requests that begin by removing an element, so
-// producers can't use it up.
+// In a full store, the workers of a job queue must still be able to write a lock or an event for
+// each job, or the queue would never drain. So two kinds of requests may exceed the limit:
+//  - bookkeeping, which adds few bytes and no key without an expiry, by 1/32 of maxmemory;
+//  - requests that begin by removing an element, by 1/8. Producers don't begin that way, so they
+//    can't use up this larger reserve.
 bool MemoryGrowth::is_too_much() const {
   constexpr std::uint64_t kBookkeepingBytes = 1024;
   constexpr std::uint64_t kBookkeepingDivisor = 32;

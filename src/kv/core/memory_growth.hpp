@@ -9,9 +9,10 @@ namespace holdfast::kv {
 
 // Decides whether one request has made the data larger than its MemoryBudget allows.
 //
-// A request that does not increase the footprint is always allowed. As in Redis, so is a request
-// whose commands all lack flag::kDenyOom. But some of those commands, such as XREADGROUP, can add
-// data without bound. So if memory-limit is set, they are refused at end_of_reserves().
+// A request that does not increase the footprint is always allowed. As in Redis, the normal limit
+// applies only to requests that have a command with flag::kDenyOom. Some other commands, such as
+// XREADGROUP, can also add data without bound. If memory-limit is set, a second, higher limit stops
+// those too; see end_of_reserves().
 class MemoryGrowth {
  public:
   MemoryGrowth(const MemoryBudget& budget, std::uint64_t footprint,
@@ -30,8 +31,9 @@ class MemoryGrowth {
   const MemoryBudget& budget() const { return budget_; }
   bool is_limited() const { return budget_.is_set(); }
   bool was_full() const { return is_limited() && first_ >= budget_.footprint_max; }
-  // Whether a single command may exceed the budget and have to be undone. Some commands can copy a
-  // key of any size.
+  // Whether a standalone command might be refused after it has run, so that the caller must prepare
+  // an undo. This can happen even if the store was not full, because some commands copy a key of
+  // any size.
   bool may_refuse(const Command& spec) const {
     if (!spec.has(flag::kDenyOom)) return first_ >= exhausted_at_;
     return was_full() || (exhausted_at_ != UINT64_MAX &&
@@ -63,7 +65,7 @@ class MemoryGrowth {
   }
   // Whether the request's first change removed something from a key, such as a job from a queue.
   bool has_taken_first() const { return has_taken_first_; }
-  // Whether a transaction or script must be undone at its end.
+  // Whether a finished transaction or script has grown the data so much that it must be undone.
   bool is_too_much() const;
 
  private:
@@ -78,7 +80,8 @@ class MemoryGrowth {
   std::uint64_t first_;
   std::uint64_t now_;
   std::uint64_t exhausted_at_;
-  std::uint64_t held_ = 0;  // Write::held_bytes; zero without MemoryBudget::request_bytes_max
+  // The latest Write::held_bytes. It stays zero if MemoryBudget::request_bytes_max is not set.
+  std::uint64_t held_ = 0;
   bool has_growing_command_ = false;
   bool may_have_added_ = false;
   bool has_changed_keys_ = false;

@@ -2,24 +2,26 @@
 
 #include <cstdint>
 
-// After a restore, revisions and other counters continue above a floor, which exceeds every number
-// that the lost cluster handed out. A backup does not tell how far its cluster counted afterwards,
-// or which other backups were restored since. So the floor is derived from the current time, not
-// from the backup's age: otherwise restoring a newer backup would start below an earlier restore of
-// an older one.
+// After a restore, revisions and other counters must not repeat a number that clients have seen. So
+// they continue above a floor, which exceeds every number that the lost cluster handed out.
+//
+// A backup does not tell how far its cluster counted afterwards, or which other backups were
+// restored since. So the floor is a function of the current time. That way a later restore starts
+// above an earlier one, whichever backups they use.
 
 namespace holdfast::kv {
 
-// Lua and cjson print only 14 digits. A floor below this value is called short: it lets the
-// counters grow for a while before they reach 10^14.
+// Lua and cjson print only 14 digits, so counters should stay below 10^14. A floor below this
+// constant leaves them some headroom, and is called a short floor.
 inline constexpr std::uint64_t kShortFloorEnd = 95'000'000'000'000;
 
-// A restored cluster that uses short floors is marked by an id that is a multiple of this factor.
+// If the id of a restored cluster is a multiple of this factor, the cluster uses a short floor (see
+// kShortFloorEnd).
 inline constexpr std::uint64_t kShortNumbersIdFactor = std::uint64_t{1} << 25;
 
-// Returns the long floor, which exceeds every number that any cluster has handed out by
-// `cluster_ms`. It grows faster than a database can change, from January 2024 until 2092. It stays
-// below 2^53, the limit of exact integers in Lua and JavaScript.
+// Returns the long floor: a number above all that any cluster can have handed out by `cluster_ms`.
+// From January 2024 until 2092, it rises faster than a database can use up revisions. It always
+// stays below 2^53, the limit of exact integers in Lua and JavaScript.
 std::uint64_t floor_at(std::uint64_t cluster_ms);
 
 // The highest number that a cluster is known to have given out, and when.
@@ -30,9 +32,10 @@ struct KnownNumber {
 
 // Whether the cluster's numbers have outgrown the short floor, which rises by 200,000 per second.
 bool is_above_short_floor(KnownNumber known);
-// Returns the short floor. If `known` had outgrown it, extrapolates from `known` at the highest
-// possible write rate instead. Falls back to the long floor if the result would reach
-// kShortFloorEnd, as it will from 2039 on.
+// Returns the floor for a cluster that is restored at `cluster_ms`. Normally this is the short
+// floor. If `known` was already above the short floor, the result is what the cluster could have
+// reached since then at the highest possible write rate. A result of kShortFloorEnd or more is
+// replaced by floor_at(), which will always happen from 2039 on.
 std::uint64_t floor_after(KnownNumber known, std::uint64_t cluster_ms);
 // Like floor_after(), for session ids, which also grow with the log index.
 std::uint64_t session_floor_after(KnownNumber known, std::uint64_t index, std::uint64_t cluster_ms);

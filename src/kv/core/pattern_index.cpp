@@ -13,8 +13,9 @@ std::size_t PatternIndex::hash_of_beginning(std::string_view text) {
   return hash % std::tuple_size_v<decltype(beginnings_)>;
 }
 
-// Chooses as anchor the literal part that the fewest other patterns use. Ties go to the pattern's
-// prefix, which is fastest to look up, and then to the longer part, which occurs in fewer texts.
+// Indexes the pattern under one of its literal substrings, the anchor. It chooses the substring
+// that the fewest other patterns use as their anchor. In a tie it prefers the pattern's prefix,
+// which is fastest to look up, and then the longer substring, which occurs in fewer texts.
 void PatternIndex::add(std::string_view pattern) {
   const auto cost = [&](std::string_view anchor, bool is_at_start) {
     const Anchors& anchors = is_at_start ? at_start_ : anywhere_;

@@ -36,8 +36,8 @@ class PatternIndex {
   std::map<std::string, Filed, std::less<>> patterns_;
   Anchors at_start_;
   Anchors anywhere_;
-  // Counts the patterns in anywhere_ by a hash of the first two bytes of their anchors. This filter
-  // lets matching() skip most offsets of a text without a lookup.
+  // Counts the anchors of the patterns in anywhere_, by a hash of their first two bytes. If the
+  // count for two bytes of a text is zero, no anchor starts there, and matching() skips the lookup.
   std::array<std::uint32_t, 1024> beginnings_{};
 };
 

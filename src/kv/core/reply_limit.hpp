@@ -7,12 +7,12 @@
 
 namespace holdfast::kv {
 
-// The longest reply of commands such as MGET. Replies are built in memory, so a command that names
-// one large key a million times must not exhaust it.
+// The maximum reply size of commands such as MGET. Replies are built in memory, so without a limit,
+// a command that names one large key a million times would exhaust the memory.
 inline constexpr std::size_t kReplyBytesMax = 512 << 20;
 
 // Lowers the maximum reply size on the current thread for the lifetime of this object. The limit is
-// thread-local because most read handlers receive only a keyspace.
+// thread-local because most read handlers have no parameter through which it could be passed.
 class ReplyLimit {
  public:
   // The limit is half the budget, because a reply is in memory twice: as items and encoded.

@@ -9,7 +9,8 @@
 namespace holdfast::kv {
 namespace {
 
-// `maxmemory` indicates the size of the machine, so it also bounds the memory of a script.
+// Returns the limit for a script's Lua memory. A low `maxmemory` suggests a small machine, so it
+// lowers the configured limit.
 std::uint64_t memory_for_scripts(const RequestLimits& limits, const MemoryBudget& budget) {
   constexpr std::uint64_t kLeastBytes = 256 << 20;
   if (!budget.is_set()) return limits.script_memory_bytes;

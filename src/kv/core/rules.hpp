@@ -10,8 +10,8 @@
 //  - A change in what a command does depends on has(Execution::rules, feature).
 //  - New kinds of batches, peer messages and log records, and new fields of snapshots, are written
 //    only when their feature is in force. So every node that reads them knows them.
-//  - The same holds for changes of Sessions::digest() and of kv/machine/history.cpp, because
-//    replicas compare these digests, and for the interpreter of scripts (src/script).
+//  - A change of Sessions::digest() or of kv/machine/history.cpp needs a feature, because replicas
+//    compare these digests. So does a change in the behavior of the Lua interpreter (src/script).
 //
 // Only this file compares versions; scripts/check-layers enforces that.
 
@@ -41,13 +41,13 @@ inline constexpr Feature kHistory{4};             // replicas compare their stat
 inline constexpr Feature kWorkLimits{4};          // work is limited for every request, not only transactions
 inline constexpr Feature kClockMessages{4};       // wire::WallClock and wire::Alive
 
-inline constexpr Feature kUndo{5};                // a limit undoes the whole request; see Journal
+inline constexpr Feature kUndo{5};  // a request that reaches a limit is undone; see Journal
 inline constexpr Feature kLimitSettings{5};       // see RequestLimits
-inline constexpr Feature kMemoryBudget{5};        // the replicas decide about maxmemory
-inline constexpr Feature kRightsAtExecution{5};   // a request names its sender
+inline constexpr Feature kMemoryBudget{5};  // maxmemory is checked when an entry is applied
+inline constexpr Feature kRightsAtExecution{5};  // the log names a request's user, for ACL checks
 inline constexpr Feature kCategoriesInAcl{5};     // replicas accept all of Redis's ACL categories
 inline constexpr Feature kRealScriptCost{5};      // see script::Rules
-inline constexpr Feature kRedis8Replies{5};       // replies follow Redis 8 and Valkey 9 where both differ from 7.0
+inline constexpr Feature kRedis8Replies{5};  // replies changed since 7.0 in both Redis 8 and Valkey 9
 inline constexpr Feature kRedis8Options{5};       // BITOP DIFF, AGGREGATE COUNT, XTRIM ACKED and others
 inline constexpr Feature kCoarseCursors{5};       // SCAN cursors are rounded; see kCursorGrain
 inline constexpr Feature kAllEncodings{5};        // RESTORE reads encodings up to Redis 8.8 and Valkey 9.1
@@ -59,13 +59,13 @@ inline constexpr Feature kPeerReports{5};         // nodes tell each other their
 
 inline constexpr Feature kRenumbering{6};         // the batch Renumber, after a restore
 inline constexpr Feature kImportHistory{6};       // the cluster remembers the sources of its imports
-inline constexpr Feature kRepeatableOom{6};       // a session never records that a script got OOM
+inline constexpr Feature kRepeatableOom{6};  // a session does not record a script's OOM, so a retry runs
 inline constexpr Feature kEntryTimes{6};          // RAFT ENTRIES answers with the cluster time
 inline constexpr Feature kTaggedReport{6};        // a node sends its whole status report in one message
 inline constexpr Feature kDeclaredSettings{6};    // the state records which node declared a setting
 inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO and LASTSAVE
 inline constexpr Feature kCommonReplies{6};       // further replies on which Redis 8 and Valkey 9 agree
-inline constexpr Feature kTruthfulObject{6};      // OBJECT IDLETIME refuses instead of answering 0
+inline constexpr Feature kTruthfulObject{6};  // OBJECT IDLETIME returns an error instead of a false 0
 inline constexpr Feature kBoundedScanPages{6};    // a page of a scan has a limit in bytes
 inline constexpr Feature kWatchOfMissingKeys{6};  // WATCH of a missing key ignores changes of other keys
 inline constexpr Feature kFeedRights{6};          // FEED CREATE needs the right to read the values
@@ -78,13 +78,13 @@ inline constexpr Feature kShards{6};              // see ShardState
 inline constexpr Feature kVisitedWork{7};         // commands and Lua are charged for all that they visit
 inline constexpr Feature kRunawayScripts{7};      // a script that keeps reaching its limit gets a lower one
 inline constexpr Feature kStateMemory{7};         // users, scripts and other non-key state count as used memory
-inline constexpr Feature kImportTarget{7};        // an import can follow into one database
-inline constexpr Feature kShortNumbers{7};        // numbers stay below 10^14 after an ordinary restore
+inline constexpr Feature kImportTarget{7};  // a continuous import can target one chosen database
+inline constexpr Feature kShortNumbers{7};  // counters stay below 10^14 after an ordinary restore
 inline constexpr Feature kSnapshotTerms{7};       // see raft::SnapshotMeta::terms
 inline constexpr Feature kDeclaredVictims{7};     // see Victim::is_of_declared_cache
 
 inline constexpr Feature kForwarding{7};          // see Routing; shards talk through node::Channels
-inline constexpr Feature kStoreScope{7};          // a script either covers the store or keeps to its shard
+inline constexpr Feature kStoreScope{7};  // a script addresses all shards or one; see SlotGuard
 inline constexpr Feature kMovedChanges{7};        // a slot move resends only the changed parts of a large key
 inline constexpr Feature kMoveRoom{7};            // the target of a slot move checks its own capacity
 inline constexpr Feature kShardRecovery{7};       // any shard can be replaced, and a stale one stops serving
@@ -95,14 +95,14 @@ inline constexpr Feature kIndexes{7};             // the definitions and aliases
 
 inline constexpr Feature kSearchSteps{8};         // search cursors, deep paging, and writers that wait for an index
 inline constexpr Feature kIndexTuning{8};         // see search::Syntax
-inline constexpr Feature kMeasuredThrottle{8};    // the leader measures stopped scripts; see Throttle
+inline constexpr Feature kMeasuredThrottle{8};  // the leader times aborted scripts; see Throttle
 inline constexpr Feature kLastShard{8};           // a stopped shard 1 can go on without the other shards
 inline constexpr Feature kLastAdministrator{8};   // a change of the users must leave an administrator
 inline constexpr Feature kRescueUser{8};          // the setting rescue-password creates an administrator
 inline constexpr Feature kLoginsOfBoth{8};        // a restore keeps the logins of the running store
 inline constexpr Feature kAdminWrites{8};         // +@write allows no command of @admin
-inline constexpr Feature kScriptsOfStore{8};      // a script that no shard has fails only its own EVALSHA
-inline constexpr Feature kBitwiseUndo{8};         // the undo of a Bloom filter counts bits, and not pages
+inline constexpr Feature kScriptsOfStore{8};  // in a transaction, an unknown script fails only its EVALSHA
+inline constexpr Feature kBitwiseUndo{8};  // a Bloom filter's undo memory is counted by changed bits
 inline constexpr Feature kNameFilters{8};         // see json::Rules
 inline constexpr Feature kJsonCauses{8};          // errors about JSON and its limits name their causes
 inline constexpr Feature kManyMatches{8};         // only returned JSONPath matches count toward the reply size

@@ -8,7 +8,7 @@ namespace holdfast::kv {
 // default. Each field is a comma-separated list, or empty.
 struct SpanningExamples {
   std::string splittable = {};  // requests that work with `cross-slot-commands split`
-  std::string atomic = {};      // requests that need a hash tag or a whole database
+  std::string atomic = {};      // requests that need a hash tag, or an unsharded database
 
   bool empty() const { return splittable.empty() && atomic.empty(); }
 };

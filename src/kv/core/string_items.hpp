@@ -10,12 +10,14 @@
 
 namespace holdfast::kv {
 
-// Collects a command's whole reply, whose items are all strings. If only a client will look at the
-// reply, it becomes a Reply::Encoded, which needs no object for each item.
+// Builds a reply that is a list of strings. If the reply goes straight to a client, and not to a
+// script for example, the strings are encoded as RESP at once (Reply::Encoded). That avoids
+// creating an object for each item.
 class StringItems {
  public:
-  // Makes Call::reply_protocol known to every StringItems on this thread for the lifetime of this
-  // object. It is thread-local for the same reason as ReplyLimit.
+  // While this object lives, every StringItems on this thread encodes in `protocol`; see
+  // Call::reply_protocol. The value is thread-local because most read handlers have no parameter
+  // through which it could be passed.
   class Encoding {
    public:
     explicit Encoding(std::optional<resp::Protocol> protocol)

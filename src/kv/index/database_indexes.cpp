@@ -66,7 +66,9 @@ void DatabaseIndexes::define(const std::vector<IndexDefinitions::Defined>& wante
   dirty.follow(std::move(prefixes));
 }
 
-// If the scan is in the middle of a slot, it must visit that slot again at the end for this index.
+// Starts to build an index. It joins the scan that all indexes share, for one cycle through the
+// slots. If the scan is in the middle of a slot, the index has missed some keys there, so that slot
+// is visited again at the end.
 void DatabaseIndexes::begin(DerivedIndex& index) {
   index.queued.emplace(*index.defined.definition);
   slots_left_ = index.slots_left = kSlotCount + (position_ == 0 ? 0U : 1U);
@@ -108,9 +110,12 @@ void DatabaseIndexes::maybe_retry(const Keyspace& keyspace, std::uint64_t room_b
   }
 }
 
-// Expired keys and keys of hidden slots are indexed too, because they may become visible without
-// being changed. For scanned keys, the document's size counts as work, because writers may have to
-// wait until it is indexed.
+// Queues the key's current value for the indexes that cover it, and returns the work done. Even
+// expired keys and keys of slots that this shard does not serve are queued, because they may become
+// visible later without any write.
+//
+// For a key found by the scan, the document's size counts as work. That limits how much the scan
+// queues at once, because writers may have to wait until the queue is processed.
 std::uint64_t DatabaseIndexes::pass_key(const Keyspace& keyspace, std::string_view key,
                                         std::uint64_t scan_turn) {
   constexpr std::uint64_t kKeyWork = 500;
@@ -144,8 +149,8 @@ std::uint64_t DatabaseIndexes::pass_dirty_keys(const Keyspace& keyspace, std::ui
   return work;
 }
 
-// The scan pauses until the indexes have begun to process its last keys, to keep their queues
-// short.
+// Continues the scan that queues existing keys for the indexes being built. To keep the queues
+// short, it does nothing until the indexes have begun to process the keys of the previous call.
 std::uint64_t DatabaseIndexes::scan(const Keyspace& keyspace, std::uint64_t turn,
                                     std::uint64_t work_max) {
   const auto is_ahead = [](const DerivedIndex& index) {

@@ -46,12 +46,13 @@ class DatabaseIndexes {
 
   explicit DatabaseIndexes(RetiredIndexes& retired) : retired_(retired) {}
 
-  // Makes the set of indexes match `wanted`. Indexes with unchanged definitions are kept, unless
-  // the keyspace was replaced. New indexes get `is_rebuild` as their DerivedIndex::is_rebuilt.
+  // Creates and drops indexes so that they match `wanted`. An index with an unchanged definition is
+  // kept, unless all keys were replaced at once, as by SWAPDB. `is_rebuild` is stored in
+  // DerivedIndex::is_rebuilt of each new index.
   void define(const std::vector<IndexDefinitions::Defined>& wanted, const Keyspace& keyspace,
               bool is_rebuild);
-  // These two functions stop after about `work_max`, and return the work done; see
-  // kv/core/work.hpp.
+  // pass_dirty_keys() queues changed keys for the indexes, and scan() queues the already existing
+  // ones. They stop after about `work_max`, and return the work done; see kv/core/work.hpp.
   std::uint64_t pass_dirty_keys(const Keyspace& keyspace, std::uint64_t work_max);
   std::uint64_t scan(const Keyspace& keyspace, std::uint64_t turn, std::uint64_t work_max);
   bool is_scanning() const { return slots_left_ > 0; }

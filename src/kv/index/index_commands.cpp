@@ -16,7 +16,8 @@ namespace {
 
 constexpr std::uint64_t kWorkPerDefiningWord = 400;
 
-// The commands whose names end with IFNX or IFX succeed if there is nothing to do.
+// Whether a command fails if it has nothing to do, for example because its index exists already.
+// The variants whose names end with IFNX or IFX succeed.
 enum class Repetition : bool { kFails, kSucceeds };
 
 Reply when_repeated(Repetition repetition, Reply error) {
@@ -94,15 +95,16 @@ bool deletes_documents(Args args) {
   return args.size() == 3 && same_word(args[2], "dd");
 }
 
-// The right to run FT.DROPINDEX with DD.
+// A pseudo-command for the ACL check of FT.DROPINDEX with DD, which also deletes the documents.
 constexpr Command kDeleteDocumentsRight = [] {
   Command right = kDropIndexRight;
   right.is_dangerous = [](Args) { return true; };
   return right;
 }();
 
-// For DD, the client's node first deletes the documents, and then sends the command without DD.
-// Some client libraries send an empty argument in place of DD to keep the documents.
+// Drops an index's definition. The option DD (delete documents) is not executed here: the client's
+// node deletes the documents first, and then sends the command without DD. An empty argument in
+// place of DD is accepted, because some client libraries send one to keep the documents.
 template <Repetition kRepetition>
 Reply do_ft_dropindex(Execution& execution, Args args) {
   if (deletes_documents(args)) {
@@ -131,7 +133,7 @@ Reply do_ft_aliasupdate(Execution& execution, Args args) {
   });
 }
 
-// Returns null unless the name is that of an alias.
+// Returns the index to which the alias `name` points, or null if `name` is not an alias.
 const search::Definition* find_aliased(const Execution& execution, std::string_view name) {
   const search::Definition* definition = find_definition(execution, name);
   return definition != nullptr && definition->name != name ? definition : nullptr;
@@ -151,8 +153,9 @@ Reply do_ft_aliasdel(Execution& execution, Args args) {
   return drop_index_name(execution, args[1]);
 }
 
-// Keys that are frozen for a slot move must not change, so the reply is a refusal if there are any.
-// The client's node then sends the batch again.
+// Deletes a batch of an index's documents, for FT.DROPINDEX with DD. Keys that are frozen for a
+// slot move must not change, so they are skipped. In that case the reply is a refusal, which makes
+// the client's node send the batch again.
 Reply do_delete_indexed(Execution& execution, Args args) {
   const search::Definition* definition = find_definition(execution, args[1]);
   if (definition == nullptr) return unknown_index();

@@ -26,7 +26,7 @@ constexpr bool is_full_batch(std::size_t keys, std::size_t key_bytes) {
 inline constexpr Command kDropIndexRight{
     .name = "ft.dropindex", .flags = flag::kWrite, .group = &group::kSearch};
 
-// Client libraries compare the texts of these errors.
+// Client libraries match the texts of these errors, so the texts must not change.
 Reply index_exists();
 Reply unknown_index();
 Reply no_right_to_index();

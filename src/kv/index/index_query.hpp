@@ -16,12 +16,13 @@ Reply in_form(SearchForm form, std::uint64_t digest, Reply reply);
 
 // Runs a search, or merges the shards' partial results, on a thread chosen by its cost.
 //
-// The cost is not known in advance. So the search starts on the node's thread. If it exceeds the
-// work limit there, it restarts as a long read, and then as a very long read (see
-// kv/core/work.hpp). That way slow searches don't delay quick ones.
+// The cost is not known in advance, so the search starts on the node's thread with a low work
+// limit. If it exceeds that limit, it restarts on a thread for long reads, and if necessary again
+// on a thread for very long reads (see kv/core/work.hpp). That way slow searches don't delay quick
+// ones.
 //
-// The reply is Reply::Encoded or an error. If the search returns search::Unfinished bytes, the
-// reply is a bulk string with those bytes.
+// The reply is normally a Reply::Encoded or an error. If the search opens a cursor or needs another
+// request, the reply is a bulk string with the state for continuing; see search::Unfinished.
 struct IndexQuery {
   search::Verb verb;
   Args words;  // the arguments after the command's name

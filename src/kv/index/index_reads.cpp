@@ -61,7 +61,8 @@ struct Searchable {
   IndexedMoment moment;
 };
 
-// Returns nullopt if the read must wait for further steps of the indexer.
+// Returns the version of the index that `call` can search: the current one if it is built, and
+// otherwise the one from before FT.ALTER. Returns nullopt if the call must wait for the indexer.
 std::optional<Searchable> searchable_copy(const Indexer& indexer, const DerivedIndex& index,
                                           const Call& call) {
   const std::optional<QueuedIndex>& copy = index.is_built ? index.queued : index.previous;
@@ -131,8 +132,8 @@ std::uint64_t search_work_limit(std::uint64_t request_work) {
   return std::max(request_work, kLongReadWorkMax);
 }
 
-// StateMachine::read() passes these commands to read_indexes(), so this handler runs only if one of
-// them is in a log entry.
+// The handler in the rows of the commands that read indexes. Normal reads bypass it and go to
+// read_indexes(). So it runs only for a command in a log entry, where indexes must not be read.
 Reply refuse_logged_search(const Keyspace& /*keyspace*/, Args /*args*/) {
   return Reply::error("ERR an index can't be read in a transaction, in a script or in ONCE");
 }

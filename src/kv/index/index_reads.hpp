@@ -9,31 +9,35 @@
 #include "kv/request/detached_read.hpp"
 #include "search/search.hpp"
 
-// The commands that read search indexes. All functions REQUIRE a valid call with reads_indexes().
+// The commands that read search indexes. Any Call passed to these functions must be valid, and
+// reads_indexes() must be true for it.
 
 namespace holdfast::kv {
 
 class IndexDefinitions;
 class Indexer;
 
-// The node of a writing client sends `|ft-has-read key` to the key's shard. The reply comes when
-// the indexes that cover the key have processed all earlier writes; see frontend::IndexedWrites.
+// The internal read `|ft-has-read key` is answered once the indexes that cover the key have
+// processed all earlier writes. A node sends it to the key's shard to slow down a client that
+// writes faster than the indexes can keep up; see frontend::IndexedWrites.
 inline constexpr std::string_view kIndexHasRead = "|ft-has-read";
 
 std::optional<search::Verb> verb_of(const Command& row);
 // Whether the read must wait for more calls of Indexer::step().
 bool awaits_index(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call);
 
-// Whether the command needs only the index definitions, so that asking the home shard is enough.
+// Whether the command needs only the index definitions. If so, shard 1 can answer it alone.
 bool reads_only_definitions(const Command& row);
 
-// See StateMachine::read(). The reply is LOADING if the index is behind the keys.
+// Executes a command that reads an index; see StateMachine::read(). The reply is LOADING if the
+// index has not caught up with the keys yet.
 Reply read_indexes(const Indexer& indexer, const Call& call, const Reading& reading,
                    std::uint64_t work_max, DetachedRead& detached);
 
-// Merges the partial results that the shards returned for SearchForm::is_part. The reply is a
-// Refusal if their index definitions differ, because some shard has not copied the catalog yet. A
-// long merge is left in `detached` instead. `request_work` is the work limit for one request.
+// Merges the shards' partial results of a search into one reply. Returns a Refusal if the shards
+// used different index definitions, which happens while a change is still spreading. If the merge
+// would take long, it is stored in `detached` for the caller to run on another thread.
+// `request_work` is the work limit for one request.
 Reply merge_index_parts(const Call& call, std::span<Reply> parts, std::uint64_t request_work,
                         DetachedRead& detached);
 

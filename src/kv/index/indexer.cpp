@@ -45,10 +45,12 @@ void Indexer::step(std::uint64_t work_max) {
   recount();
 }
 
-// Index builds have their own work budget, so that steady writes can't stall them. It is small, so
-// that builds hardly delay clients. The budget for garbage collection grows with the work spent on
-// changes, which create the garbage. Each call starts with a different index, so a slow index can't
-// starve the others.
+// Lets the indexes process their queued keys and collect their garbage. There are three budgets:
+//  - Updates of complete indexes get `work_max`.
+//  - Builds get their own budget, so that steady writes can't stall them. It is small, so that
+//    builds hardly delay clients.
+//  - Garbage collection gets at least as much as the updates took, because they create the garbage.
+// Each call starts with a different index, so a slow index can't starve the others.
 void Indexer::let_indexes_read(std::uint64_t work_max) {
   struct Reader {
     std::uint32_t database;
@@ -84,7 +86,8 @@ void Indexer::let_indexes_read(std::uint64_t work_max) {
   }
 }
 
-// Processes at most one batch per call, because searches can run only between batches.
+// Lets the index process queued changes, and returns the work done. It stops at the end of a batch
+// even if budget is left, because searches can run only between batches.
 std::uint64_t Indexer::read_changes(std::uint32_t database, QueuedIndex& index,
                                     std::uint64_t work_max) {
   if (!index.is_in_batch() && keyspace(database).dirty_keys().size() == 0)
@@ -140,7 +143,8 @@ void Indexer::recount() {
   }
 }
 
-// Does nothing while retired indexes remain, because their memory will soon be free.
+// Does nothing while dropped indexes (retired_) are still being freed, because the memory usage is
+// about to fall anyway.
 std::string Indexer::limit_memory(const Memory& memory) {
   if (!retired_.empty()) return {};
   const std::uint64_t used_bytes = std::max(memory.data_bytes, memory.heap_bytes);
@@ -151,8 +155,9 @@ std::string Indexer::limit_memory(const Memory& memory) {
   return {};
 }
 
-// Indexes that are still being built are dropped first. A complete index is dropped only if the
-// data itself exceeds the limit, never because of temporary buffers on the heap.
+// Drops the largest index to free memory, preferring indexes that are still being built. A complete
+// index is dropped only if the data and indexes alone exceed the limit, never because of temporary
+// buffers on the heap.
 std::string Indexer::give_up_largest(const Memory& memory) {
   std::vector<IndexStatus> held = status();
   std::erase_if(held, [&](const IndexStatus& index) {
@@ -200,8 +205,8 @@ bool Indexer::has_read(std::uint32_t database, const QueuedIndex& index, std::ui
   return is_current(database, index) || index.read_turn() >= turn;
 }
 
-// A search finds its index by the current definitions and aliases, so the index must not show keys
-// from before definitions_turn_.
+// The index must also have caught up with the last change of the definitions (definitions_turn_).
+// Otherwise a search could combine a new alias with documents from before that alias existed.
 std::optional<IndexedMoment> Indexer::moment_of(std::uint32_t database, const QueuedIndex& index,
                                                 std::uint64_t turn) const {
   if (is_current(database, index)) return present(database);
@@ -214,7 +219,7 @@ std::vector<IndexStatus> Indexer::status() const {
   std::vector<IndexStatus> all;
   for (const auto& [database, indexes] : by_database_) {
     for (const auto& [name, index] : indexes.all()) {
-      // During FT.ALTER, the previous version has all documents.
+      // While FT.ALTER rebuilds an index, report the previous version, because only it is complete.
       const std::optional<QueuedIndex>& shown = index.previous ? index.previous : index.queued;
       all.push_back({.database = database,
                      .name = name,

@@ -24,8 +24,8 @@ struct IndexStatus {
   bool lacks_memory = false;
 };
 
-// Derives this node's search indexes from the keys and the IndexDefinitions; see
-// docs/internals/search.md. It changes nothing that a log entry, a snapshot or a digest can see.
+// Builds and updates this node's search indexes from the keys and the IndexDefinitions; see
+// docs/internals/search.md. It never changes the replicated state.
 class Indexer {
  public:
   explicit Indexer(Databases& databases) : databases_(databases) {}
@@ -38,13 +38,15 @@ class Indexer {
   bool has_work() const;
   std::uint64_t turn() const { return turn_; }  // a logical clock that each step() advances
 
-  // Whether an index that was defined before note_caught_up() can't be searched yet.
+  // Whether the node is still rebuilding an index after a start or after loading a snapshot.
+  // Indexes that were defined after note_caught_up() don't count.
   bool is_rebuilding() const;
   // Called once the node has applied all entries that were committed before it started or loaded
   // its snapshot.
   void note_caught_up();
-  // The input of limit_memory(). Above the limit, that function drops an index and returns a log
-  // message. Otherwise it may start to rebuild a dropped index, and returns an empty string.
+  // The argument of limit_memory(). If the usage exceeds `limit_bytes`, that function drops an
+  // index and returns a message for the node's log. Otherwise it returns an empty string, and may
+  // start to rebuild an index that it dropped earlier.
   struct Memory {
     std::uint64_t limit_bytes = 0;
     std::uint64_t data_bytes = 0;  // including the indexes
@@ -53,12 +55,14 @@ class Indexer {
   std::string limit_memory(const Memory& memory);
   bool is_any_incomplete() const { return incomplete_ > 0; }
 
-  // Returns null until step() has started to build this definition for the current keyspace.
+  // Returns this node's index for a definition, or null if step() has not yet started to build it
+  // from the database's current keys.
   const DerivedIndex* find(std::uint32_t database, const IndexDefinitions::Defined& defined) const;
   // Whether the index has processed all changes up to `turn`, a value of turn().
   bool has_read(std::uint32_t database, const QueuedIndex& index, std::uint64_t turn) const;
-  // Returns the moment at which the keyspace had exactly the index's contents. Returns nullopt if
-  // that moment is before `turn`, or the index is inside a batch. REQUIRES: the index is built.
+  // An index may lag behind the keys. This returns the moment whose keys the index reflects.
+  // Returns nullopt if that moment is before `turn`, or if the index is halfway through a batch of
+  // changes. REQUIRES: the index is built.
   std::optional<IndexedMoment> moment_of(std::uint32_t database, const QueuedIndex& index,
                                          std::uint64_t turn) const;
 

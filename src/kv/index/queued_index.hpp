@@ -12,7 +12,8 @@
 
 namespace holdfast::kv {
 
-// A point between two requests, with the state that tells a search which keys were visible then.
+// A point in time between two requests. It records which keys had expired then, and which slots the
+// shard did not serve, so that a search can skip those keys.
 struct IndexedMoment {
   std::uint64_t turn = 0;  // see Indexer::turn()
   std::uint64_t expired_until_ms = 0;

@@ -10,8 +10,9 @@
 namespace holdfast::kv {
 namespace {
 
-// Processors differ in the sign of NaN, in the conversion of large numbers to integers, and in
-// whether they round the product in `a % b`. Compilers differ in the order of arguments.
+// This script exercises arithmetic that could differ between builds. Processors differ in the sign
+// of NaN, in the conversion of large numbers to integers, and in whether they round the
+// intermediate product in `a % b`. Compilers differ in the order in which they evaluate arguments.
 constexpr std::string_view kLuaNumbersProbe = R"(
   local zero, seen = 0, {5.3 % 0.1, 0 / 0, select(2, pcall(math.pow))}
   local values = {0.1, -5.3, 1000003, 2^31, -2^63, 1e19, 1e300, 1 / zero, zero / zero}
@@ -26,8 +27,8 @@ constexpr std::string_view kLuaNumbersProbe = R"(
   end
   return {table.concat(seen, ' '), struct.pack('dd', 1.1 ^ 0.3, math.atan2(1, 3))})";
 
-// Scripts can observe object addresses, table iteration order, garbage collection, and their own
-// step count. All of these must be the same in every build.
+// This script exercises the internals of Lua that scripts can observe: object addresses, table
+// iteration order, garbage collection, and the step count. All must be the same in every build.
 constexpr std::string_view kLuaInternalsProbe = R"(
   local objects, weak, order, left = {}, setmetatable({}, {__mode = 'k'}), {}, 0
   for i = 1, 100 do

@@ -5,11 +5,11 @@
 
 namespace holdfast::kv {
 
-// Executes a few scripts and floating-point commands whose results depend on the processor, on the
-// compiler and on the libraries, and compares the replies with the known ones. A build that answers
-// otherwise would differ from other replicas. Takes a few milliseconds.
+// Checks that this build computes the same results as other replicas. It executes a few scripts and
+// floating-point commands whose results could depend on the processor, the compiler or the
+// libraries, and compares the replies with the expected ones. Takes a few milliseconds.
 //
-// Returns the name of the first part whose replies differ, or nullopt if none does.
+// Returns the name of the first test that fails, or nullopt if all pass.
 std::optional<std::string> self_test();
 
 }  // namespace holdfast::kv

@@ -1,4 +1,4 @@
-// The search indexes of a state; see docs/internals/search.md.
+// The state machine's functions for search indexes; see docs/internals/search.md.
 
 #include "kv/index/index_reads.hpp"
 #include "kv/machine/state.hpp"

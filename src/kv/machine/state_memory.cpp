@@ -1,4 +1,4 @@
-// The memory of a state: how much it takes, and how it gives memory back.
+// The state machine's functions for measuring and freeing its memory.
 
 #include <algorithm>
 

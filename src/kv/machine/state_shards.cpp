@@ -10,8 +10,9 @@
 
 namespace holdfast::kv {
 
-// Checks slot ownership again, because the slot may have moved since the request arrived. A session
-// never records the resulting refusal.
+// Executes a logged request if this shard owns its slot. That was checked when the request arrived,
+// but the slot may have moved since. A refusal is not recorded in the request's session, so the
+// request can be retried.
 Reply State::execute_in_slot(const Call& call, Execution& execution) {
   if (call.once || !call.has(flag::kAlone)) ++client_requests;
   const NodeId source = notifier.origin.source;
@@ -33,7 +34,8 @@ Reply State::execute_in_slot(const Call& call, Execution& execution) {
     execution.slots = nullptr;
     notifier.published_count = nullptr;
   }
-  // A flush can drop search indexes, which changes the catalog too.
+  // FLUSHDB and FLUSHALL can drop search indexes. Their definitions are part of the catalog, so
+  // raise its version to make the other shards copy the change.
   if (databases.indexes().digest() != indexes_before && !execution.copies_catalog &&
       !guard.changes_catalog())
     ++shards.catalog_version;

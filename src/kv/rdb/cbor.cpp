@@ -53,7 +53,8 @@ double float_of(CborNumber kind, unsigned bytes, std::uint64_t bits) {
   return kind == CborNumber::kFloat ? float_of_bits(bits, bytes) : float_of_bits(bits << 16, 4);
 }
 
-// Returns the number with the fewest digits that is nearer to this float than to its neighbours.
+// Returns the shortest decimal number that rounds to the float in `bits`. For example, the 4-byte
+// float 0.100000001490… gives 0.1.
 double shown_float_of(CborNumber kind, unsigned bytes, std::uint64_t bits) {
   double number = float_of(kind, bytes, bits);
   if (bytes == 4) {
@@ -107,7 +108,8 @@ class CborReader {
     return in_.ok();
   }
 
-  // Indefinite lengths are rejected, because RedisJSON never writes them.
+  // Reads the header of a CBOR item: its major type and its argument. Indefinite lengths are
+  // rejected, because RedisJSON never writes them.
   Head read_head() {
     constexpr unsigned kOneByte = 24, kEightBytes = 27;
     count_work(Effort::kParsing);

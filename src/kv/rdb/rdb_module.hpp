@@ -7,14 +7,14 @@
 
 #include "kv/rdb/rdb_value.hpp"
 
-// The values of RedisJSON and RedisBloom. In the RDB format, the value of a module is an id, and
-// then fields, each of which begins with its kind.
+// Reads and writes the values of RedisJSON and RedisBloom in the RDB format. A module's value is a
+// module id followed by fields. Each field begins with its ModuleField tag.
 
 namespace holdfast::kv {
 
 enum class ModuleField : std::uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
 ModuleField read_module_field(RdbReader& in);
-// Skips the value of a field. Returns an integer, or the size of a string.
+// Consumes a field's value. Returns the value for an integer field, and the size for a string.
 std::uint64_t pass_module_field(ModuleField field, RdbReader& in);
 
 // Decodes the name that is packed, six bits per letter, into a module's type id or metadata id.
@@ -32,7 +32,7 @@ struct ModuleId {
 // Reads a module id and its fields. Fails `in` if they are malformed, or if the reader's version of
 // the rules lacks the type.
 Content read_module_value(RdbReader& in);
-// Skips the fields after an id. Returns nullopt if Holdfast does not read such values.
+// Skips the fields that follow a module id. Returns nullopt if Holdfast can't load the value.
 std::optional<SkippedSizes> pass_module_value(ModuleId id, RdbReader& in);
 // Both overloads write the module id and the fields, and return an item count of 1.
 std::uint64_t put_items(const RdbHead& head, const json::Document& document, std::string& out);
@@ -41,7 +41,8 @@ std::uint64_t put_items(const RdbHead& head, const collection::Bloom& filter, st
 // The first chunk of BF.SCANDUMP describes a filter without its bits.
 std::string first_chunk_of(const collection::Bloom& filter);
 std::optional<collection::Bloom> read_first_chunk(std::string_view chunk);
-// The filter's bits follow in chunks of this size. A chunk's iterator is its end offset plus one.
+// After the first chunk, BF.SCANDUMP returns the filter's bits in chunks of this size. The iterator
+// returned with a chunk is the byte offset of the chunk's end, plus one.
 inline constexpr std::size_t kFilterChunkBytes = 64 << 10;
 [[nodiscard]] bool load_later_chunk(collection::Bloom& filter, std::uint64_t iterator,
                                     std::string_view chunk);

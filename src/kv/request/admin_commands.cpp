@@ -17,8 +17,8 @@
 namespace holdfast::kv {
 namespace {
 
-// The node that received CONFIG SET has validated the event letters. Parsing can still fail here if
-// that node runs a newer version.
+// Sets notify-keyspace-events. The node that received CONFIG SET has validated the value, but
+// parsing can still fail here if that node runs a newer version with more event classes.
 Reply do_set_key_events(Execution& execution, Args args) {
   const auto setting = EventSetting::parse(args[1]);
   if (!setting) return Reply::error("ERR unknown class of keyspace events");
@@ -68,8 +68,9 @@ bool is_valid_line(std::string_view name, std::string_view value) {
   return value == kNoPassword || (value.starts_with('#') && !User().apply(value));
 }
 
-// Lets `change` apply the members' Declarations to the settings and users. Shards other than the
-// home shard only record their declarations, because they copy settings and users from it.
+// Calls change(settings, users), which updates the Declarations (what each member's configuration
+// says), and stores the resulting settings and users. Shards other than shard 1 discard that
+// result, because they copy their settings and users from shard 1.
 template <class Change>
 Reply follow_declarations(Execution& execution, const Change& change) {
   ClusterSettings settings = settings_in(execution);
@@ -114,15 +115,16 @@ Reply do_set_members(Execution& execution, Args args) {
   });
 }
 
-// Removes kCertificatesLogIn from the end of the arguments.
+// Returns which kinds of logins the node accepts. Certificates count if the last argument is the
+// marker kCertificatesLogIn, which is then removed from `args`.
 Logins take_logins(Args& args) {
   if (args.back() != kCertificatesLogIn) return Logins::kPasswords;
   args = args.first(args.size() - 1);
   return Logins::kAlsoCertificates;
 }
 
-// Whether `names` include all remaining administrators. Returns false if the store has none at all,
-// because it must be possible to change the users in order to create one.
+// Whether removing the users in `names` would take away the store's last administrator. A store
+// that already has no administrator gives false, so that its users can be changed to create one.
 bool are_last_administrators(const Execution& execution, Args names, Logins logins) {
   return has(execution.rules, feature::kLastAdministrator) &&
          !execution.users.has_administrator(logins, names) &&
@@ -165,9 +167,9 @@ Reply do_delete_users(Execution& execution, Args args) {
   return Reply::integer(count);
 }
 
-// |rescue NAME PASSWORD makes an administrator. No client can send it, so ACLs and memory limits
-// don't apply. A shard other than shard 1 changes only its own copy of the users, which helps while
-// shard 1 is lost.
+// |rescue NAME PASSWORD makes the user an administrator. Only nodes send it, so ACLs and memory
+// limits don't apply. Normally only shard 1 changes users, but with this command any shard changes
+// its own copy, so that an operator can log in there while shard 1 is lost.
 Reply do_rescue(Execution& execution, Args args) {
   if (!args[2].starts_with('#')) return syntax_error();
   const std::array<std::string_view, 6> rules{"reset", "on", args[2], "~*", "&*", "+@all"};

@@ -1,5 +1,5 @@
-// FEED CREATE, DROP and LIST; see docs/feeds.md. No transaction or script can contain them, so the
-// journal need not know the feeds.
+// FEED CREATE, DROP and LIST; see docs/feeds.md. They are not allowed in a transaction or script,
+// so the Journal never has to undo them.
 
 #include <array>
 #include <string>
@@ -99,8 +99,8 @@ bool may_see(const User* user, const Feed& feed) {
   return user == nullptr || !user->check(kListOne, words);
 }
 
-// FEED LIST goes through the log although it only reads, because only logged commands know their
-// user.
+// FEED LIST shows only the feeds that the user may read. Only logged commands are told their user,
+// so it goes through the log although it changes nothing.
 Reply do_feed_list(Execution& execution, Args /*args*/) {
   Reply::Array feeds;
   for (const Feed& feed : execution.feeds) {

@@ -1,4 +1,4 @@
-// The commands with which `holdfast import --follow` makes the cluster follow a Redis server.
+// The commands with which `holdfast import --follow` replicates a Redis server into the cluster.
 //
 // The tool numbers the source's writes, and sends them in steps. A step is a transaction that
 // begins with IMPORT STEP, which carries the numbers of its writes and the position after them in
@@ -6,11 +6,12 @@
 // so the tool may send a step any number of times, and another process of the tool can continue at
 // the stored position.
 //
-// From feature::kImportHistory on, the cluster remembers its imports, so that the tool can tell a
-// repeated command from a new one: IMPORT END keeps the source and the position, and IMPORT BEGIN
-// keeps the earlier sources. Steps that copy a snapshot of the source name that snapshot. Its
-// position is stored in separate fields, because the tool resumes the stream whenever
-// `replication-id` is set.
+// From feature::kImportHistory on, the cluster remembers its imports, so that the tool can detect
+// that the operator is repeating an earlier one. IMPORT END keeps the source and the position, and
+// IMPORT BEGIN keeps the list of earlier sources.
+//
+// Steps that copy the source's snapshot also record that snapshot's position. It has its own
+// fields, because the tool takes a non-empty `replication-id` to mean that the copy is complete.
 //
 // From feature::kShards on, the source may be a Redis Cluster. Each of its masters has its own
 // numbers and its own position. In a store with several shards, each shard has its own state, and
@@ -113,16 +114,18 @@ bool is_plain_url(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
-// [INTO database]
+// Reads the optional arguments `INTO database`.
 std::optional<std::uint32_t> read_import_target(OptionReader& in, std::uint32_t rules) {
   if (!has(rules, feature::kImportTarget) || !in.take("into", 1)) return std::nullopt;
   return static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));
 }
 
 // IMPORT BEGIN url [REPLACE] [IF phase owner] [INTO database] [SLOTS ranges] [MASTERS name …]
-// If an import is active, the sender takes it over. The import starts over instead if the masters
-// differ, or if both MASTERS and REPLACE are given. With IF, the phase and owner must still be
-// those that the sender saw in IMPORT STATUS. With INTO, only that database must be empty.
+// Starts an import. The cluster must be empty unless REPLACE is given; with INTO, only that
+// database must be. With IF, the command fails unless the import still has this phase and owner.
+//
+// If an import is already active, the sender becomes its owner. Its progress is reset if the list
+// of masters has changed, or if both MASTERS and REPLACE are given.
 Reply do_import_begin(Execution& execution, Args args) {
   OptionReader in(args.subspan(3));
   const bool replaces = in.take("replace");
@@ -153,8 +156,8 @@ Reply do_import_begin(Execution& execution, Args args) {
       return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
     state = {};
     for (const std::string_view name : names) state.masters.push_back({std::string(name)});
-    // Record INTO now, so that a tool that resumes before the first IMPORT STEP does not delete the
-    // other databases.
+    // Record the target database now, and not only with the first IMPORT STEP. Otherwise a tool
+    // that resumes before that step would assume a full import, and delete the other databases.
     for (ImportProgress* progress : progress_in(state)) progress->snapshot.into_database = into;
     execution.databases.hold_expiry(true);
   }
@@ -294,8 +297,9 @@ Reply do_import_status(const Reading& reading, Execution* /*execution*/, Args /*
 
 }  // namespace
 
-// An import requires that no slots move, and that the tool knows the shard's slots exactly.
-// Otherwise a shard could miss a write whose slot was elsewhere, and still store a later position.
+// Returns an error if slots are moving, or if this shard's slots are not those that the import tool
+// expects. In either case the shard could miss a write for one of its slots. It would still store a
+// later replication offset, so the write would never be sent again.
 std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected) {
   if (!shards.is_sharded()) return std::nullopt;
   if (expected.empty() && shards.has_several())

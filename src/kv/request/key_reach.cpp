@@ -8,7 +8,8 @@
 namespace holdfast::kv {
 namespace {
 
-// Returns false if the command names no keys, or may access keys that it does not name.
+// Visits the keys in the command's arguments. Returns false if there are none, or if the command
+// may also access other keys.
 bool visit_named_keys(const Call& call, const KeyVisitor& visit) {
   bool has_keys = false;
   for_each_key(call.row->keys, call.args, [&](std::size_t at) {

@@ -14,12 +14,13 @@ namespace holdfast::kv {
 
 using KeyVisitor = std::function<void(std::string_view)>;
 
-// Returns false if the reply to the read may depend on more than the visited keys and the time.
+// Visits the keys that `read` names. Returns false if its reply may depend on anything besides
+// those keys and the time.
 bool for_each_read_key(const Call& read, const KeyVisitor& visit);
 
 // Visits the keys that a log entry may write, and returns its cluster time (zero for an empty
-// entry). Returns nullopt if the entry may change more than the visited keys, the streams of feeds,
-// and the keys that expire by that time. `words` is a scratch buffer.
+// entry). Two side effects are not visited: appends to feeds, and the expiry of keys. Returns
+// nullopt if the entry may change anything else that was not visited. `words` is a scratch buffer.
 std::optional<std::uint64_t> for_each_written_key(std::string_view entry,
                                                   std::vector<std::string_view>& words,
                                                   const KeyVisitor& visit);

@@ -22,8 +22,9 @@ bool is_script(const Command& command) {
   return command.has(flag::kRunsScript);
 }
 
-// The set of commands that consume a random seed must not change without a new feature in
-// rules.hpp, because it decides what a later SPOP returns.
+// Returns the context for a read in a log entry. Taking a seed advances the replicated random
+// generator, and so affects what a later SPOP returns. Changing which commands take a seed
+// therefore needs a new feature in rules.hpp.
 ReadContext next_context(const Command& command, Execution& execution) {
   return {.now_ms = execution.keyspace().now_ms(),
           .seed = command.has(flag::kOfThisNode) ? 0 : execution.next_seed(),
@@ -69,9 +70,11 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
   return reply;
 }
 
-// As in Redis, a single command may take the memory from below the limit to above it. So it is
-// journaled for an undo only if the memory is full already, if it names a feed's stream, or if its
-// feed entries may far exceed the limit. MemoryGrowth::may_refuse() adds cases for memory-limit.
+// Executes a standalone write, and undoes it if it uses too much memory or damages a feed's stream.
+//
+// As in Redis, the command that first crosses the memory limit is allowed, so most commands need no
+// undo journal. The journal is used only if MemoryGrowth::may_refuse() is true (as in a full
+// store), if the command names a feed's stream, or if its feed entries may far exceed the limit.
 Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
   MemoryGrowth growth = growth_from_now(execution);
   const bool is_growing = command.has(flag::kDenyOom);
@@ -99,8 +102,8 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
   return reply;
 }
 
-// The work of a single command is estimated in advance, so a command that is too expensive is
-// refused before it changes anything.
+// Executes a command that is not part of a transaction or script. Its work is estimated first, so a
+// command that is too expensive is refused before it changes anything.
 Reply execute_single(const Command& command, Execution& execution, Args args) {
   const std::uint64_t estimate = work_of(command, execution.keyspace(), execution.rules, args);
   if (estimate > execution.request_limits.work()) return too_much_work(command);
@@ -116,8 +119,8 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
   return reply;
 }
 
-// Whether a script failed because the node that received it had marked it with memory_is_full. In
-// that case its commands reply with OOM, but the RequestBudget reaches no limit.
+// Whether a script failed with OOM because the node that received it was full, and therefore logged
+// it with memory_is_full. The RequestBudget does not see this case, so the reply is inspected.
 bool is_refused_by_full_node(const Reply& reply, const Execution& execution) {
   const auto* error = std::get_if<Reply::Error>(&reply.value);
   return error != nullptr && execution.limits.memory_is_full &&
@@ -202,7 +205,8 @@ Reply write_with_undo(const Command& command, Execution& execution, Args args) {
                    : execute_single(command, execution, args);
 }
 
-// A separate function with a single return statement, so that the move of the reply is elided.
+// Executes a read, and adds its work to ReadContext::work_done. This is a separate function with
+// one return statement, so that the compiler can elide the move of the reply.
 Reply read_and_count(const Command& command, const Reading& reading, Args args,
                      std::uint64_t estimate) {
   Reply reply = execute(command, reading, args);
@@ -239,7 +243,7 @@ Limit limit_of(script::LimitReached reached) {
   return Limit::kOneReply;
 }
 
-// One step of the Lua interpreter counts as one unit of work.
+// Runs a script within the request's budget. One step of the Lua interpreter is one unit of work.
 Reply run_script_in_budget(const Reading& reading, Execution* execution, ScriptCalls::Rights rights,
                            RunScript run) {
   RequestBudget& budget = *reading.budget;
@@ -251,7 +255,8 @@ Reply run_script_in_budget(const Reading& reading, Execution* execution, ScriptC
                                        .memory_bytes_max = budget.script_memory_bytes()},
                                       calls, result);
   if (outcome.limit) budget.stop(limit_of(*outcome.limit));
-  // The steps include the work of the script's commands, which the budget has counted already.
+  // `outcome.steps` includes the work of the commands that the script called. Those were charged
+  // already, so charge only the remainder.
   const std::uint64_t counted = work_before - budget.work_left();
   budget.spend(std::max(static_cast<std::uint64_t>(outcome.steps), counted) - counted);
   return budget.reached() ? Reply::null() : result.take();

@@ -32,8 +32,8 @@ Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t ru
               const ReadContext& context, Args args);
 // Like execute(), for a client's whole request, within the limits of the executor.
 Reply execute_request(const Command& command, Execution& execution, Args args);
-// Like execute(), for a command in a transaction or script. If the budget has reached a limit
-// afterwards, the reply means nothing. REQUIRES: `budget` is set.
+// Like execute(), for a command in a transaction or script. If the RequestBudget has reached a
+// limit afterwards, the caller must ignore the reply. REQUIRES: `execution.budget` is set.
 Reply execute_part(const Command& command, Execution& execution, Args args);
 // The overload for reads also replaces the random seed in `reading`, so each command has its own.
 Reply execute_part(const Command& command, Reading& reading, Args args);
@@ -47,7 +47,7 @@ std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expec
 // See StateMachine::is_read() and StateMachine::has_no_writes_flag().
 bool is_reading_script(const Call& call, const Scripts& scripts);
 bool has_no_writes_flag(const Call& call, const Scripts& scripts, const Libraries& libraries);
-// Executes a request with ONCE, unless its session has recorded the reply.
+// Executes a request with ONCE. If it is a retry, returns the reply that its session has recorded.
 Reply execute_once(const Call& call, Execution& execution);
 
 }  // namespace holdfast::kv

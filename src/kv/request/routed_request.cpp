@@ -77,14 +77,15 @@ std::optional<Reply> check_routing(const Routing& routing, const Call& call, Exe
   return Reply::refused({Refusal::Kind::kScriptMissing});
 }
 
-// A blocking command that found nothing is not recorded as executed, so it may be sent again.
+// Records in Forwarders that a request was refused, or that a forwarded write was executed. A
+// blocking command that found nothing had no effect. It is not recorded, so it may be sent again.
 void note_outcome(const Routing& routing, const Call& call, const Reply& reply,
                   Execution& execution) {
   if (!has(execution.rules, feature::kForwarding)) return;
   Forwarders& forwarders = execution.shards.forwarders;
   if (const Refusal refusal = reply.refusal()) {
-    // kOutOfOrder need not be counted: the client's later requests already fail their
-    // `refusals_max`.
+    // Raising the count makes the shard refuse the client's later requests too, which keeps them in
+    // order; see Routing::refusals_max. After kOutOfOrder, the count is already above their limit.
     if (refusal.kind != Refusal::Kind::kOutOfOrder) forwarders.note_refusal();
   } else if (routing.source && !(call.has(flag::kBlocking) && reply.is_null())) {
     forwarders.note_executed(*routing.source);

@@ -10,7 +10,8 @@
 namespace holdfast::kv {
 namespace {
 
-// Returns the slot of all keys that KEYS or SCAN can find, if its pattern allows only one.
+// If the pattern of KEYS or SCAN can match keys of only one slot, as "{a}*" does, returns that
+// slot.
 std::optional<std::uint16_t> slot_of_search(const Command& command, Args args) {
   std::string_view pattern = command.name == "keys" ? args[1] : "*";
   for (std::size_t at = 2; command.name == "scan" && at + 1 < args.size(); at += 2) {
@@ -59,8 +60,8 @@ bool SlotGuard::refuse(Reply reply) {
   return false;
 }
 
-// Checking continues after a MOVED, so that CROSSSLOT replaces it if the request has two slots.
-// Every shard would refuse such a request.
+// All keys are checked, even after one has caused a MOVED. If the request turns out to use two
+// slots, CROSSSLOT replaces the MOVED: a redirection would be useless, as every shard would refuse.
 bool SlotGuard::admits(const Call& request) {
   if (!request.is_valid()) return true;
   if (!request.row->has(flag::kTransaction))
@@ -139,17 +140,17 @@ bool SlotGuard::admits_slot(std::uint16_t slot) {
   if (refusal_ || !admits_moving(slot)) return false;
   const ShardId owner = slot == kHomeSlot ? kHomeShard : shards_.slots.range_of(slot).owner;
   if (owner == shards_.own) return admits_in_session(slot);
-  // Clients cache the address for the slot named in MOVED. So for the pseudo-slot kHomeSlot, name a
-  // real slot that the home shard owns.
+  // MOVED must name a real slot, but kHomeSlot is a pseudo-slot for the unsharded data at shard 1.
+  // Clients cache the address for the named slot, so substitute a slot that shard 1 really owns.
   const auto ranges = shards_.slots.ranges();
   const auto home = std::ranges::find(ranges, kHomeShard, &SlotRange::owner);
   const std::uint16_t named = this->slot().value_or(home == ranges.end() ? 0 : home->first);
   return refuse(moved_to({named, owner}));
 }
 
-// A script that uses several slots can't follow one of them to another shard, so it never gets
-// MOVED. During a move it gets TRYAGAIN instead of waiting, because later requests for its other
-// slots would overtake it.
+// Checks an additional slot of a script that uses several. Such a script never gets MOVED, because
+// its other slots are at this shard. If the slot is moving, the script gets TRYAGAIN. It can't wait
+// for the move, because later requests for its other slots would overtake it.
 bool SlotGuard::admits_further_slot(std::uint16_t slot) {
   is_bound_to_shard_ = true;
   if (refusal_) return false;
@@ -200,7 +201,8 @@ bool SlotGuard::admits_patterns(const Command& command, Args args) {
   return !refusal_;
 }
 
-// MOVE, COPY and SWAPDB name databases after their keys.
+// Checks the database numbers in the arguments of MOVE, COPY and SWAPDB. These commands can't work
+// between database 0, which is sharded, and another database, which lives only at shard 1.
 bool SlotGuard::admits_other_databases(const Command& command, Args args, std::uint32_t database) {
   const bool has_keys = command.keys.first > 0;
   const Args rest = args.subspan(static_cast<std::size_t>(command.keys.last) + 1);

@@ -12,8 +12,8 @@ namespace holdfast::kv {
 // node checks when the request arrives. Its state may be stale, so the state machine checks again
 // when it executes the request, and for each command that a script calls.
 //
-// Only database 0 is sharded. The other databases and the catalog count as one more slot, which the
-// home shard owns.
+// Only database 0 is sharded. The other databases and the catalog (the metadata that all shards
+// share) count as one pseudo-slot, kHomeSlot, which shard 1 owns.
 //
 // A script that a client has sent to one specific shard may use several slots of that shard. Any
 // other script addresses the whole store, so it must not call a command, such as DBSIZE, that would
@@ -31,7 +31,8 @@ class SlotGuard {
     guard.scope_ = Scope::kStore;
     return guard;
   }
-  // Must be called before admits() if the request is about to be executed.
+  // Notes whether the request addresses the whole store or only this shard. Must be called before
+  // admits() if the request is about to be executed.
   void take_scope(const Call& request, std::uint32_t rules) {
     if (!may_span_ && has(rules, feature::kStoreScope))
       scope_ = request.limits.is_for_shard ? Scope::kShard : Scope::kStore;
@@ -46,8 +47,8 @@ class SlotGuard {
   // For a write in a session: checks that the session is valid for the request's slot. Slots that a
   // script uses later are then checked against the session too.
   bool admits_in(const Session& session);
-  // A MOVED reply has no address yet, because only the client's node knows the shards' leaders; see
-  // moved_slot().
+  // The reply for a request that was not admitted. A MOVED names only the owning shard; see
+  // moved_slot(). The client's node adds the address, because only it knows the shards' leaders.
   const std::optional<Reply>& refusal() const { return refusal_; }
   // The slot of the request's keys, if it has any in database 0.
   std::optional<std::uint16_t> slot() const;

@@ -22,9 +22,9 @@ std::uint64_t free_footprint(const Execution& execution, std::uint64_t reserve) 
 
 }  // namespace
 
-// kAlwaysBytes fit even into a full store, because a starting application may need its scripts to
-// delete anything. With memory-limit, definitions get only a share of the memory, because a
-// snapshot or an undo copies them all at once.
+// Even a full store allows kAlwaysBytes of definitions, because an application may have to load its
+// scripts before it can delete any data. If memory-limit is set, definitions are also capped at a
+// fraction of the memory, because a snapshot or an undo copies them all at once.
 std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t bytes) {
   constexpr std::uint64_t kAlwaysBytes = 2 << 20;
   if (!limits_state(execution)) return UINT64_MAX;
@@ -54,9 +54,9 @@ std::size_t evaluated_bytes_max(const Execution& execution) {
   return Scripts::evaluated_bytes_max(limits_state(execution) ? execution.memory.maxmemory : 0);
 }
 
-// Recorded replies get half of the memory that the data leaves free, assuming that the data takes
-// twice its footprint. footprint_max is ignored, because one node's heap usage must not end the
-// sessions of other nodes' clients.
+// The replies that sessions record may take half of the free memory, which is estimated as
+// `maxmemory` minus twice the data's footprint. The estimate avoids footprint_max, which depends on
+// one node's heap: a full node would otherwise end the sessions of other nodes' clients.
 std::size_t recorded_bytes_max(const Execution& execution) {
   constexpr std::uint64_t kAlwaysBytes = 8 << 20;
   if (!limits_state(execution)) return SIZE_MAX;

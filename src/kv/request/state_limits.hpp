@@ -12,8 +12,8 @@
 
 namespace holdfast::kv {
 
-// There are three kinds of definitions: loaded scripts, function libraries and users. Given that
-// one kind takes `bytes` now, returns the size to which this request may grow it.
+// Returns the size limit for one kind of definitions: loaded scripts, function libraries, or users.
+// `bytes` is the current total size of that kind.
 std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t bytes);
 // Stops a request that would exceed definition_bytes_max(), and returns its OOM error. `remedy`
 // names the command that frees this kind of memory.

@@ -19,14 +19,18 @@ namespace {
 
 using MovePhase = Outgoing::Phase;
 
-// The maximum clock skew for a move. If the target's clock is ahead, moved locks expire early.
+// A slot move is refused if the clocks of the two shards differ by more than this. If the target's
+// clock is ahead, moved keys, such as locks, expire early.
 constexpr std::uint64_t kMoveClocksApartMaxMs = 1000;
-// The longest wait in learn_slots() for a shard that gains no slots. At this clock skew, the check
-// shard_clock of `holdfast doctor` fails.
+// learn_slots() waits for this shard's clock to reach the time of a handover. A shard that gains no
+// slots skips any wait longer than this. The check shard_clock of `holdfast doctor` fails at the
+// same clock skew.
 constexpr std::uint64_t kHintWaitMaxMs = 5000;
-// After this long without a chunk, another source may replace an incoming step that is not sealed.
+// If an incomplete incoming transfer gets no chunk for this long, the target may drop it in favor
+// of a transfer from another shard.
 constexpr std::uint64_t kMoveSilenceMaxMs = 10'000;
-// A client that flushes each master is expected to reach all of them within this time.
+// A cluster client sends FLUSHALL to each shard separately. It is assumed to reach all shards
+// within this time.
 constexpr std::uint64_t kFlushOfAllMastersMs = 1000;
 constexpr std::size_t kKeysSweptAtOnce = 2000;
 
@@ -72,8 +76,9 @@ Reply apply_move(Execution& execution, const FreezeMove& freeze) {
   return Reply::ok();
 }
 
-// FLUSHALL and the removal of a feed can delete keys even in frozen slots. The release detects that
-// with mark_of_slots(), and fails.
+// Hands the frozen slots over to the target. FLUSHALL and the removal of a feed can delete keys
+// even in frozen slots, which makes the target's copy stale. So the handover fails if the slots'
+// checksum (mark_of_slots()) has changed since the freeze.
 Reply apply_move(Execution& execution, const ReleaseMove& release) {
   ShardState& shards = execution.shards;
   const Keyspace& keyspace = execution.databases[0];
@@ -106,7 +111,8 @@ Reply apply_move(Execution& execution, const EndMove& end) {
   return Reply::ok();
 }
 
-// Clients send this command, so it has its own error for a malformed number.
+// Executes HoldMoves, which keeps moves from freezing slots for a while. The duration comes from a
+// client (SHARD HOLD), so an invalid one gets a descriptive error.
 Reply do_hold_moves(Execution& execution, Args args) {
   constexpr std::uint64_t kHoldMaxMs = 60'000;
   const auto hold = decode_move<HoldMoves>(args);
@@ -288,8 +294,9 @@ constexpr Command kAcceptLossRight{
     .name = "shard|accept", .flags = flag::kAdmin, .group = &group::kCluster};
 constexpr Flags kEndsMove = flag::kAlone | kFrees;
 
-// Returns the revision floor for slots that arrive without their keys. A shard with a short floor
-// (see number_floor.hpp) keeps a short one, unless the former owner's revisions were too high.
+// Returns the number above which revisions must continue when this shard gains slots whose keys are
+// lost. If the shard has kept its revisions below 10^14 so far (a short floor; see
+// number_floor.hpp), the result is short too, unless the former owner's revisions were too high.
 std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover handover) {
   const std::uint64_t own = execution.databases.revision_floor();
   const std::uint64_t now_ms = execution.databases[0].now_ms();
@@ -302,12 +309,15 @@ std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover
 
 }  // namespace
 
-// Makes the caller wait until this shard's cluster time has reached the time of the handover.
-// Otherwise expired keys could reappear. Also, in a store restored to a moment between the two
-// times, the slots would have two owners, or a third shard would name an owner that lacks their
-// keys. A shard that gains no slots skips the wait if its clock is far behind.
+// If this shard's cluster time is still before the time at which the slots were handed over, this
+// changes nothing and replies with the milliseconds to wait. The wait has two reasons:
+//  - Keys that had expired at the former owner must not reappear here.
+//  - A point-in-time restore must not find the new owner recorded here before the handover. The
+//    slots would have two owners, or an owner that lacks their keys.
+// A shard that gains no slots skips the wait if its clock is far behind.
 //
-// Slots gained without a sealed incoming step are lost. That happens only to a restored shard.
+// If this shard gains slots without having received all their keys, it marks the slots as lost.
+// That happens only after it was restored from a backup.
 Reply learn_slots(Execution& execution, const SlotMap& other) {
   ShardState& shards = execution.shards;
   Moves& moves = shards.moves;
@@ -347,19 +357,20 @@ void hide_moving_slots(const ShardState& shards, Keyspace& keyspace) {
   keyspace.set_moving(std::move(moving));
 }
 
-// Source and target are flushed at different times, so the source may give keys away before its own
-// flush. The target's flush must keep those keys from surviving:
+// FLUSHALL reaches the two shards of a slot move at different times. Keys could survive it by
+// moving from a source that is not flushed yet to a target that already is. The target prevents
+// that as follows:
 //
-//   incoming step            effect of the flush
-//   sealed                   the staged keys are deleted, and the slots arrive empty
-//   not sealed yet           the step fails
+//   incoming transfer        effect of FLUSHALL at the target
+//   complete (sealed)        the received keys are deleted, and the slots arrive empty
+//   in progress              the transfer fails
 //   not begun yet            BeginMove is refused for kFlushOfAllMastersMs
 void note_flush_for_moves(Execution& execution, bool is_routed) {
   if (!has(execution.rules, feature::kMovedChanges)) return;
   Moves& moves = execution.shards.moves;
   const Keyspace& keyspace = execution.databases[0];
   if (!is_routed) moves.flushing_until_ms = keyspace.now_ms() + kFlushOfAllMastersMs;
-  // Check that the staged keys are really gone, because the flush may have been undone.
+  // Check that the received keys are really gone, because the request may have been undone.
   if (moves.incoming && size_of_slots(keyspace, SlotSet(moves.incoming->span)) == 0)
     moves.incoming->is_flushed = true;
 }

@@ -42,9 +42,9 @@ Reply do_check_shard(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Skips past the revisions, session ids and feed positions that clients may have got from lost log
-// entries. A cluster that was never a shard doesn't know how high they were, so it uses the long
-// floor; see number_floor.hpp.
+// Raises the counters for revisions, session ids and feed positions, so that they don't repeat
+// numbers that clients got from lost log entries. `knows_old_numbers` is false for a new cluster
+// that replaces a lost shard. Its counters jump to floor_at(), which is above any possible number.
 void skip_lost_numbers(Execution& execution, bool knows_old_numbers) {
   KnownNumber known{execution.databases.revision_floor(), execution.databases[0].now_ms()};
   for (const Keyspace& keyspace : execution.databases)
@@ -82,8 +82,9 @@ std::optional<std::string> objection_to_adoption(const Execution& execution,
   return std::nullopt;
 }
 
-// The catalog version jumps above any version that the old home shard, or an earlier replacement of
-// it, can have reached.
+// Makes this cluster the replacement for a store's lost shard 1. The other shards accept only a
+// catalog that is newer than theirs. So its version jumps above any version that the old shard 1,
+// or an earlier replacement, can have reached.
 Reply do_adopt_store(Execution& execution, Args args) {
   constexpr std::uint64_t kVersionsSkipped = 1 << 24;
   auto catalog = Catalog::decode(args[1], execution.rules, execution.request_limits);
@@ -155,9 +156,10 @@ constexpr Flags kOfRecovery = flag::kAlone | kFrees;
 
 }  // namespace
 
-// Two things prove that the shard was rolled back (kPutBack). This `entry` is not after
-// `committed`, although it was submitted later. Or another shard has a newer catalog than the home
-// shard, which alone creates catalog versions.
+// Whether the suspicion is confirmed when it is applied at log index `entry`. For kPutBack (the
+// shard has lost committed entries), either of these facts is proof:
+//  - `entry` is not above `committed`, although it was submitted after that index was committed.
+//  - This is shard 1, which creates all catalog versions, but another shard has a newer version.
 bool Suspicion::holds(const ShardState& shards, Index entry) const {
   if (shards.has_left_old_store()) return false;
   const bool has_older_catalog = shards.catalog_version < catalog_version;

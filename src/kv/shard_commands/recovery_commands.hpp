@@ -8,7 +8,7 @@
 
 namespace holdfast::kv {
 
-// The internal commands that stop a shard, and that replace the home shard; see
+// The internal commands that stop a shard, and that replace a lost home shard (shard 1); see
 // docs/internals/recovery.md. Each is safe to retry.
 //
 //   |shard-note mark             Keeps the CommitMark of another shard.
@@ -16,8 +16,8 @@ namespace holdfast::kv {
 //   |shard-adopt catalog group   Makes this cluster the home shard of the catalog's store. It stays
 //                                stopped.
 //   |shard-follow catalog        Takes the catalog of a new home shard.
-//   |shard-resume                Lets a stopped shard serve again. A home shard that is not listed
-//                                no longer stops for the shards of an earlier store.
+//   |shard-resume                Lets a stopped shard serve again. A new or restored shard 1 that
+//                                is still alone then ignores the shards of its former store.
 //
 // Like kLearnSlots, the commands that take a catalog may reply with the milliseconds to wait.
 inline constexpr std::string_view kNoteMark = "|shard-note";
@@ -26,9 +26,10 @@ inline constexpr std::string_view kAdoptStore = "|shard-adopt";
 inline constexpr std::string_view kFollowHome = "|shard-follow";
 inline constexpr std::string_view kResumeShard = "|shard-resume";
 
-// Evidence from another shard that this shard must stop serving. The node that received it may have
-// a stale state, so the state machine decides.
-// REQUIRES: command() is submitted after the node has received these numbers.
+// Evidence from another shard that this shard must stop serving. The node that receives it may have
+// a stale state, so it only writes the evidence to the log, and the state machine decides.
+// REQUIRES: command() is submitted after the evidence was received, because holds() relies on that
+// order.
 struct Suspicion {
   StopReason reason = StopReason::kNone;
   std::uint64_t catalog_version = 0;  // the other shard's version

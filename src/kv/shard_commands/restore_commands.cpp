@@ -1,5 +1,5 @@
-// A restore is a phase of ImportState, so nothing expires, is evicted or moves meanwhile. It uses
-// these fields:
+// Restores a backup into a running store. A restore is treated as a kind of import, so no key
+// expires, is evicted or moves meanwhile. It reuses these fields of ImportState:
 //
 //   source   identifies the backup
 //   owner    numbers the attempt. It is also the version of the catalog that ends the restore
@@ -29,12 +29,12 @@
 namespace holdfast::kv {
 namespace {
 
-// A restore ends at a catalog version this far ahead, which ordinary catalog changes during the
-// restore will not reach.
+// Committing a restore raises the catalog version by about this much, which tells the other shards
+// that the restore is over. The jump is large, so that ordinary catalog changes can't add up to it.
 constexpr std::uint64_t kVersionsPerRestore = 1'000'000;
 constexpr std::uint64_t kRestoredNumberMax = Entry::kRevisionMax / 4;
 
-// The bytes come in several arguments, because each is limited by max-value-bytes.
+// Concatenates the arguments. The tool splits long data, because max-value-bytes limits each one.
 std::string joined_arguments(Args args) {
   std::string bytes;
   for (const std::string_view part : args) bytes += part;
@@ -46,7 +46,8 @@ Reply restore_is_over() {
                       {"another process has continued, ended or aborted this restore"});
 }
 
-// A restore also needs the right to run ACL SETUSER, because a backup contains users.
+// Returns an error unless the user may run ACL SETUSER. A restore needs that right, because it
+// installs the backup's users.
 std::optional<Reply> refuse_restorer(const Execution& execution) {
   static constexpr Command kRight{
       .name = "acl|setuser", .flags = flag::kAdmin, .group = &group::kServer};
@@ -68,7 +69,7 @@ void drop_restored_data(Execution& execution) {
   execution.import.writes = execution.import.offset = 0;
 }
 
-// IMPORT CHECK
+// IMPORT CHECK describes this shard's state to `holdfast restore`.
 Reply do_import_check(Execution& execution, Args) {
   if (auto refusal = refuse_restorer(execution)) return std::move(*refusal);
   const ImportState& state = execution.import;
@@ -85,8 +86,8 @@ Reply do_import_check(Execution& execution, Args) {
                      yes_if(state.offset != execution.databases.revision())});
 }
 
-// IMPORT PREPARE attempt backup slots. A higher attempt number drops the data that an unfinished
-// attempt has loaded.
+// IMPORT PREPARE attempt backup slots. Begins a restore, and closes the shard to clients. If an
+// earlier attempt is unfinished, the data that it has loaded is dropped.
 Reply do_import_prepare(Execution& execution, Args args) {
   OptionReader in(args.subspan(2, 2));
   const std::uint64_t attempt = in.count(kSyntaxError, 1, INT64_MAX / 2);
@@ -155,7 +156,8 @@ bool load_restored_session(Execution& execution, Reader& in) {
   return true;
 }
 
-// The record with the feeds comes after all keys, so the feeds' streams can be checked here.
+// Loads the backup's feeds, and checks that each is consistent with its stream. The streams are
+// loaded already, because the feeds come after all keys.
 bool load_restored_feeds(Execution& execution, Reader& in) {
   const std::string_view encoded = in.bytes();
   const auto fits_stream = [&](const Feed& feed) {
@@ -189,8 +191,8 @@ bool load_restored_numbers(Execution& execution, Reader& in) {
                                         floor_after({old.revision, old.cluster_ms}, now_ms)});
   execution.databases.set_revision_floor(floor);
   execution.feeds.skip_to(floor);
-  // Session ids always skip to floor_at(), because this backup may have been restored before into a
-  // sharded store, whose session ids start that high.
+  // Unlike revisions, session ids always jump to the highest floor, floor_at(). This backup may
+  // have been restored before into a sharded store, which handed out ids that high.
   execution.sessions.restore_last_id(
       std::max({execution.sessions.last_id(), old.session_id, floor_at(now_ms)}));
   return true;
@@ -241,8 +243,8 @@ Reply do_import_load(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Reports that all keys have changed: feeds get a `reset` entry, client-side caches are
-// invalidated, and blocked clients check their keys again.
+// Opens the shard to clients again, and reports that all keys have changed: feeds get a `reset`
+// entry, client-side caches are invalidated, and blocked clients check their keys again.
 void end_restore(Execution& execution) {
   execution.import.phase = ImportState::Phase::kNone;
   execution.databases.hold_expiry(false);
@@ -255,7 +257,8 @@ void end_restore(Execution& execution) {
   execution.import.offset = execution.databases.revision();
 }
 
-// The new nodes' own settings override the backup's, as in a restore into a data directory.
+// Applies the backup's settings, except those that a node of this cluster has in its own
+// configuration. A restore into a data directory has the same precedence.
 void take_restored_settings(const ClusterSettings& saved, Execution& execution) {
   ClusterSettings settings{execution.request_limits, execution.notifier.setting,
                            execution.databases.cache_settings()};
@@ -343,8 +346,8 @@ RestoredNumbers RestoredNumbers::decode(Reader& in) {
   return {in.u64(), in.u64(), in.u64(), in.u8() != 0};
 }
 
-// The bytes begin with kSetUser, because a starting node searches its log for that name to see
-// whether the log changes users.
+// A starting node searches its log for the text kSetUser to see whether any entry changes users. A
+// restore changes users too, so the encoding begins with that text.
 std::string RestoredCatalog::encoded() const {
   std::string bytes(kSetUser);
   Writer out(bytes);
@@ -388,8 +391,9 @@ Reply restore_refusal() {
                        "ended, repeat it, or run `holdfast restore --abort`"});
 }
 
-// The version has an upper bound because replacing the home shard also raises it, by much more,
-// without committing the restore.
+// Shard 1 commits a restore by raising the catalog version to `state.owner`, so reaching that
+// version ends the restore here. A version that is kVersionsPerRestore or more beyond it does not
+// count: such a jump comes from replacing a lost shard 1, which commits nothing.
 void maybe_end_restore(Execution& execution) {
   const ImportState& state = execution.import;
   const std::uint64_t version = execution.shards.catalog_version;

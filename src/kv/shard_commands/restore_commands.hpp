@@ -23,7 +23,7 @@ enum class RestoreRecord : std::uint8_t {
   kNumbers,  // RestoredNumbers; it is the last record
 };
 
-// The backup's highest numbers. A restored shard continues above them; see
+// The highest revision and session id in a backup. A restored shard continues above them; see
 // kv/core/number_floor.hpp.
 struct RestoredNumbers {
   std::uint64_t revision = 0;
@@ -35,7 +35,7 @@ struct RestoredNumbers {
   static RestoredNumbers decode(Reader& in);
 };
 
-// IMPORT COMMIT takes the part of a backup that all shards share.
+// The part of a backup that all shards share. It is the argument of IMPORT COMMIT.
 struct RestoredCatalog {
   Users users = {};
   ClusterSettings settings = {};
@@ -49,7 +49,8 @@ struct RestoredCatalog {
 // Whether a shard that is being restored refuses this request. restore_refusal() makes the error.
 bool is_refused_by_restore(const Call& call);
 Reply restore_refusal();
-// Opens the shard to clients if its catalog shows that the home shard has committed the restore.
+// Opens this shard to clients if its copy of the catalog shows that shard 1 has committed the
+// restore.
 void maybe_end_restore(Execution& execution);
 
 }  // namespace holdfast::kv

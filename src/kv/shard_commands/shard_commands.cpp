@@ -30,8 +30,8 @@ Reply follows_import(ShardId shard) {
   return shard_error(shard, "follows an import; end that first");
 }
 
-// A cluster that joins a store must be empty, because the store's catalog replaces its users and
-// functions.
+// Returns an error if this cluster can't become shard `own` of a store. Except for shard 1, a
+// joining cluster must be empty, because the store's catalog will replace its users and functions.
 std::optional<Reply> refuse_first_meeting(const Execution& execution, ShardId own) {
   if (execution.import.is_active()) return follows_import(own);
   const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty() &&
@@ -62,8 +62,9 @@ Reply do_meet_shard(Execution& execution, Args args) {
   if (const ShardGroup* left = shards.find_group(*other);
       left != nullptr && shards.removed.contains(*other) && left->origin == met.at(*other).origin)
     return shard_error(*other, "was removed. Start it with empty folders to add it again");
-  // A restored shard 1 may add shards even if it has stopped, because the operator may restore a
-  // whole store at its old addresses while old shards still run.
+  // A shard 1 that has stopped serving can't add shards, unless it was just restored. The exception
+  // is for restoring a whole store at its old addresses: old shards that still run make the new
+  // shard 1 stop, and it must still be able to add the restored shards.
   const bool begins_anew = shards.is_sharded() && !shards.is_listed();
   if (own == kHomeShard && shards.recovery.stop != StopReason::kNone && !begins_anew)
     return shard_error(*own, "has stopped serving; see `holdfast doctor`");
@@ -151,8 +152,8 @@ Reply do_remove_shard(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// kMeetShard must not readmit a shard, because nodes also send it automatically, and such a command
-// may reach the log after the shard's removal.
+// Takes a removed shard back into the store. This is a separate command from kMeetShard, which
+// nodes also send automatically: a delayed kMeetShard could otherwise undo a removal.
 Reply do_readmit_shard(Execution& execution, Args args) {
   ShardState& shards = execution.shards;
   const auto left = shards.removed.find(parse_shard(args[1]).value_or(ShardId()));
@@ -187,8 +188,8 @@ Reply do_copy_catalog(Execution& execution, Args args) {
   if (!catalog || !shards.has_copy_of_catalog() ||
       !(catalog->groups.contains(shards.own) || catalog->removed.contains(shards.own)))
     return syntax_error();
-  // Take the limits and indexes even from a version that this shard already has. During an upgrade,
-  // the first copy may have lacked the newer settings.
+  // Apply the limits and indexes even if this shard already has this catalog version. During an
+  // upgrade, its earlier copy of that version may have lacked the settings of the new release.
   if (catalog->version == shards.catalog_version && has(execution.rules, feature::kStoreScope)) {
     execution.guard.limits_change(execution.request_limits, catalog->settings.limits);
     execution.request_limits = catalog->settings.limits;
@@ -208,9 +209,10 @@ Reply do_load_scripts(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// The session is refused if this shard has slots that the opening shard did not know about, because
-// the client may already have used the session at their former owner. The reply is also 0 while
-// slots are frozen, because they may move away without the session.
+// Adds a session that another shard has opened. The reply is 0 if a slot move interferes:
+//  - This shard's slots are not those that the opener expected. The session is refused, because the
+//    client may already have used it at a slot's former owner.
+//  - Some slots are frozen for a move, so they may reach their new owner without the session.
 Reply do_share_session(Execution& execution, Args args) {
   const auto id = parse_unsigned<std::uint64_t>(args[1]);
   const ShardState& shards = execution.shards;
@@ -264,9 +266,11 @@ constexpr Flags kOfNodes = flag::kAlone | kFrees;
 
 }  // namespace
 
-// The catalog includes the owners of slots, so a restored shard never serves a slot that it gave
-// away after its backup. The first catalog also raises the session ids, because a new shard may
-// reuse the number of a removed shard whose sessions still exist.
+// Applying a catalog also updates the owners of slots, so a restored shard never serves a slot that
+// it gave away after its backup.
+//
+// A shard's first catalog also raises its counter of session ids. The shard may have the number of
+// a removed shard, and could otherwise repeat the id of a session that is still open.
 Reply take_catalog(Execution& execution, Catalog catalog) {
   ShardState& shards = execution.shards;
   if (Reply wait = learn_slots(execution, catalog.slots); wait != Reply::ok()) return wait;

@@ -13,8 +13,8 @@ struct Execution;
 // except for kShareSession and kReplaceSession.
 //
 //   |shard-meet own own-group other other-group
-//       Makes this group the shard `own`, and adds the shard `other`, or notes its new members. One
-//       of the two is the home shard. A group is a ShardGroup::encoded().
+//       Makes this cluster the shard `own`. Adds the shard `other`, or updates its members. One of
+//       the two must be the home shard (shard 1). Each group is a ShardGroup::encoded().
 //   |shard-plan pause-ms bytes-per-second [first last to …]
 //       Replaces the MovePlan, and replies with its id. This and the next three are for the home
 //       shard.
@@ -30,11 +30,11 @@ struct Execution;
 //   |shard-copy catalog
 //       Replaces this shard's copy of the Catalog, if `catalog` is newer.
 //   |shard-load flushes source …
-//       Loads scripts, unless `flushes` is not ShardState::script_flushes any more.
+//       Loads scripts, if `flushes` still equals the count of SCRIPT FLUSH commands in ShardState.
 //   |session-share id slots
-//       Opens a session that another shard has opened. `slots` is SlotMap::digest_of() this shard,
-//       as known to the opener. With feature::kMovedChanges, it replies with 0 if a move keeps the
-//       session from being valid for all these slots.
+//       Opens a session that another shard has opened. `slots` is a digest of the slots that the
+//       opener believes this shard to own. With feature::kMovedChanges, the reply is 0 if that
+//       belief is outdated, or if some of the slots are about to move away.
 //   |session-replace id
 //       Closes a session that no client knows yet, and replies with the id of a new one.
 //   |session-touch id …
@@ -54,7 +54,8 @@ inline constexpr std::string_view kReplaceSession = "|session-replace";
 inline constexpr std::string_view kTouchSessions = "|session-touch";
 inline constexpr std::string_view kEndSession = "|session-end";
 
-// Puts the catalog in force, whatever its version is. Returns the reply of kCopyCatalog.
+// Applies the catalog without checking that its version is newer. Replies with OK, an error, or the
+// milliseconds to wait before a retry.
 Reply take_catalog(Execution& execution, Catalog catalog);
 
 }  // namespace holdfast::kv

@@ -15,7 +15,8 @@ namespace holdfast::kv {
 struct Catalog {
   std::uint64_t version = 0;
   std::uint64_t script_flushes = 0;
-  // Sessions from before the store had shards may have any ids up to this one.
+  // The sender's highest session id. The receiver continues above it, because a session opened
+  // before the store had shards may have any id up to this one.
   std::uint64_t last_session_id = 0;
   ShardGroups groups = {};
   ShardGroups removed = {};
@@ -29,8 +30,8 @@ struct Catalog {
   // Omits the settings that are newer than `rules`, because an older shard would refuse the
   // catalog.
   std::string encoded(std::uint32_t rules = kRules) const;
-  // The result has views into `bytes`. Returns nullopt if they are malformed.
-  // Limits that the sender has left out keep their `present` values.
+  // Returns nullopt if `bytes` are malformed. The result has views into them. Any limit that the
+  // sender has left out is taken from `present`.
   static std::optional<Catalog> decode(std::string_view bytes, std::uint32_t rules = kRules,
                                        const RequestLimits& present = {});
 };

@@ -49,8 +49,10 @@ using collection::CellRange;
 using collection::TreeDifference;
 
 constexpr std::uint64_t kCollectionChangeBytes = 48;  // record overhead, excluding key and elements
-constexpr std::uint64_t kErasedElementBytes = 32;     // see ChunkWriter::charge()
-constexpr std::uint64_t kPatchBytes = 256;            // see ChunkWriter::charge()
+// An erasure and a patch are short but slow to apply, so they count as this many extra bytes of a
+// chunk; see ChunkWriter::charge().
+constexpr std::uint64_t kErasedElementBytes = 32;
+constexpr std::uint64_t kPatchBytes = 256;
 
 // put_erasure() and put_insertion() send as much of `range` as fits into the chunk, and shrink
 // `range` accordingly.
@@ -96,11 +98,11 @@ std::uint64_t backlog_of_patches(StructurePatches patches, const Entry& entry,
 
 }  // namespace
 
-// The edits that take the target from one version to the next. search() computes them
-// incrementally, and then put_next() sends them.
+// The edits that bring the target shard's copy of a collection from one version to the next.
+// search() computes them incrementally, and then put_next() sends them.
 class CollectionSender::Update {
  public:
-  // The target has `held` elements of `before`. `after` must outlive this object.
+  // The target shard has the first `held` elements of `before`. `after` must outlive this object.
   Update(EntryHandle before, std::uint64_t held, const Entry& after)
       : before_(std::move(before)),
         after_(after),
@@ -114,8 +116,8 @@ class CollectionSender::Update {
   bool is_found() const { return searched_ == pair_.sections.size(); }
   std::uint64_t search();  // continues the comparison, and returns the effort spent
 
-  // Returns the new value of CollectionSender::held_. This and the next functions require
-  // is_found().
+  // Returns how many elements the target has after the edits, or nullopt if sending must start
+  // over. This function and the following ones require is_found().
   std::optional<std::uint64_t> held() const {
     if (patches_) return patches_->held();
     return must_restart_ ? std::nullopt : std::optional(held_);
@@ -142,7 +144,8 @@ class CollectionSender::Update {
   bool must_restart_;
   std::size_t searched_ = 0;  // number of sections compared so far
   std::optional<TreeDifference> difference_;
-  // Erasures go backward and insertions forward, so the indexes of both versions stay valid.
+  // The erasures come first, from the highest index down, and then the insertions, from the lowest
+  // index up. In this order, no edit shifts the indexes that a later edit uses.
   std::deque<Edit> edits_;
   std::optional<StructurePatches> patches_;  // replaces edits_ for JSON and Bloom filters
 };
@@ -157,7 +160,8 @@ std::uint64_t CollectionSender::Update::search() {
   return std::exchange(pair_.effort, 0);
 }
 
-// New elements after the last element that the target keeps need no edit: put_rest() sends them.
+// Turns the differences between the two versions into edits. The target may have only a prefix of
+// the collection. Elements beyond that prefix need no edit, because put_rest() sends them later.
 void CollectionSender::Update::add_edits(const std::vector<TreeDifference::Splice>& splices) {
   const bool is_main = searched_ == 0;
   const std::uint64_t end = is_main ? held_ : UINT64_MAX;

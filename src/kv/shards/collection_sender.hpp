@@ -11,10 +11,10 @@ namespace holdfast::kv {
 
 // Sends a large collection to the target of a move, and then its changes.
 //
-// The sender keeps a version of the collection, which shares its unchanged memory with the key. The
-// target has a prefix of that version, and the unsent tail is called the rest. To advance to a
-// newer version, the target erases elements, takes the new VersionPair::head, and inserts elements.
-// So it always holds part of one version, which is a valid collection for its snapshots.
+// The sender keeps a copy-on-write version of the collection. The target has a prefix of that
+// version, and the unsent tail is called the rest. To advance to a newer version, the target first
+// erases elements, then takes the new metadata (VersionPair::head), and then inserts elements. In
+// this order its copy is a valid collection at all times, so it can write a snapshot at any point.
 class CollectionSender {
  public:
   explicit CollectionSender(const Entry& entry);
@@ -30,14 +30,17 @@ class CollectionSender {
   void update(const Entry& entry);
   // put_changes() and put_rest() return false if the chunk fills up before they are done.
   bool put_changes(ChunkWriter& chunk, collection::Garbage& garbage);
-  // Sends the unsent tail, and then a digest that the target checks. If update() has extended the
-  // tail since the first call, stops early without a digest. REQUIRES: put_changes() is done.
+  // Sends the elements that the target does not have yet, and then a digest for the target to
+  // check. This may take several calls. If the collection grows between them, it may finish without
+  // the added elements and the digest, which are sent later. REQUIRES: put_changes() has returned
+  // true.
   bool put_rest(ChunkWriter& chunk);
 
   // Estimates the bytes needed to bring the target up to date with `entry`. If the comparison
   // exhausts `effort_left`, returns the size of the whole key.
   std::uint64_t backlog(const Entry& entry, std::uint64_t& effort_left) const;
-  // Hands the kept versions to `garbage`. Afterwards, the only valid operation is destruction.
+  // Hands the sender's copies of the collection to `garbage`. Afterwards, the only valid operation
+  // is destruction.
   void discard(collection::Garbage& garbage);
 
  private:
@@ -52,8 +55,8 @@ class CollectionSender {
   std::unique_ptr<Update> update_;          // null if there are no changes to be sent
 };
 
-// Applies a change at the target. Returns false if it is invalid for the entry, or a digest
-// differs.
+// Applies a change from a CollectionSender at the target shard. Returns false if the change is
+// invalid for the entry, or if it carries a digest that the collection does not match.
 bool change_collection(const EntryHandle& entry, std::string_view change,
                        collection::Garbage& garbage);
 

@@ -33,7 +33,8 @@ void LargeKeys::send(const Keyspace& keyspace, const Entry& entry) {
   }
 }
 
-// Strings need no handling here: note_change() drops a string's sender when the key is replaced.
+// Drops the key's sender if it is a CollectionSender. A StringSender is already dropped by
+// note_change() when its key is replaced.
 void LargeKeys::forget(const Keyspace& keyspace, const std::string& key) {
   const auto found = collections_.find(key);
   if (found == collections_.end()) return;
@@ -43,7 +44,8 @@ void LargeKeys::forget(const Keyspace& keyspace, const std::string& key) {
 }
 
 void LargeKeys::maybe_refresh(std::size_t chunk_bytes) {
-  // Limit the refresh chunks per normal chunk, so that the round ends under any write load.
+  // Send at most this many chunks of changes (refreshes) for each chunk of unsent keys. Otherwise
+  // heavy writes could keep the copy from ever finishing.
   constexpr std::size_t kRefreshesPerChunkMax = 8;
   if (is_refreshing()) {
     owed_bytes_ += chunk_bytes / kRefreshesPerChunkMax;
@@ -76,7 +78,8 @@ void LargeKeys::refresh_next(const Keyspace& keyspace) {
   refreshed_ = std::move(key);
 }
 
-// A key without a sender was replaced or removed meanwhile, and the next round sends it.
+// Continues to send `key`, and returns true when it is done. A key without a sender also counts as
+// done: it was replaced or removed meanwhile, so SlotCopier's next round sends it.
 bool LargeKeys::put_current(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk) {
   if (const auto string = strings_.find(key); string != strings_.end())
     return string->second.put(*keyspace.tables().find(key), chunk);

@@ -13,10 +13,10 @@ namespace holdfast::kv {
 // Holds the senders for the large keys of a slot move. A large key is sent once, and after that
 // only its changes are sent.
 //
-// Each write to a collection copies a leaf that it shares with the sender's kept version. During a
-// long round of SlotCopier, this could double the collection's memory. So the kept versions are
-// refreshed between chunks, by sending their changes early. The next round must still send a
-// refreshed key.
+// A collection's sender keeps a copy-on-write version of it, so each write duplicates a tree leaf.
+// During a long round (one pass of SlotCopier over the keys), this could double the collection's
+// memory. To prevent that, senders are refreshed between chunks: they send the changes so far, and
+// release the old version. A refreshed key still counts as changed in the next round.
 class LargeKeys {
  public:
   static bool is_large(const Entry* entry);  // `entry` is null for a missing key
@@ -25,15 +25,19 @@ class LargeKeys {
 
   // Begins to send the present state of a key. REQUIRES: is_large(), and !is_sending().
   void send(const Keyspace& keyspace, const Entry& entry);
-  // Drops the key's CollectionSender. Must be called if the key is sent without it.
+  // Drops the key's CollectionSender. Must be called if the key is sent in any other way, because
+  // the sender then no longer knows what the target has.
   void forget(const Keyspace& keyspace, const std::string& key);
   bool is_refreshing() const { return refreshed_ || !refreshing_.empty(); }
   bool is_sending() const { return current_ || is_refreshing(); }
-  // Continues sending. A call may only compare versions and add no record. REQUIRES: is_sending().
+  // Continues sending. Some calls add no record to `chunk`, because they spend their time on
+  // comparing versions. REQUIRES: is_sending().
   void put_next(const Keyspace& keyspace, ChunkWriter& chunk);
-  // Must be called before each chunk of a round that has more keys to send.
+  // Starts a refresh (see the class comment) if one is due. Must be called before each chunk, as
+  // long as the current round has more keys to send.
   void maybe_refresh(std::size_t chunk_bytes);
-  // A new round sends all keys that have changed, so these need no refresh.
+  // Called when SlotCopier starts another pass. That pass sends all changed keys anyway, so they
+  // need not be sent early.
   void begin_round() { stale_.clear(); }
 
   // See CollectionSender::backlog().

@@ -15,7 +15,7 @@
 // the milliseconds to wait.
 namespace holdfast::kv {
 
-// The next six commands are for the source.
+// The next six commands go into the log of the source shard, which gives the slots away.
 
 // Starts a step, the move of one range of slots. The reply is the step's number, as a string.
 struct StartMove {
@@ -31,7 +31,7 @@ struct FreezeMove {
   auto fields() { return std::tie(step); }
 };
 
-// This entry decides that the slots belong to the target.
+// The commit point of a move: from this log entry on, the slots belong to the target.
 struct ReleaseMove {
   static constexpr std::string_view kName = "|move-release";
   Index step;
@@ -62,9 +62,9 @@ struct HoldMoves {
   auto fields() { return std::tie(duration_ms); }
 };
 
-// The next five commands are for the target, whose slots are then activated by kLearnSlots. The
-// first three are the chunks of a step. Each chunk may be repeated, and replies with the cluster
-// time as a string.
+// The next five commands go into the log of the target shard. The first three, up to
+// SealMove, are the numbered chunks of one transfer. Each chunk is safe to retry, and its reply is
+// the target's cluster time as a string. The target serves the slots only after kLearnSlots.
 
 struct ChunkId {
   ShardId from;
@@ -105,7 +105,7 @@ struct SealMove {
   auto fields() { return std::tie(id, revisions, keys, metadata); }
 };
 
-// Tells the target to drop a step that the source has aborted.
+// Tells the target to drop a transfer that the source has aborted.
 struct DropMove {
   static constexpr std::string_view kName = "|move-drop";
   ShardId from;
@@ -119,7 +119,7 @@ struct AcceptLoss {
   static auto fields() { return std::tie(); }
 };
 
-// The last two commands are for both shards.
+// The last two commands are used at both the source and the target.
 
 // Removes some keys of slots that this shard does not serve.
 struct SweepKeys {
@@ -127,7 +127,8 @@ struct SweepKeys {
   static auto fields() { return std::tie(); }
 };
 
-// Lets the sending node's requests use these slots again; see Moves::fences.
+// After a move has made a shard refuse a node's request, the shard refuses that node's later
+// requests for the slot too. The node ends that with this command; see Moves::fences.
 struct ResumeSlots {
   static constexpr std::string_view kName = "|move-resume";
   SlotSet slots;

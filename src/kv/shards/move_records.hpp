@@ -60,9 +60,11 @@ class ChunkWriter {
   void put_change(const Entry& entry, std::string_view change);
   // Counts `bytes` against the size limit without adding data, for records that are slow to apply.
   void charge(std::size_t bytes) { charged_bytes_ += bytes; }
-  void add_effort(std::uint64_t effort) { effort_ += effort; }  // see TreeDifference::step()
+  // Counts time spent on comparing versions, in the unit of TreeDifference::step().
+  void add_effort(std::uint64_t effort) { effort_ += effort; }
 
-  // Returns the records. If is_full(), the result is never empty, even if no record was added.
+  // Returns the records. A chunk that reached its limit without any record gets a padding record,
+  // because callers take an empty chunk to mean that nothing is left to send.
   std::string finish();
 
  private:

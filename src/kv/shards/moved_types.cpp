@@ -32,7 +32,8 @@ struct Taking {
   }
 };
 
-// Each type has four functions for its main section: pair_of(), take(), insert() and erase().
+// Each type has four functions for its elements. At the source, pair_of() prepares the comparison
+// of two versions, and take() encodes elements. At the target, insert() and erase() apply changes.
 
 template <class T>
 VersionPair main_sections(const T& before, const T& after) {
@@ -45,8 +46,9 @@ std::optional<VersionPair> pair_of(const List& before, const List& after) {
   return main_sections(before, after);
 }
 
-// An insertion is fast only at the two ends of a list. So a range that is not at the end is sent
-// backward, and each of its elements is inserted at the same index.
+// Encodes a range of list elements. A range that does not reach the list's end is sent backward,
+// and the target inserts each element at the same index. New elements at the front thus become
+// pushes at index 0, which are much faster than insertions in the middle.
 void take(const List& list, Taking& to) {
   constexpr std::size_t kMiddleInsertionBytes = 256;
   CellRange& range = to.range;
@@ -147,8 +149,9 @@ void erase(SortedSet& set, CellRange range, Garbage& garbage) {
   set.erase(range.begin, range.end, garbage);
 }
 
-// Streams. VersionPair::head holds the output of Stream::put_head(). Then, for each changed group,
-// it holds the name, a u8 that says whether the group still exists, and if so the group's head.
+// Streams. VersionPair::head holds their metadata, beginning with the output of Stream::put_head().
+// Each changed consumer group follows: its name, a u8 that says whether it still exists, and if so
+// its own metadata.
 
 std::optional<VersionPair> pair_of(const Stream& before, const Stream& after) {
   constexpr std::uint64_t kGroupEffort = 32;
@@ -205,8 +208,8 @@ void erase(Stream& stream, CellRange range, Garbage& garbage) {
   stream.trim(range.begin, range.size(), garbage);
 }
 
-// JSON documents and Bloom filters. These functions send only the tail that the target lacks, in
-// the snapshot format. StructurePatches sends the changes.
+// JSON documents and Bloom filters. These functions send the bytes that the target has not received
+// yet, in the snapshot format. Changes to bytes that it already has are sent by StructurePatches.
 
 template <class T>
 concept Structure = std::same_as<T, json::Document> || std::same_as<T, collection::Bloom>;
@@ -229,7 +232,7 @@ void insert(Structure auto& value, std::uint64_t /*index*/, Reader& in) {
 
 void erase(Structure auto& /*value*/, CellRange /*range*/, Garbage& /*garbage*/) {}
 
-// The sections of consumer groups
+// The consumers and pending entries of a stream's consumer groups
 
 void take_of_group(const ConsumerGroup& group, ValueSection::Kind kind, Taking& to) {
   const auto put = [&](const auto& element) {
@@ -264,8 +267,9 @@ bool erase_pending(ConsumerGroup& group, CellRange range) {
   return true;
 }
 
-// A consumer that still has pending entries is kept: only its timestamps have changed, and a later
-// insertion updates them.
+// Erases the consumers in `range`, except those that still have pending entries. Such a consumer
+// was not deleted at the source. Its timestamps have changed, which is sent as an erasure and then
+// an insertion, and the insertion will update it.
 bool erase_consumers(ConsumerGroup& group, CellRange range, Garbage& garbage) {
   if (range.end > group.consumers()) return false;
   std::vector<std::string> names;

@@ -10,12 +10,12 @@
 #include "kv/shards/move_records.hpp"
 
 // The type-specific code for moving collections between shards; see CollectionSender. A collection
-// consists of sections, which are trees with one cell per element, and a small head with its other
-// data. JSON documents and Bloom filters have no such trees; see StructurePatches.
+// is treated as one or more sections (trees of elements) and a head (metadata, such as a stream's
+// last id). JSON documents and Bloom filters have no such trees; see StructurePatches.
 namespace holdfast::kv {
 
 struct ValueSection {
-  // The main section has the elements that moved_count() counts.
+  // kMain is the collection's own elements. The other kinds belong to a stream's consumer group.
   enum class Kind : std::uint8_t { kMain, kConsumers, kPending };
 
   Kind kind = Kind::kMain;
@@ -29,21 +29,23 @@ struct VersionPair {
     const collection::Node* before = nullptr;
     const collection::Node* after = nullptr;
   };
-  // The main section is the first. Elements may refer to those of earlier sections.
+  // The collection's own elements come first. The order matters, because elements may refer to an
+  // earlier section, as a pending entry refers to its consumer.
   std::vector<Trees> sections;
-  std::string head = {};     // for set_head(); empty if the type has none
+  std::string head = {};     // metadata for set_head(); empty if the type has none
   std::uint64_t effort = 0;  // the cost of building this object; see TreeDifference::step()
 };
 
-// The number of elements in the main section, or of bytes for a JSON document or Bloom filter.
+// Returns a collection's number of elements, or the bytes of a JSON document or Bloom filter.
 std::uint64_t moved_count(const Content& content);
 
 // The next three functions run at the source shard. pair_versions() returns nullopt if `after` must
 // be sent whole.
 std::optional<VersionPair> pair_versions(const Content& before, const Content& after);
-// Encodes as many elements as fit into the chunk, at least one, and removes them from `range`. The
-// target must insert them at the old range.begin. A range that reaches the end of its section is
-// consumed from the front.
+// Encodes as many elements of `range` as fit into the chunk, at least one, and shrinks `range`
+// accordingly. The target must insert them at the index that range.begin had before the call.
+// Elements may be taken from either end of `range`, but always from the front if it extends to the
+// section's last element.
 std::string take_elements(const Content& content, ValueSection section,
                           collection::CellRange& range, ChunkWriter& chunk);
 // Whether the time to erase a range hardly depends on its size.

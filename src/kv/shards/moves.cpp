@@ -63,8 +63,8 @@ SlotSet MovePlan::leaving(ShardId shard, SlotSet owned) const {
   return owned;
 }
 
-// Release 0.4.0 encodes pause_ms in 64 bits. The upper half was always zero, and now holds
-// may_evict.
+// pause_ms and may_evict take 32 bits each. This is compatible with release 0.4.0, which has a
+// 64-bit pause_ms in their place, whose upper half was always zero.
 void MovePlan::encode(Writer& out) const {
   out.put(id);
   out.put(static_cast<std::uint32_t>(pause_ms));

@@ -12,8 +12,9 @@
 // `in` if the bytes are malformed.
 namespace holdfast::kv {
 
-// The desired owners of slots. The plan is part of the catalog, and each shard gives away the slots
-// that the plan assigns to other shards. So a completed plan need not be removed.
+// The desired owners of slots. Every shard has a copy of the plan, and gives away those of its
+// slots that the plan assigns to other shards. A completed plan has no further effect, so it need
+// not be removed.
 struct MovePlan {
   std::uint64_t id = 0;  // the catalog version that introduced this plan
   std::uint64_t pause_ms = 0;
@@ -24,7 +25,8 @@ struct MovePlan {
   bool gives(SlotSpan span, ShardId to) const {
     return slots.contains(to) && slots.at(to).covers(span);
   }
-  // The slots that a shard is still to get, or to give away, if it has `owned`.
+  // For a shard that now owns `owned`, these return the slots that it has yet to receive (coming)
+  // and to give away (leaving).
   SlotSet coming(ShardId shard, const SlotSet& owned) const;
   SlotSet leaving(ShardId shard, SlotSet owned) const;
   void encode(Writer& out) const;
@@ -39,10 +41,10 @@ struct Outgoing {
   SlotSpan span;
   ShardId to;
   Phase phase = Phase::kCopying;
-  std::uint64_t mark = 0;  // mark_of_slots() when the slots were frozen
+  std::uint64_t mark = 0;  // checksum of the slots at the freeze; see mark_of_slots()
 };
 
-// One step of a move, as the target shard sees it.
+// One step of a move (the transfer of one range of slots), as the target shard sees it.
 struct Incoming {
   Index step;
   SlotSpan span;
@@ -52,11 +54,11 @@ struct Incoming {
   std::uint64_t heard_ms = 0;  // cluster time of the last chunk
   bool is_sealed = false;
   std::string metadata = {};  // the feeds and sessions from SealMove
-  bool is_flushed = false;    // a flush of this shard has removed the staged keys
+  bool is_flushed = false;    // FLUSHDB or FLUSHALL has removed the keys received so far
 };
 
-// The slots that can't be moved within MovePlan::pause_ms, each with its largest key that keeps
-// changing.
+// The slots that change too fast to be moved with a write pause of at most MovePlan::pause_ms. Each
+// slot maps to the name of its largest frequently changing key.
 using PinnedSlots = std::map<std::uint16_t, std::string>;
 
 struct Moves {
@@ -64,17 +66,19 @@ struct Moves {
   std::optional<Outgoing> outgoing = {};
   std::optional<Incoming> incoming = {};
   PinnedSlots pinned = {};  // valid only for the current plan
-  // For each node, the slots for which a request of its clients was refused because of a move.
-  // Later requests must not overtake it, so they are refused until that node sends ResumeSlots.
+  // For each node, the slots for which one of its requests was refused because of a move. The node
+  // will retry that request, and its later requests must not overtake it. So they are refused too,
+  // until the node sends ResumeSlots.
   std::map<NodeId, SlotSet> fences = {};
   // Slots whose keys are lost: this shard got them after the backup from which it was restored.
   SlotSet lost = {};
   std::uint64_t held_until_ms = 0;      // no slot is frozen before this cluster time
-  std::uint64_t flushing_until_ms = 0;  // no incoming step begins before this cluster time
+  std::uint64_t flushing_until_ms = 0;  // no slots start to arrive before this cluster time
 
   bool is_frozen() const { return outgoing && outgoing->phase == Outgoing::Phase::kFrozen; }
-  // Whether requests for the slot must wait because it is changing owner. A frozen slot still
-  // serves reads, unless they go through the log (`in_log`) behind a write.
+  // Whether a request for the slot must wait because the slot is changing owner. `in_log` says
+  // whether the request goes through the log. While a slot is frozen, only such requests wait, and
+  // ordinary reads are still served.
   bool is_unsettled(std::uint16_t slot, bool in_log) const;
   bool is_fenced(NodeId node, std::uint16_t slot) const {
     const auto fence = fences.find(node);

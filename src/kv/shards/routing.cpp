@@ -61,7 +61,8 @@ std::uint64_t Forwarders::epoch_of(NodeId node) const {
   return epoch == epochs_.end() ? 0 : epoch->second.number;
 }
 
-// The incremented epoch numbers were never returned by open(), so no write can match them.
+// Invalidates all open epochs by incrementing their numbers. No node has been told the new numbers,
+// so every forwarded write is refused until its node calls open() again.
 void Forwarders::close_all() {
   for (Epoch& epoch : epochs_ | std::views::values) ++epoch.number;
 }

@@ -16,22 +16,26 @@ namespace holdfast::kv {
 // The conditions under which a shard executes a request that a node has routed to it. The log has
 // them in a marker before the request; see LoggedWords and docs/internals/forwarding.md.
 struct Routing {
-  // A write from a node of another shard is executed only while its epoch is open.
+  // Identifies a write that a node of another shard has forwarded. The write is executed only if
+  // `epoch` is still that node's current epoch, so a node can cancel its writes in flight by
+  // opening a new one.
   struct Source {
     NodeId node;  // the forwarding node, as an id made by far_node()
     std::uint64_t epoch = 0;
     std::uint64_t seq = 0;  // rises with each write of that node, across its epochs
   };
   std::optional<Source> source = {};
-  // The request is refused if Forwarders::refusals() is higher. So it can't overtake an earlier
-  // request of its client that the shard has refused.
+  // The request is refused if the shard's count of refusals (Forwarders::refusals()) is above this
+  // value. A higher count means that an earlier request of the same client may have been refused,
+  // and this request must not overtake its retry.
   std::optional<std::uint64_t> refusals_max = {};
-  // Identifies a store-wide flush. The id is the same for all shards and retries, or zero if
-  // unused.
+  // Identifies a FLUSHDB or FLUSHALL that a node sends to all shards. The id is the same for all
+  // shards and retries. It is zero for other requests.
   std::uint64_t flush_id = 0;
   // The whole request is refused if the script of an EVALSHA in it is missing.
   bool checks_scripts = false;
-  // The shard first caches these scripts as EVAL does, unless it has had a later SCRIPT FLUSH.
+  // Script sources that the shard caches before it executes the request. They are ignored if the
+  // shard has executed more SCRIPT FLUSH commands than `script_flushes`.
   std::vector<std::string_view> scripts = {};
   std::uint64_t script_flushes = 0;
 
@@ -42,13 +46,13 @@ struct Routing {
 // `|open-forwarding node` closes that node's epoch and opens the next one. The reply is an array
 // of the two numbers in Forwarders::Epoch.
 inline constexpr std::string_view kOpenForwarding = "|open-forwarding";
-// A shard without feature::kForwarding has no epochs. Its node that receives forwarded requests
-// reports this epoch, and logs the requests without their Routing. No replica ever opens this
-// epoch.
+// A placeholder epoch, for a shard whose rules lack feature::kForwarding and so have no epochs. The
+// host hands it out to forwarding nodes, and logs their requests without a Routing. It never equals
+// a real epoch, so once the rules are raised, those nodes must open a real one.
 inline constexpr std::int64_t kUnloggedEpoch = INT64_MAX;
 
-// The replicated state with which a shard rejects stale writes forwarded by nodes of other shards,
-// as OpenEpoch does for its own members.
+// The replicated state with which a shard rejects stale writes forwarded by nodes of other shards.
+// OpenEpoch serves the same purpose for writes from the shard's own nodes.
 class Forwarders {
  public:
   struct Epoch {
@@ -58,8 +62,9 @@ class Forwarders {
 
   Epoch open(NodeId node);
   std::uint64_t epoch_of(NodeId node) const;  // zero if the node never opened an epoch
-  // Must be called when the shard gets slots. If a slot moves away and back, a delayed write from
-  // before could otherwise overwrite writes that another shard has acknowledged meanwhile.
+  // Invalidates all forwarded writes that are in flight. Must be called when the shard gains slots.
+  // Otherwise a write could be delayed while its slot moves away and back, and then overwrite newer
+  // writes that the other shard has acknowledged.
   void close_all();
   Refusal check(const Routing& routing) const;  // checks the epoch and refusals_max
   void note_executed(const Routing::Source& source);

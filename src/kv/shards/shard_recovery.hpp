@@ -21,7 +21,8 @@ enum class StopReason : std::uint8_t {
 std::string_view name_of(StopReason reason);  // is empty for kNone
 StopReason decode_stop_reason(Reader& in);
 
-// An entry that the leader of a shard has committed in its own term.
+// Identifies a log entry that a shard's leader has committed in its own term. Other shards store
+// the mark, so that they can notice if that shard later loses committed entries.
 struct CommitMark {
   std::uint64_t cluster = 0;     // zero: there is no mark
   std::uint64_t generation = 0;  // see ShardRecovery
@@ -29,8 +30,9 @@ struct CommitMark {
   Index index = {};
   std::uint64_t process = 0;  // identifies the leader's process
 
-  // Whether this mark should replace `older`. Returns false if they contradict each other, so that
-  // `older` is kept as evidence of lost entries.
+  // Whether this mark should replace `older`. Returns false if the two contradict each other, for
+  // example if this mark has a later term but a lower index. `older` is then kept as evidence that
+  // entries were lost.
   bool supersedes(const CommitMark& older) const;
   void encode(Writer& out) const;
   static CommitMark decode(Reader& in);

@@ -47,8 +47,9 @@ ShardGroups get_groups(Reader& in) {
   return groups;
 }
 
-// The home shard's backup may be older or newer than this shard's, so catalog_version is reset to
-// fetch the catalog again.
+// Clears the nodes and cluster ids of all shards after a restore. It also resets catalog_version,
+// so that this shard copies the catalog from shard 1 again, even if shard 1 was restored from an
+// older backup and has a lower version.
 void ShardState::forget_nodes() {
   for (auto& [shard, group] : groups) group = {.origin = group.origin};
   for (auto& [shard, group] : removed) group = {.origin = group.origin};

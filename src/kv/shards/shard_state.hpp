@@ -50,8 +50,9 @@ struct ShardState {
   SlotMap slots = {};
   std::uint64_t catalog_version = 0;  // zero: this shard has no copy yet
   std::uint64_t script_flushes = 0;   // counts SCRIPT FLUSH commands; part of the catalog
-  std::uint64_t published = 0;        // counts the messages published here for all shards
-  // Shards that have left the store. They track its changes until shut down, to redirect clients.
+  std::uint64_t published = 0;        // counts this shard's store-wide Pub/Sub messages
+  // Shards that were removed from the store. Until they are shut down, they keep learning who owns
+  // the slots, so that they can redirect clients.
   ShardGroups removed = {};
   Moves moves = {};
   Forwarders forwarders = {};   // is empty before feature::kForwarding
@@ -62,7 +63,8 @@ struct ShardState {
   // Whether the catalog has this shard's cluster id. False after a restore, until the shard has
   // been in contact with another shard.
   bool is_listed() const { return is_sharded() && find_group(own)->cluster != 0; }
-  // The operator has said that the other shards of an earlier store are gone; see kResumeShard.
+  // Whether the operator has told this shard 1 to serve without the other shards of its former
+  // store; see kResumeShard.
   bool has_left_old_store() const {
     return !is_listed() && recovery.stop == StopReason::kNone && recovery.generation != 0;
   }

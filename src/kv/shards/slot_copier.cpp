@@ -43,7 +43,8 @@ std::string SlotCopier::next_chunk(const Keyspace& keyspace, const Scripts& scri
   return chunk.finish();
 }
 
-// Keys that have expired are copied, too. The shard that removes them reports their expiry.
+// Queues the next keys of the slots for sending. Expired keys that are still stored are included,
+// so that their expiry event is not lost: the shard that finally removes them reports it.
 bool SlotCopier::find_more_keys(const Keyspace& keyspace) {
   constexpr std::size_t kKeysFound = 1000;
   std::vector<PositionedKey> keys;

@@ -10,9 +10,10 @@
 
 namespace holdfast::kv {
 
-// Reads the keys of some slots into chunks of MoveRecords while they keep changing. The first round
-// has all keys, and each further one those that have changed during the round before it. A small
-// key is sent whole each time, and a large one only the first time; see LargeKeys.
+// Encodes the keys of moving slots as chunks of MoveRecords, while clients keep writing to them. It
+// works in rounds. The first round sends all keys, and each later round sends the keys that changed
+// during the previous one. A small key is sent whole each time. For a large key, later rounds send
+// only the changes; see LargeKeys.
 class SlotCopier {
  public:
   // `rules` must be in force at the target.
@@ -23,8 +24,8 @@ class SlotCopier {
   void note_change(std::optional<std::string_view> key, ChangedBytes bytes);
   bool was_flushed() const { return was_flushed_; }
 
-  // Returns at most about `bytes`. The result is empty only at the end of the round, and after a
-  // flush.
+  // Returns the next records, at most about `bytes` of them. The result is empty only if the
+  // current round is complete, or if FLUSHDB or FLUSHALL has emptied the database.
   std::string next_chunk(const Keyspace& keyspace, const Scripts& scripts, std::size_t bytes);
   void begin_round();
   // Whether the changes of large keys did not fit into the last chunk. If so, the next chunk should

@@ -39,16 +39,16 @@ class SlotMap {
   std::span<const SlotRange> ranges() const { return ranges_; }
   SlotSet slots_of(ShardId owner) const;
   std::size_t count_of(ShardId owner) const { return slots_of(owner).size(); }
-  // The slots that `owner` has here with a higher epoch than in `older`.
+  // Returns the slots that `owner` has gained since the map `older`, judging by their epochs.
   SlotSet gained_since(const SlotMap& older, ShardId owner) const;
-  // Changes whenever the shard gets or loses a slot.
+  // Returns a checksum that changes whenever `owner` gains or loses a slot.
   std::uint64_t digest_of(ShardId owner) const;
   // The highest revision and the latest time over all handovers.
   const Handover& last_handover() const { return last_handover_; }
 
-  // Gives the slots from `first` to `last` that `from` owns to `to`.
+  // Makes `to` the owner of those slots in [first, last] that `from` owns.
   void give(std::uint16_t first, std::uint16_t last, ShardId from, ShardId to, Handover handover);
-  // Returns a map that has the higher epoch for each slot.
+  // Returns a map that takes each slot's owner from whichever map has the higher epoch for it.
   SlotMap merged_with(const SlotMap& other) const;
 
   void encode(Writer& out) const;

@@ -16,8 +16,8 @@ constexpr std::size_t kStringPageBytes = 64 * kStringBlockBytes;
 enum class StringChange : std::uint8_t {
   // The number is the capacity that the string gets, so that it is not copied while it grows.
   kReserve,
-  // The number is the offset at which a page ends. Then come u64 digest of the page, u64 with a bit
-  // for each block that is sent, and these blocks.
+  // The number is the offset at which a page ends. It is followed by the page's u64 digest, a u64
+  // bitmask of the blocks that are sent, and the bytes of those blocks.
   kPage,
   kCheck,  // the number is the length of the string
 };
@@ -80,14 +80,16 @@ bool StringSender::put(const Entry& entry, ChunkWriter& chunk) {
     if (chunk.is_full()) return false;
     put_page(entry, next == changed_.end() ? held_ / kStringPageBytes : next->first, chunk);
   }
-  // Skip the length check if the string has grown during this pass, because another pass follows.
+  // Have the target check the string's length. If the string has grown during this pass, the target
+  // may lack its end, so the check is left to the next pass.
   if (entry.view().size() == pass_end_)
     chunk.put_change(entry, string_change(StringChange::kCheck, pass_end_));
   return true;
 }
 
-// Sends the first page, and has the target reserve memory for the whole string. Spare capacity is
-// included only if the string has some here, which means that it has grown before.
+// Sends the first page, and has the target reserve memory for the whole string. If the string has
+// spare capacity here, it has grown before and may grow again, so the target reserves up to 25%
+// extra.
 void StringSender::put_start(const Entry& entry, ChunkWriter& chunk) {
   const LongString& string = *std::get<Value::Shared>(entry.content());
   held_ = std::min(string.size(), kStringPageBytes);

@@ -16,9 +16,9 @@ namespace holdfast::kv {
 class StringSender {
  public:
   void note_change(ByteRange bytes);
-  // A pass sends at least all that has changed before it began.
+  // Starts a pass over the string, in which put() sends at least all changes made before this call.
   void begin_pass(const Entry& entry);
-  // Returns false if the chunk is full before the pass ends.
+  // Continues the pass. Returns true when it is complete, and false if the chunk fills up first.
   // REQUIRES: the string has at least Value::kSharedFrom bytes.
   bool put(const Entry& entry, ChunkWriter& chunk);
   std::uint64_t backlog(const Entry& entry) const;  // estimated bytes of the next pass
@@ -34,8 +34,8 @@ class StringSender {
   std::size_t pass_end_ = 0;  // in bytes
 };
 
-// Applies a change at the target. Returns false if it is invalid for the entry, or a digest
-// differs.
+// Applies a change from a StringSender at the target shard. Returns false if the change is invalid
+// for the entry, or if the changed page does not match its digest.
 bool change_string(const EntryHandle& entry, std::string_view change);
 // The capacity in bytes that this change makes the target reserve for the rest of the string.
 std::size_t reserved_by_string_change(std::string_view change);

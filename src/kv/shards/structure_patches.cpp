@@ -52,7 +52,8 @@ bool patch_filter(collection::Bloom& filter, Reader& in) {
 
 }  // namespace
 
-// A document that is mostly new is sent whole again, because patches bypass the move's rate limit.
+// If most of a JSON document has changed, no patches are made, and the document is sent again from
+// the start. Patches bypass the move's rate limit, so they should stay small.
 StructurePatches::StructurePatches(const Content& before, std::uint64_t held, const Content& after)
     : held_(type_of(before) == type_of(after) ? held : 0) {
   if (held_ == 0) return;
@@ -77,8 +78,9 @@ StructurePatches::Patch StructurePatches::next(std::size_t room) {
   return difference_ ? next_splice(*difference_, room) : next_words(room);
 }
 
-// A splice that reaches the end of the text that the target has so far only truncates that text,
-// and is the last patch.
+// Returns the next patch for a JSON document. The target has only the first held_ bytes of the
+// text. If a change reaches the end of those bytes, the patch just truncates the text where the
+// change begins. No further patch is needed, because the remaining text is sent afterwards anyway.
 StructurePatches::Patch StructurePatches::next_splice(json::Difference& difference,
                                                       std::size_t room) {
   constexpr std::size_t kAddedBytesMin = 256;
@@ -98,8 +100,9 @@ StructurePatches::Patch StructurePatches::next_splice(json::Difference& differen
   return patch;
 }
 
-// For a new layer, only its size and item count are sent here. Its bits lie beyond the bytes that
-// the target has, and follow with CollectionSender::put_rest().
+// Returns the next patch for a Bloom filter, with changed 64-bit words of one layer. For a new
+// layer, the patch has only its size and item count. CollectionSender::put_rest() sends its bits
+// later.
 StructurePatches::Patch StructurePatches::next_words(std::size_t room) {
   constexpr std::uint64_t kEffortMax = 50'000;
   const collection::Bloom::Layer& layer = new_layers_.front();

@@ -9,8 +9,9 @@
 
 namespace holdfast::kv {
 
-// Makes the patches that turn one version of a JSON document or Bloom filter into another. For a
-// move, the elements of these types are the bytes of the text or of the layers.
+// Makes the patches that turn one version of a JSON document or Bloom filter into another, during a
+// slot move. Both types are treated as sequences of bytes: the document's text, or the bits of the
+// filter's layers.
 class StructurePatches {
  public:
   struct Patch {

@@ -21,8 +21,8 @@ struct ClusterSettings {
   static bool is_about_eviction(std::string_view name) {
     return name == kCachesSetting || name == kPolicySetting;
   }
-  // Whether the setting is newer than `rules`. Every replica must then refuse it, as older nodes
-  // do.
+  // Whether the setting was introduced after this version of the rules. If so, this replica must
+  // refuse it, to get the same result as replicas whose release does not know the setting.
   static bool is_too_new(std::string_view name, std::uint32_t rules) {
     return (name == kGuardSetting && !has(rules, feature::kRunawayScripts)) ||
            (name == kCrossSlotSetting && !has(rules, feature::kStoreScope)) ||

@@ -11,7 +11,8 @@
 namespace holdfast::kv {
 namespace {
 
-// Returns nullopt if there are no values, or different ones.
+// Returns the value on which all nodes in `values` agree, or nullopt if they differ or there is
+// none.
 std::optional<std::string> agreed_value(const std::map<NodeId, std::string>& values) {
   const auto differs = [&](const auto& one) { return one.second != values.begin()->second; };
   if (values.empty() || std::ranges::any_of(values, differs)) return std::nullopt;
@@ -51,11 +52,13 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
     const std::string& value = given->second;
     const bool is_changed = old == before.end() || old->second.value != value;
     Since since = is_changed ? Since::kChange : old->second.since;
-    // A new member that declares the same value as the existing members must not undo a CONFIG SET.
+    // If a new member only repeats a value that another member declared earlier, don't count that
+    // as a change. Otherwise adding a member would undo a CONFIG SET.
     if (is_first && has_line(setting, value, Since::kRestart)) since = Since::kRestart;
     if (has_started) since = std::max(since, Since::kRestart);
-    // Another member blocks this value by declaring the default. Don't leave the value pending, or
-    // it would take effect as soon as that member's declaration is removed.
+    // If another member declares the default, the default wins, and this value is marked as
+    // overruled. If it stayed pending, it would take effect as soon as that member's declaration is
+    // removed.
     if (has_line(setting, initial, Since::kChange)) since = Since::kNothing;
     record[given->first] = {value, since};
     const bool decides = value == initial;

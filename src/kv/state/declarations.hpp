@@ -22,10 +22,11 @@ bool has_password(const User& user, std::string_view rule);
 // decides which value is in force. A setting that a node was given is called a line, whether it
 // comes from its file, a flag or a variable.
 //
-// The policy is designed for eviction, which is off by default, and applies to all ClusterSettings:
-//  - One member is enough to restore the default. A line with the default does so at each start. So
-//    does removing the line that is in force, or the last line that any member has for the setting.
-//    Removing a member removes its lines.
+// The policy favors the default value, because for eviction the default (off) is the safe choice.
+// It applies to all ClusterSettings:
+//  - One member is enough to restore the default. That happens whenever a member starts with a line
+//    that gives the default. It also happens when the line in force is removed, or the cluster's
+//    last line for the setting. Removing a member removes its lines.
 //  - Any other new or changed line comes into force once all members have declared their lines, and
 //    none has another value. A member without a line does not object.
 //  - CONFIG SET overrules the lines until one of them changes, or until all members have the same
@@ -47,8 +48,9 @@ class Declarations {
     bool keeps_password = false;  // see keeps_password()
   };
 
-  // Records all settings that a node was configured with. `members` is used only if no members are
-  // known yet, because a starting node may have an outdated list. REQUIRES: the lines are valid.
+  // Records all settings that a node was configured with. `members` is that node's view of the
+  // membership. It may be outdated, so it is used only if no members are recorded yet. REQUIRES:
+  // the names and values in `lines` are valid.
   void declare(NodeId node, bool has_started, const Lines& lines, const std::set<NodeId>& members,
                const Governed& state);
   // Sets the membership, and forgets the declarations of nodes that are not in it.
@@ -56,7 +58,8 @@ class Declarations {
   // Records that the setting got a value, as by CONFIG SET, that overrides all current
   // declarations.
   void overrule(std::string_view setting);
-  // Called when the user `default` becomes replicated. `rule` is the password it took from a node.
+  // Called when the user `default` is first stored in the replicated state. `rule` is its initial
+  // password, which comes from a node's configuration.
   void inherit_password(std::string_view rule) { password_ = rule; }
 
   // Whether passwords are recorded even if the user `default` is not replicated.

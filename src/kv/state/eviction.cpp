@@ -39,7 +39,8 @@ std::uint64_t eviction_rank(const Cache& cache, const CacheIndex::Member& member
   std::unreachable();
 }
 
-// Samples about `count` keys of the cache from all databases, by taking the next range of hashes.
+// Samples about `count` keys of the cache from all databases. It takes all keys whose hashes lie in
+// a range, which begins where the previous call's range ended.
 std::vector<Candidate> sample_cache(const Databases& databases, Cache& cache, std::uint64_t count,
                                     bool skips_chosen) {
   constexpr std::uint64_t kHashes = std::uint64_t{1} << 32;
@@ -144,7 +145,9 @@ std::string Eviction::take_reads() {
   return reads;
 }
 
-// If the sender has different cache settings, a read may be credited to no key or to a wrong key.
+// Records reads of cached keys that another node has reported. Caches are identified by number, so
+// if that node has different cache settings, a read may be lost or credited to a wrong key. That
+// only makes the choice of keys to evict less accurate.
 void Eviction::add_reads(std::string_view reads) {
   for (Reader in(reads); in.remaining() >= sizeof(CacheRead);) {
     const CacheRead read{.database = in.u16(), .cache = in.u16(), .hash = in.u32()};

@@ -22,8 +22,8 @@ class Eviction {
 
   const CacheSettings& settings() const { return databases_.cache_settings(); }
   std::span<const Cache> caches() const { return databases_.caches(); }
-  // Nothing is evicted while an import suspends expiry, because the import may still change any
-  // key.
+  // Whether an import has suspended eviction, along with expiry. The import's source may still send
+  // changes for any key, so all keys must stay.
   bool is_suspended() const { return databases_[0].holds_expiry(); }
   // Keys that this object has evicted. The count is not part of the state.
   std::uint64_t evicted() const { return evicted_; }
@@ -32,8 +32,8 @@ class Eviction {
   std::uint64_t apply(const Evict& batch);
 
   // After a cache is declared or a snapshot is loaded, the existing keys are not yet in the
-  // CacheIndex. Each call of index_more() adds some. Their number grows with the `work` of recent
-  // requests, so that writes can't outrun the indexing.
+  // CacheIndex. Each call of index_more() adds some of them. `work` is the work of recent requests:
+  // the higher it is, the more keys are added, so that indexing keeps up with the writes.
   bool is_indexing() const { return databases_.is_indexing_caches(); }
   void index_more(std::uint64_t work = 0);
 

@@ -13,9 +13,9 @@ namespace holdfast::kv {
 // as usual, the journal records the old state, and notifications to clients are held back.
 //
 // undo() restores keys, expiries, revisions, the contents and order of the databases, and
-// functions. Only a script that EVAL has added to the cache stays, because client libraries assume
-// that they can use EVALSHA after any EVAL. Commands that change sessions, users, feeds or settings
-// can't be part of a transaction or script, so the journal need not know these.
+// functions. It does not remove a script that EVAL has cached, because client libraries assume that
+// they can use EVALSHA after any EVAL. Sessions, users, feeds and settings need no undo, because
+// the commands that change them can't be part of a transaction or script.
 class Journal {
  public:
   Journal(Databases& databases, Scripts& scripts, Libraries& libraries, Notifier& notifier)

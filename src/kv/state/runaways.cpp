@@ -15,7 +15,8 @@ constexpr std::size_t kRunawaysMax = 128;
 constexpr std::size_t kProvenMax = 256;
 constexpr std::uint64_t kThrottleDivisor = 100;
 
-// How long throttling lasts. A script that always runs away gets one unthrottled run per period.
+// Returns how long a script stays throttled. Afterwards it gets the full work limit again, so a
+// script that never terminates can use up that limit once per period.
 std::uint64_t throttle_ms(const ScriptRun& run) {
   return std::max<std::uint64_t>(60'000, 12 * (run.work_max / 1'000'000));
 }
@@ -24,7 +25,8 @@ bool has_credit(const ScriptRun& run, const Runaways::Record& throttle) {
   return throttle.debt_until_ms < run.now_ms + throttle_ms(run);
 }
 
-// The (script, user) pairs under which a run is counted: the exact pair, then the two wildcards.
+// Returns the three (script, user) pairs under which a run is counted: the exact pair, any script
+// of this user, and this script for any user.
 std::array<ScriptRun, 3> scopes_of(const ScriptRun& run) {
   return {run, ScriptRun{kAnyScript, run.user}, ScriptRun{run.script, kAnyUser, run.library}};
 }

@@ -18,14 +18,15 @@ class Runaways {
     std::string script;
     std::string user;
     std::uint64_t library = 0;  // see ScriptRun::library_checksum()
-    // Runs stopped at a limit. A record for kAnyScript or kAnyUser counts distinct scripts or
-    // users.
+    // The number of runs that were aborted at a limit. In a record for kAnyScript or kAnyUser, it
+    // counts the different scripts or users that had such a run.
     std::uint32_t stops = 0;
     std::uint32_t stops_in_a_row = 0;
     std::uint64_t throttled_until_ms = 0;  // zero: never throttled
     std::uint64_t kept_until_ms = 0;
-    // Each throttled run that is stopped advances this time. While it is far in the future, runs
-    // get only kHarmlessWork, so that even many clients together can't take much time.
+    // Rate-limits throttled runs: each one that is aborted moves this time further into the future.
+    // Once it is a whole throttling period ahead, runs get only the minimal budget kHarmlessWork.
+    // So even many clients together can't take much time.
     std::uint64_t debt_until_ms = 0;
   };
 

@@ -27,9 +27,10 @@ bool was_long(const ScriptRun& run, std::uint64_t work) {
   return work > std::max(kHarmlessWork, run.work_max / 1000);
 }
 
-// Whether a stopped run counts toward throttling. Limits other than kWork can count too, because an
-// endless loop may fill Lua's memory or a reply first. A full store or a moved slot is never the
-// script's fault.
+// Whether a run that was aborted at `limit` counts toward throttling the script. The work limit
+// always counts. Most other limits count if the run did much work, because an endless loop may fill
+// Lua's memory or a reply first. A full store (kMemory) or a moved slot (kOfCommand) never counts,
+// because it is not the script's fault.
 bool is_stop_for_work(Limit limit, const ScriptRun& run, std::uint64_t work) {
   if (limit == Limit::kMemory || limit == Limit::kOfCommand) return false;
   return limit == Limit::kWork || work >= run.work_max / 10;
@@ -96,7 +97,8 @@ ScriptGuard::Outcome ScriptGuard::watch(RequestBudget& budget, const ScriptRun& 
   return outcome;
 }
 
-// A throttle on kAnyScript does not prevent loading, so that the user can load a corrected library.
+// Only a throttle on this exact library prevents loading it. A throttle on all scripts of the user
+// (kAnyScript) does not, so that the user can load a corrected library.
 bool ScriptGuard::may_load(const Execution& execution, std::string_view source) {
   const script::Sha1Hex hash(source);
   const ScriptRun run = script_run_of(reading_of(execution, {}), hash.view(), {});

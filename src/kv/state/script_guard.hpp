@@ -17,24 +17,25 @@ namespace holdfast::kv {
 // running and stopped scripts for the operator. Only what encoded() returns is replicated.
 class ScriptGuard {
  public:
-  // How often this object has seen a script being stopped at a limit.
+  // Counts how often a script was aborted at a limit on this node.
   struct Stops {
     std::string script;
     std::string user;
     std::uint64_t count = 0;
-    std::uint64_t last_ms = 0;         // cluster time
-    std::uint64_t last_full_stop = 0;  // full_stops() just after this script last increased it
+    std::uint64_t last_ms = 0;  // cluster time
+    // The value of full_stops() after this script's last run that was counted there.
+    std::uint64_t last_full_stop = 0;
   };
 
   // Returns the reply of `execute`, which runs the script within the budget of `reading`. See
   // ScriptRun for `script` and `library`.
   Reply run(const Reading& reading, std::string_view script, std::string_view library,
             absl::FunctionRef<Reply()> execute);
-  // Returns false while loading this library is throttled. Its top-level code has fixed limits and
-  // the same result each time, so running it again would be useless.
+  // Returns false while this library is throttled because earlier attempts to load it reached a
+  // limit. Loading is deterministic and has fixed limits, so another attempt would fail again.
   bool may_load(const Execution& execution, std::string_view source);
   void note_stopped_load(const Execution& execution, std::string_view source);
-  // A higher limit ends all throttling, and so does turning the guard off.
+  // Called when the limits change. Raising a limit or turning the guard off ends all throttling.
   void limits_change(const RequestLimits& before, const RequestLimits& after);
 
   Activity& activity() { return shown_ != nullptr ? *shown_ : unseen_; }
@@ -45,8 +46,8 @@ class ScriptGuard {
 
   Throttle& logged() { return logged_; }
   const Throttle& logged() const { return logged_; }
-  // The throttle for scripts that this node runs as reads, outside the log. The node must advance
-  // its clock.
+  // The throttle for scripts that this node runs as reads, outside the log. The node itself must
+  // call Throttle::advance() on it.
   Throttle& of_reads() { return of_reads_; }
   // Like Throttle::throttled() for logged scripts, but also works before
   // feature::kMeasuredThrottle.

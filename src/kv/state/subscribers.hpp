@@ -16,8 +16,8 @@
 namespace holdfast::kv {
 
 // How many clients of each node have subscribed to each channel and pattern. Scripts see these
-// numbers, so they are part of the replicated state. Each node writes its own to the log; see
-// node::SubscriberLog.
+// counts through PUBLISH and PUBSUB, so they must be replicated. Each node writes its own counts to
+// the log; see node::SubscriberLog.
 class Subscribers {
  public:
   enum class Kind : std::uint8_t { kChannel, kPattern, kShardChannel };
@@ -36,8 +36,8 @@ class Subscribers {
   std::vector<std::string_view> names_at(NodeId node, Kind kind) const;
   std::size_t size(Kind kind) const { return topics(kind).size(); }
 
-  // The digest of a node is the sum of digest_of() over all of its names. Nodes without subscribers
-  // have none.
+  // Returns a digest of each node's subscriptions: the sum of digest_of() over its channels and
+  // patterns. Nodes without subscribers are left out.
   const std::map<NodeId, std::uint64_t>& digests() const { return digests_; }
   static std::uint64_t digest_of(Kind kind, std::string_view name, std::size_t count);
 
@@ -59,7 +59,7 @@ class Subscribers {
   std::map<NodeId, std::uint64_t> digests_;
 };
 
-// The subscriptions that a client may know about.
+// The subscription counts from which answer_pubsub() builds its replies.
 class SubscriberView {
  public:
   virtual ~SubscriberView() = default;

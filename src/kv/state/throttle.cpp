@@ -12,9 +12,10 @@ namespace {
 constexpr std::size_t kStopsThatThrottle = 3;
 constexpr std::size_t kCountedStopsMax = 64;
 constexpr std::size_t kProvenScriptsMax = 256;
-// A throttled run gets 1% of the work limit, until ten such runs were stopped. So a runaway script
-// of duration T blocks other clients for at most 1.1 T. With the pause of 10 T that follows the
-// run, that is a tenth of the time.
+// These constants limit a runaway script to a tenth of the node's time. Suppose that it takes time
+// T to reach the work limit. It is then throttled for 10 T. In that period, up to ten aborted runs
+// get 1% of the limit each, and later runs get almost nothing. In total, the script takes 1.1 T out
+// of 11 T.
 constexpr std::uint64_t kThrottledWorkDivisor = 100;
 constexpr std::uint64_t kThrottledStopsMax = 10;
 constexpr std::uint64_t kPausePerDuration = 10;

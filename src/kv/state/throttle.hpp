@@ -35,16 +35,18 @@ struct ThrottledCalls {
   std::uint64_t left_ms = 0;
 };
 
-// Leaves 90% of the time to other clients while scripts keep hitting the work limit; see
-// docs/scripts.md. It is a leaky bucket: each stopped run (a stop) is added, the oldest stop leaks
-// out after each pause without a new one, and scripts are throttled while the bucket is full.
+// Lowers the work limit of scripts that keep reaching it, so that other clients get 90% of the
+// time; see docs/scripts.md. It is a leaky bucket. Each aborted run (a stop) is added to the
+// bucket, and scripts are throttled while it is full. Whenever a certain period (the pause) passes
+// without a new stop, the oldest stop is removed.
 //
-// Counted work only estimates time, so the length of a pause is based on a measurement; see
-// set_duration(). The class is deterministic, so an object can be replicated. Changing any of its
-// constants therefore needs a new feature in rules.hpp.
+// The pause is proportional to the measured duration of the last aborted run, because counted work
+// only approximates time; see set_duration(). The class is deterministic and part of the replicated
+// state, so changing any of its constants needs a new feature in rules.hpp.
 class Throttle {
  public:
-  // Drops the oldest stop for each pause that has elapsed. All calls must use the same clock.
+  // Lets time pass: forgets the oldest aborted run for each period of pause_ms_ that has elapsed.
+  // All calls must use the same clock.
   void advance(std::uint64_t now_ms);
   // Returns the script and user under which this run is throttled, with left_ms unset. Returns
   // nullopt if the run is not throttled.
@@ -60,8 +62,8 @@ class Throttle {
   // Returns the sequence number of the last stopped run if its duration is not known yet, and
   // otherwise zero. advance() drops nothing until the duration is known.
   std::uint64_t unmeasured_stop() const { return stops_.empty() || pause_ms_ != 0 ? 0 : counted_; }
-  // Records how long a stopped run took, and begins a pause proportional to that. Does nothing
-  // unless `stop` equals unmeasured_stop().
+  // Records how long the aborted run number `stop` took. The period after which advance() forgets a
+  // run is proportional to that time. Does nothing unless `stop` equals unmeasured_stop().
   void set_duration(std::uint64_t stop, std::uint64_t took_ms, std::uint64_t now_ms);
 
   // Lists the throttled calls. If the last stopped run is not measured yet, `estimate_ms` is used
@@ -81,14 +83,14 @@ class Throttle {
     auto operator<=>(const Stop&) const = default;
   };
 
-  // If stops_ has enough different scripts or users, returns a name that covers them all, using
-  // kAnyScript or kAnyUser where they differ.
+  // Returns one (script, user) pair that covers all of stops_, with kAnyScript or kAnyUser where
+  // they differ. Returns nullopt if stops_ has fewer than kStopsThatThrottle different elements.
   std::optional<ThrottledCalls> find_wide_name() const;
 
   std::vector<Stop> stops_;            // the oldest first
   std::uint64_t counted_ = 0;          // total number of note_stop() calls
   std::uint64_t throttled_stops_ = 0;  // throttled runs stopped since the last note_stop()
-  std::uint64_t pause_ms_ = 0;         // zero: the last stop is not measured yet
+  std::uint64_t pause_ms_ = 0;         // zero until set_duration() for the last aborted run
   std::uint64_t pause_end_ms_ = 0;
   // Checksums of the (script, user) pairs whose last long run succeeded, oldest first. These pairs
   // are not throttled when other scripts or users reach limits.

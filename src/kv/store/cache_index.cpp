@@ -51,7 +51,8 @@ CacheIndex::Members::const_iterator CacheIndex::Part::find(std::uint32_t hash,
   return members.end();
 }
 
-// A read counts for all keys with this hash. Collisions are rare.
+// Records a read of the key with this hash, and returns whether its Usage was updated. In the rare
+// case of a hash collision, the read counts for all of the colliding keys.
 bool CacheIndex::Part::use(std::uint32_t hash) const {
   bool is_news = false;
   for (auto at = members.lower_bound({hash}); at != members.end() && at->hash == hash; ++at) {
@@ -61,7 +62,7 @@ bool CacheIndex::Part::use(std::uint32_t hash) const {
 }
 
 // If two caches have the same prefix, a cache for one database takes precedence over a cache for
-// all databases. Otherwise the first one does.
+// all databases. Between two caches of the same kind, the earlier one in `caches` wins.
 CacheIndex::CacheIndex(std::span<Cache> caches, std::uint32_t database) {
   for (Cache& cache : caches) {
     const CacheScope& scope = cache.rule.scope;
@@ -156,8 +157,8 @@ void CacheIndex::add_old(const Entry& entry, std::uint32_t age) {
   insert(*part, {hash, part->cache->clock.used_before(age), &entry});
 }
 
-// Unlike part_for(), this does not exclude the streams of feeds, because SWAPDB can put an indexed
-// key under the name of a feed's stream.
+// Removes a key from the index, and returns its Usage. It can't use part_for(), which skips the
+// streams of feeds: after SWAPDB, a key that is in the index may have the name of such a stream.
 Usage CacheIndex::take(const Entry& entry) {
   Part* part = const_cast<Part*>(part_of(entry.key()));
   if (part == nullptr || (part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0))

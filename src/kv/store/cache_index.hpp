@@ -32,10 +32,12 @@ struct Usage {
   std::uint32_t count : 8 = 0;  // zero: the key is new, or was chosen for eviction
 };
 
-// A logical clock that advances with the uses of a cache, so it is equally precise at any load.
+// A logical clock for the age of cached keys. It advances with accesses and not with time, so it
+// tells recent keys from old ones equally well at any request rate.
 class UsageClock {
  public:
-  // A round is as many uses as the cache has keys.
+  // The clock advances by about this many ticks per round. For a cache of N keys, a round is N
+  // accesses.
   static constexpr std::uint32_t kTicksPerRound = 256;
 
   // Records a use of a key in a cache of `keys` keys. Returns false if `usage` needs no update.
@@ -80,8 +82,8 @@ class CacheIndex {
     mutable const Entry* entry = nullptr;
     bool operator<(const Member& other) const { return hash < other.hash; }
   };
-  // The order of the hashes is random, so any range of them is a fair sample. Unlike a hash table,
-  // a B-tree never stalls to grow.
+  // Members are sorted by hash, so any range of them is a random sample of the keys. They are in a
+  // B-tree because a hash table would stall the node when it rehashes.
   using Members = absl::btree_multiset<Member>;
   // The progress of indexing existing keys. Keys from this position on may not be indexed yet.
   struct Cursor {
@@ -104,7 +106,7 @@ class CacheIndex {
   bool has_caches() const { return !parts_.empty(); }
   bool has_same_caches(const CacheIndex& other) const;
   const Cache* cache_of(const Entry& entry) const;     // null: the key must not be evicted
-  const Cache* cache_for(std::string_view key) const;  // like cache_of(), assuming an expiry
+  const Cache* cache_for(std::string_view key) const;  // like cache_of(), for a key with a TTL
   const Members* members_of(const Cache& cache) const;
   const Member* member_of(const Entry& entry) const;  // null if the index does not have the key
   std::uint64_t size() const { return size_; }        // number of keys
@@ -116,10 +118,12 @@ class CacheIndex {
     if (has_caches()) add_used(entry, usage);
   }
   Usage remove(const Entry& entry) { return has_caches() ? take(entry) : Usage(); }
-  // Adds a key that existed before the index, unless it is indexed already. `age` is in ticks.
+  // Adds a key that existed before the index, unless it is indexed already. The key counts as last
+  // used `age` ticks of the UsageClock ago.
   void add_old(const Entry& entry, std::uint32_t age);
 
-  // Records a read. If `is_own` and the key's Usage changes, also adds it to Cache::own_reads.
+  // Records a read. `is_own` means that a client of this node has made it. Such a read is also
+  // queued in Cache::own_reads for the other nodes, if it changes the key's Usage.
   void note_read(std::string_view key, std::uint32_t database, bool is_own) const;
   void note_read(const CacheRead& read) const;
 

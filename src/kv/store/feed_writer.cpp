@@ -55,7 +55,7 @@ void trim_to_bytes(Stream& stream, std::uint64_t bytes_max, collection::Garbage&
   }
 }
 
-// `entry` is null if the key is missing.
+// Whether the feed can append to its stream key `entry`. A missing key (null) is fine.
 bool can_take_entries(const Entry* entry, const Feed& feed) {
   if (entry == nullptr) return true;
   const auto* stream = find_in<Stream>(entry->content());
@@ -84,7 +84,8 @@ FeedWriter::Note* FeedWriter::add_note(std::uint32_t database, std::string_view 
 void FeedWriter::note_change(std::uint32_t database, std::optional<std::string_view> key,
                              KeyChange change) {
   if (!key) return notes_.push_back({.database = database, .kind = Kind::kReset});
-  // A key that is written after its removal gets a second entry.
+  // Consecutive changes of one key share a note, and so give one feed entry. But a write after the
+  // key's removal starts a new note, so that the removal is reported too.
   const bool continues = !notes_.empty() && notes_.back().kind != Kind::kRemoved &&
                          is_for(notes_.back(), database, *key);
   Note* note = continues ? &notes_.back() : add_note(database, *key);
@@ -102,9 +103,11 @@ void FeedWriter::note_reset(SlotSpan span) {
   }
 }
 
-// A command reports an event just before or after the change, or after changing two keys, as RENAME
-// does. So only the last two notes are searched. A key that is not removed keeps its first event,
-// so SET with EX yields "set" and not "expire".
+// Attaches the event's name to the note about the key's change. Searching the last two notes is
+// enough, because a command changes at most two keys (as RENAME does) before it reports their
+// events. If the event comes before the change, it starts a new note.
+//
+// A written key keeps its first event, so SET with EX is reported as "set" and not as "expire".
 void FeedWriter::note_event(std::uint32_t database, std::string_view key, std::string_view name) {
   if (name == "new") return;
   const std::size_t first = notes_.size() - std::min<std::size_t>(notes_.size(), 2);
@@ -182,8 +185,8 @@ std::uint64_t FeedWriter::make_entries(const Note& note, std::uint64_t bytes_max
   return work;
 }
 
-// A request may produce far more entries than the stream keeps. Drops the oldest pending entries
-// early to save memory.
+// Drops the oldest pending entries if MAXLEN or MAXBYTES would trim them from the stream anyway.
+// This saves memory when one request produces far more entries than the stream keeps.
 void FeedWriter::skip_surplus(const Feed& feed, Waiting& waiting) {
   std::size_t count =
       waiting.ends.size() / 2 >= feed.maxlen ? waiting.ends.size() - feed.maxlen : 0;
@@ -211,8 +214,8 @@ std::uint64_t FeedWriter::append() {
 }
 
 void FeedWriter::append_to(Feed& feed, const Waiting& waiting) {
-  // Let the stream exceed maxlen a little, because trimming many entries costs hardly more than
-  // one.
+  // Let the stream exceed maxlen a little, so that it is trimmed in batches. Trimming many entries
+  // costs hardly more than trimming one.
   const std::uint64_t slack = std::min<std::uint64_t>(feed.maxlen / 8, 256);
   Keyspace& keyspace = databases_[feed.database];
   edit_typed<Stream>(keyspace, feed.stream, [&, &garbage = keyspace.garbage()](Stream& stream) {

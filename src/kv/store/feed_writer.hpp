@@ -34,8 +34,8 @@ class FeedWriter {
   // end_command() and append() return the work done; see kv/core/work.hpp. end_command() gives up
   // once waiting_bytes() exceeds `bytes_max`, and the caller must then undo the request.
   std::uint64_t end_command(std::uint64_t bytes_max = UINT64_MAX);
-  // Calls end_command() first. REQUIRES: no keyspace reports changes to this object during the
-  // call.
+  // Calls end_command(), and then appends all pending entries to the feeds' streams.
+  // REQUIRES: no keyspace reports changes to this object during the call.
   std::uint64_t append();
   void discard();
   // The size of the entries that wait for append(). It is equal on all replicas.
@@ -58,7 +58,8 @@ class FeedWriter {
   struct Note {
     std::uint32_t database = 0;
     Kind kind = Kind::kOnlyNamed;
-    // For kReset, this names the stream of the only affected feed, or is empty for all feeds.
+    // The changed key. For kReset, it is the stream of the one feed that is reset, or empty if all
+    // feeds of the database are reset.
     Text key = {};
     Text event = {};
     std::uint64_t revision = 0;  // set only for kRemoved
@@ -76,7 +77,7 @@ class FeedWriter {
   bool is_for(const Note& note, std::uint32_t database, std::string_view key) const {
     return note.kind != Kind::kReset && note.database == database && view(note.key) == key;
   }
-  // Returns null if the key is in no feed.
+  // Appends a note for the key and returns it. Returns null if no feed covers the key.
   Note* add_note(std::uint32_t database, std::string_view key);
   std::uint64_t make_entries(const Note& note, std::uint64_t bytes_max);
   void skip_surplus(const Feed& feed, Waiting& waiting);

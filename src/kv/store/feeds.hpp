@@ -33,7 +33,7 @@ struct FeedSettings {
 
 struct Feed : FeedSettings {
   std::uint64_t last = 0;        // the number of its newest entry
-  std::uint64_t renewed_ms = 0;  // session time of the last FEED CREATE
+  std::uint64_t renewed_ms = 0;  // State::session_time_ms at the last FEED CREATE
 
   std::uint64_t end_ms() const { return renewed_ms + std::uint64_t{ttl_s} * 1000; }
 };
@@ -53,8 +53,8 @@ class Feeds {
 
   // Returns null if no feed has this stream. The pointer is valid until a feed is added or dropped.
   Feed* find(std::uint32_t database, std::string_view stream);
-  // Whether a feed writes to this key. No feed reports changes of such a key, and it must never be
-  // evicted.
+  // Whether this key is the stream of a feed. Changes of such a key are not reported in any feed,
+  // and the key must never be evicted.
   bool is_stream(std::uint32_t database, std::string_view key) const {
     return index_of(database, key).has_value();
   }
@@ -81,14 +81,15 @@ class Feeds {
   // Removes a feed and its stream. Returns false if there is no such feed.
   bool drop(std::uint32_t database, std::string_view stream, Databases& databases);
   void drop_expired(std::uint64_t session_time_ms, Databases& databases);
-  // A feed belongs to the number of its database. So after SWAPDB, this moves the streams back.
+  // Called after SWAPDB. Feeds are not swapped with the keys, so this moves each feed's stream back
+  // to the database number that the feed was created in.
   void keep_streams(std::uint32_t first, std::uint32_t second, Databases& databases) const;
   // All further entries, also those of new feeds, get numbers above `floor`.
   void skip_to(std::uint64_t floor);
 
   // When slots of database 0 move to another shard, feeds move with their streams. The source calls
-  // encoded_of() and forget(), and the target passes the bytes to adopt(). The target may end up
-  // with more than kCountMax feeds.
+  // encoded_of() and forget(), and the target passes the bytes to adopt(). adopt() takes all feeds,
+  // even if that exceeds kCountMax.
   std::string encoded_of(SlotSpan span) const;
   void forget(SlotSpan span);
   void adopt(std::string_view encoded, std::uint64_t session_time_ms);
@@ -110,8 +111,8 @@ class Feeds {
   ByName<std::map<std::uint32_t, std::size_t>> by_stream_;
   std::map<std::uint32_t, ByName<std::vector<std::size_t>>> by_prefix_;
   std::uint64_t none_ends_before_ms_ = 0;
-  // A new feed begins above the numbers of all dropped ones. So a reader sees a gap if its feed was
-  // dropped and created again.
+  // A new feed starts its entry numbers here, above those of all dropped feeds. So if a feed is
+  // dropped and created again, its readers see a gap, and know that they may have missed changes.
   std::uint64_t above_dropped_ = 0;
 };
 

@@ -15,7 +15,8 @@ class HeldNotices {
   void add_message(std::string_view channel, std::string_view text, bool is_sharded,
                    std::size_t position);                // see Notifier::position
   void add_change(std::optional<std::string_view> key);  // nullopt: all keys
-  // Counts a message, whether or not this node has a subscriber for it.
+  // Adds a message's size to message_bytes(). Must be called even if this node has no subscriber
+  // for the message, so that the total is equal on all replicas.
   void count_message(std::size_t bytes);
   std::size_t message_bytes() const { return message_bytes_; }
 

@@ -33,7 +33,8 @@ class IndexDefinitions {
   bool empty() const { return indexes_.empty(); }
   // Finds an index by its name or an alias. Returns null if there is none.
   const Defined* find(std::uint32_t database, std::string_view name) const;
-  // Returns the FT.CREATE of an index and an FT.ALIASADD for each alias. REQUIRES: it exists.
+  // Returns the commands that recreate an index: FT.CREATE, and an FT.ALIASADD for each alias.
+  // REQUIRES: the index exists.
   std::vector<std::vector<std::string>> commands_of(const Name& index) const;
 
   // Adds or replaces an index. REQUIRES: no alias has its name.

@@ -10,8 +10,9 @@ void KeyJournal::note_change(const EntryHandle& entry) {
   count_copied_bytes(*entry);
 }
 
-// An in-place change copies a short string or one tree leaf. Lists and streams change at their
-// ends, so only their first change is counted: later ones hit leaves that are copied already.
+// Estimates the bytes that a change copies to preserve the old value: a short string, or one tree
+// leaf. For lists and streams, only the request's first change counts. They change at their ends,
+// so later changes hit leaves that are copied already.
 void KeyJournal::count_copied_bytes(const Entry& entry) {
   constexpr std::uint64_t kCopiedBytesMax = 2048;
   const bool copies = !has_changed(entry) || row_of(entry.type()).edits == Edits::kAnywhere;
@@ -19,8 +20,9 @@ void KeyJournal::count_copied_bytes(const Entry& entry) {
   replaced_bytes_ += last_leaf_bytes_;
 }
 
-// Copies the entry, unless the journal has a copy. An entry that was changed before can lack a copy
-// only if those changes were recorded as inverses.
+// Saves a copy of the entry for the undo, unless the journal has one. An entry that this request
+// has already changed normally has one, so the lookup is skipped. That shortcut is not valid if
+// some changes were recorded as inverse operations, which make no copy.
 void KeyJournal::save(const EntryHandle& entry) {
   const bool is_first = !has_changed(*entry);
   if ((!is_first && inverses_.empty()) || saved_.entries.contains(entry->key())) return;
@@ -28,8 +30,8 @@ void KeyJournal::save(const EntryHandle& entry) {
   if (is_first) saved_bytes_ += weight_of(*entry);
 }
 
-// Counts the bytes as if the entry were copied, because held_bytes() affects the result of log
-// entries and must be the same in all releases.
+// No copy is made here, but the bytes are counted as if it were. held_bytes() decides whether a
+// request runs out of memory, so it must be the same as in releases that do copy the entry.
 void KeyJournal::before_change(const EntryHandle& entry, Inverse inverse) {
   count_copied_bytes(*entry);
   if (saved_.entries.contains(entry->key())) return;
@@ -87,8 +89,9 @@ collection::Garbage& KeyJournal::garbage() {
   return garbage_;
 }
 
-// Saved entries go to `garbage` only after a bulk removal. Otherwise a saved collection shares all
-// but a few nodes with the live one, and is quick to destroy here.
+// A saved copy of a collection normally shares all but a few nodes with the live one, so it is
+// quick to destroy here. After a bulk removal, it may be the only owner of many nodes. In that case
+// it goes to `garbage`, to be freed later.
 void KeyJournal::commit(collection::Garbage& garbage) {
   is_open_ = saves_keys_ = false;
   inverses_.clear();

@@ -22,13 +22,13 @@ namespace holdfast::kv {
 // bytes. If the step changes them in place, the journal keeps the overwritten bytes as a patch, so
 // that a SETBIT in a script does not copy a bitmap of many megabytes.
 //
-// Once a list is shared with a copy, a change must copy a leaf and the path to it. To avoid that, a
-// push or pop records its inverse operation instead, as long as the journal has no copy of the
-// entry. An undo applies the inverses to the copy, if a later change made one, and otherwise to the
-// current entry.
+// Once a list is shared with a copy, each change must copy a tree leaf and the path to it. To avoid
+// that cost, a push or pop makes no copy, and records its inverse operation. An undo applies the
+// inverses to the current entry. If another kind of change has forced a copy in the meantime, no
+// further inverses are recorded, and the undo applies the earlier ones to that copy.
 class KeyJournal {
  public:
-  // The counters of the keyspace when the step began.
+  // The counters of the keyspace when the request began.
   struct Counters {
     std::uint64_t revision = 0;
     std::uint64_t all_changed = 0;
@@ -62,8 +62,8 @@ class KeyJournal {
     saved_bytes_ = replaced_bytes_ = last_leaf_bytes_ = cleared_bytes_ = 0;
   }
   bool is_open() const { return is_open_; }
-  // Called when the keyspace is cleared. It keeps its old tables for the undo, and all later keys
-  // are new, so no further key needs saving.
+  // Called when the keyspace is cleared, as by FLUSHDB. An undo will put the keyspace's old tables
+  // back as a whole, so keys that are written from now on need not be saved.
   void stop_saving_keys(std::uint64_t cleared_bytes) {
     if (std::exchange(saves_keys_, false)) cleared_bytes_ = cleared_bytes;
   }
@@ -83,8 +83,8 @@ class KeyJournal {
   void before_change(const EntryHandle& entry) {
     if (saves_keys_) note_change(entry);
   }
-  // Whether the next change may be recorded as an Inverse. kInversesMax bounds the memory of a long
-  // script.
+  // Whether the next change may be recorded as an Inverse. Their number is limited, because a long
+  // script would otherwise use more memory with each push or pop.
   bool takes_inverse() const { return saves_keys_ && inverses_.size() < kInversesMax; }
   // Records `inverse` instead of copying the entry.
   // REQUIRES: takes_inverse(), and the change gives the entry a new revision.
@@ -98,7 +98,8 @@ class KeyJournal {
   void note_copied(std::uint64_t bytes) {
     if (saves_keys_) replaced_bytes_ += bytes;
   }
-  // Takes back the tree leaf that before_change() has counted, if the change did not copy one.
+  // before_change() assumes that a change copies one tree leaf. If the change copied none, this
+  // subtracts those bytes again.
   void note_no_leaf_copied() {
     if (saves_keys_) replaced_bytes_ -= std::exchange(last_leaf_bytes_, 0);
   }
@@ -107,20 +108,22 @@ class KeyJournal {
     if (saves_keys_ && has_changed(*entry)) forget_if_new(entry->key());
     before_replace(*entry);
   }
-  // `revision` is the slot's KeyRevisions::last_removal(), which is about to be overwritten.
+  // Saves the revision of the slot's last key removal (KeyRevisions::last_removal()), before
+  // another removal overwrites it.
   void before_removal(std::uint16_t slot, std::uint64_t revision) {
     if (is_open_ && revision <= saved_.counters.revision)
       saved_.removals.push_back({slot, revision});
   }
-  // Called before a string is extended, or overwritten in this range. Returns whether the buffer
-  // that it shares with the journal may be changed in place. REQUIRES: before_change() was called.
+  // Called before a string is extended, or overwritten in this range. Returns kWithJournal if the
+  // journal has saved the old bytes of the range. The caller may then change the buffer in place,
+  // although the journal shares it. REQUIRES: before_change() was called.
   Sharing before_patch(const Entry& entry, std::size_t offset, std::size_t length) {
     return saves_keys_ ? save_patch(entry, offset, length) : Sharing::kWithNobody;
   }
 
-  // Receives the elements that the request removes in bulk. Each call frees the previous garbage,
-  // so a long request can't pile it up. Elements that an undo needs are kept alive by the saved
-  // entries.
+  // Returns the container for elements that the request removes in bulk. Each call first frees its
+  // contents, so that a long request can't pile them up. That is safe, because the saved entries
+  // hold their own references to the elements that an undo needs.
   collection::Garbage& garbage();
 
   // Applies the inverses, so that saved_entries() has all changed keys. An undo begins with this.

@@ -46,7 +46,8 @@ class KeyRevisions {
     removals_sum_ += digest(revision) - digest(revisions_.removals[slot]);
     revisions_.removals[slot] = revision;
   }
-  // Resets RemovedKeys, so that it is equal on all replicas, whichever snapshots they started from.
+  // Resets RemovedKeys when feature::kWatchOfMissingKeys comes into force. Until then, snapshots
+  // don't include it, so it may differ between replicas.
   void forget_removed_keys() {
     removed_keys() = {};
     removed_keys().add_unnamed(revisions_.last);

@@ -26,8 +26,9 @@ void keep_first(std::vector<PositionedKey>& keys, std::size_t begin, std::size_t
 enum class ExpiredKeys : bool { kSkip, kInclude };
 
 // Appends the first `count` keys in the order of their hash positions, beginning at `position`, and
-// further ones that share the hash position of the last one. The result does not depend on where
-// the parts of the slot begin, because keys with the same hash position are in the same part.
+// further ones that share the hash position of the last one. Replicas split a SlotTable into
+// sub-tables (parts) at different points. They still get the same result, because keys with the
+// same hash position are always in the same part.
 void add_first(const SlotTable& entries, std::uint64_t position, std::size_t count,
                std::uint64_t now_ms, ExpiredKeys expired_keys, std::vector<PositionedKey>& keys) {
   const std::size_t begin = keys.size();
@@ -45,8 +46,9 @@ void add_first(const SlotTable& entries, std::uint64_t position, std::size_t cou
 }
 
 // Counts the work of add_first() from hash position `begin` to `end`, or to the end of the slot.
-// add_first() reads whole parts of the SlotTable, whose boundaries differ between replicas. To stay
-// deterministic, this charges a fixed half of a full part (kInPart) for that overhead.
+// add_first() also visits keys outside that range, because it reads whole sub-tables of the
+// SlotTable. The number of those keys differs between replicas, but the work must not. So a
+// constant is charged for them: kInPart, which is half of a full sub-table.
 void count_search_in_slot(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t begin,
                           std::optional<std::uint64_t> end) {
   constexpr std::uint64_t kInPart = 400, kPositions = std::uint64_t{1} << kHashPositionBits;

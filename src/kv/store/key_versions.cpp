@@ -21,7 +21,9 @@ std::uint64_t exact_version_of(const Keyspace& keyspace, std::string_view key) {
   return keyspace.find(key) == nullptr ? keyspace.revision() * 2 + 1 : version_of(keyspace, key);
 }
 
-// If the key was missing at WATCH and was created afterwards, it got a revision above `watched_at`.
+// An even version means that the key exists, and then comparing the versions is enough. If the key
+// was missing at WATCH and is missing now, it may have been created and removed in between. So this
+// looks for an expired or removed key of that name with a revision above `watched_at`.
 bool may_have_changed(const Keyspace& keyspace, std::string_view key, std::uint64_t version,
                       std::uint64_t& work) {
   const std::uint64_t present = version_of(keyspace, key);

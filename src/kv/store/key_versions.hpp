@@ -13,12 +13,14 @@ namespace holdfast::kv {
 std::uint64_t version_of(const Keyspace& keyspace, std::string_view key);
 
 // WATCH uses this instead of version_of() from feature::kWatchOfMissingKeys on. For a missing key,
-// the version encodes the keyspace's current revision.
+// the version encodes the keyspace's current revision, so that may_have_changed() can check whether
+// the key was created after that point.
 std::uint64_t exact_version_of(const Keyspace& keyspace, std::string_view key);
 
-// Whether a key may have changed since version_of() or exact_version_of() returned `version`. For a
-// key that was missing all along, this is true only after Keyspace::change_all(), or if RemovedKeys
-// has overflowed. Adds the cost of the check to `work`.
+// Whether a key may have changed since version_of() or exact_version_of() returned `version`. A key
+// that was missing all along gives a false positive in only two cases: after
+// Keyspace::change_all(), or if more keys were removed than RemovedKeys remembers. Adds the cost of
+// the check to `work`.
 bool may_have_changed(const Keyspace& keyspace, std::string_view key, std::uint64_t version,
                       std::uint64_t& work);
 

@@ -26,7 +26,8 @@ std::size_t size_of_slots(const Keyspace& keyspace, const SlotSet& slots) {
   return sum;
 }
 
-// A partly received collection is a valid collection, so a snapshot may begin at any time.
+// A large collection arrives in several pieces, one per call. It is a valid collection after each
+// piece, so a snapshot may begin between any two calls.
 bool stage_key(Keyspace& keyspace, const Pair& pair) {
   if (pair.revision == 0 || pair.revision > Entry::kRevisionMax) return false;
   const bool is_string = pair.type == Type::kString;
@@ -67,7 +68,8 @@ void unstage_key(Keyspace& keyspace, std::string_view key) {
     keyspace.stored().detach(location, keyspace.garbage());
 }
 
-// Keys are dropped in the order of their hash positions, so all replicas drop the same keys.
+// Removes about `count` keys that a move has left behind in slots that this shard does not serve.
+// They are taken in the order of their hash positions, so all replicas remove the same keys.
 void drop_leftovers(Keyspace& keyspace, std::size_t count) {
   SlotSet left = keyspace.moving().hidden;
   left.remove(keyspace.moving().staged);

@@ -18,7 +18,8 @@ void RemovedKeys::add(Key key) {
   maybe_forget();
 }
 
-// Forgets old keys in large batches, so that each remaining key is moved in the vector only once.
+// Forgets old keys once there are twice as many as must be kept. Erasing them one by one would
+// shift the whole vector each time.
 void RemovedKeys::maybe_forget() {
   if (keys_.size() - size_before_step_ < 2 * kKept) return;
   const std::ranges::subrange old(keys_.begin() + static_cast<std::ptrdiff_t>(size_before_step_),

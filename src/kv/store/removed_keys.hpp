@@ -9,8 +9,8 @@
 
 namespace holdfast::kv {
 
-// The most recently removed keys of one keyspace. They let EXEC verify that a watched key which is
-// missing was not created and removed again since WATCH.
+// The most recently removed keys of one keyspace. If a key is missing both at WATCH and at EXEC,
+// this list tells whether it was created and removed in between.
 //
 // At least the last kKept keys are kept, and between requests fewer than twice as many. For older
 // keys, only their highest revision is remembered.
@@ -27,11 +27,12 @@ class RemovedKeys {
   void add(Key key);
   // Records that unknown keys with revisions up to `revision` may have been removed.
   void add_unnamed(std::uint64_t revision) { unnamed_revision_ = revision; }
-  // Returns false only if the key was certainly not removed with a revision above `revision`.
+  // Whether the key may have been written after `revision` and then removed. There can be false
+  // positives, but no false negatives.
   bool may_have(std::string_view name, std::uint64_t revision) const;
   std::size_t size() const { return keys_.size(); }
 
-  // See Keyspace::begin_step().
+  // These functions begin, commit and undo an undoable request; see Keyspace::begin_step().
   void begin_step() {
     size_before_step_ = keys_.size();
     unnamed_before_step_ = unnamed_revision_;
@@ -53,7 +54,7 @@ class RemovedKeys {
 
   std::vector<Key> keys_;  // the oldest first
   std::uint64_t unnamed_revision_ = 0;
-  std::size_t size_before_step_ = 0;  // the size that undo_step() restores; zero outside a step
+  std::size_t size_before_step_ = 0;  // the size that undo_step() restores, or zero
   std::uint64_t unnamed_before_step_ = 0;
 };
 

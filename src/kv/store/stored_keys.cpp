@@ -32,8 +32,9 @@ void StoredKeys::drop_tables(std::unique_ptr<KeyTables> cleared) {
   const KeyTables::Totals& totals = cleared->totals();
   const bool has_snapshot = snapshot_ != nullptr && snapshot_->needs_tables();
   if (has_snapshot) snapshot_->take_tables(std::exchange(cleared->slots(), {}), totals.bytes);
-  // Tables with few keys are destroyed right away. One log entry can contain thousands of
-  // FLUSHALLs, and tables in dropped_ take memory until the whole entry is applied.
+  // Tables with few keys are destroyed right away, and not queued in dropped_. That queue is
+  // emptied only after the whole log entry, so an entry with thousands of FLUSHALLs would pile up
+  // tables.
   const bool has_little = totals.size < kSlotCount && totals.bytes < kSlotCount * sizeof(Slot);
   if (has_snapshot || !has_little) dropped_.push_back({.keys = std::move(cleared)});
 }
@@ -57,7 +58,8 @@ void StoredKeys::follow_caches(std::span<Cache> caches, const Feeds* feeds,
 }
 
 std::vector<DroppedKeys> StoredKeys::take_dropped() {
-  // To destroy a few nodes takes less time than to hand them to another thread.
+  // Destroy a few tree nodes right here. If that is all the garbage, it saves the slower handover
+  // to another thread.
   constexpr std::size_t kFewNodes = 16;
   garbage_.destroy_part(kFewNodes);
   if (!garbage_.empty()) {
@@ -66,9 +68,9 @@ std::vector<DroppedKeys> StoredKeys::take_dropped() {
   return std::exchange(dropped_, {});
 }
 
-// Snapshot numbers are 16 bits and wrap around. Every complete snapshot stamps its number on all
-// entries, so the next number can be in use only if 65,535 snapshots in a row were abandoned. In
-// that case all entries are stamped again first.
+// A snapshot stamps its number on each entry that it has written, so no entry may have the new
+// number yet. The numbers have 16 bits and wrap around. An old stamp can equal the new number only
+// if 65,535 snapshots in a row were abandoned. In that case all stamps are reset first.
 void StoredKeys::begin_snapshot(std::uint32_t database) {
   end_snapshot();
   if (static_cast<std::uint16_t>(snapshots_begun_ + 1) == last_complete_snapshot_) {

@@ -48,7 +48,8 @@ class StoredKeys {
 
   const EntryHandle& attach(const Location& location, EntryHandle entry);
   void detach(const Location& location, collection::Garbage& garbage);
-  // Calls change(), which returns whether it has changed the entry, and returns that too.
+  // Calls change() to modify the entry in place, and updates the structures that track the entry.
+  // change() must return whether it has changed anything, and modify() returns the same.
   template <class Change>
   bool modify(std::uint16_t slot, const EntryHandle& entry, const Change& change) {
     if (snapshot_ != nullptr) snapshot_->before_change(entry);
@@ -64,14 +65,15 @@ class StoredKeys {
     }
     return has_changed;
   }
-  // Replaces all keys and returns the old tables. If a snapshot may need those, the caller must put
-  // them back or pass them to drop_tables().
+  // Replaces all keys and returns the old tables. A snapshot in progress may still need the old
+  // tables. In that case the caller must not destroy them, but put them back or pass them to
+  // drop_tables().
   KeyTables exchange_tables(KeyTables tables);
   void drop_tables(std::unique_ptr<KeyTables> cleared);
 
   DirtyKeys& dirty_keys() const { return dirty_; }
-  // From now on, indexes the keys under those `caches` that cover `database`. The Cache objects
-  // must stay at their addresses until the next call.
+  // Sets the caches whose keys the CacheIndex tracks. Caches that don't cover `database` are
+  // ignored. The Cache objects must stay at their addresses until the next call.
   void follow_caches(std::span<Cache> caches, const Feeds* feeds, std::uint32_t database);
   const CacheIndex& cache_index() const { return cached_; }
   CacheIndex& cache_index() { return cached_; }
@@ -98,8 +100,8 @@ class StoredKeys {
   // Defragments until the budget of `compaction` is spent; see node::Defragmenter. Returns true
   // when all keys are done. REQUIRES: no snapshot is in progress.
   bool compact(CompactionCursor& cursor, collection::Compaction& compaction);
-  // Frees the memory of erased members of sorted sets. It visits about `count` members, and
-  // changes nothing that a command can see.
+  // Sorted sets free some memory of erased members lazily. This continues that cleanup for about
+  // `count` members, and changes nothing that a command can see.
   void sweep(std::uint64_t count);
 
  private:

@@ -13,7 +13,8 @@ inline bool has_gap(const collection::Stream& stream) {
          stream.max_deleted_id >= stream.at(0).id;
 }
 
-// The number of entries that were ever added up to this id. nullopt where Redis does not know it.
+// Returns how many entries were ever added to the stream up to this id. Returns nullopt in the
+// cases in which Redis can't compute that number either.
 inline std::optional<std::uint64_t> added_up_to(const collection::Stream& stream,
                                                 collection::StreamId id, std::uint32_t rules) {
   if (stream.entries_added == 0) return 0;

@@ -9,14 +9,14 @@ namespace {
 
 constexpr std::size_t kCacheLineBytes = 64;
 
-// GCC removes the calls of a function that only prefetches, because it has no visible effect. The
-// empty assembler statement counts as an effect.
+// Prefetches one cache line. The empty assembler statement keeps GCC from removing the calls of
+// this function, which would otherwise have no visible effect.
 void prefetch_line(const void* address) {
   __builtin_prefetch(address);
   asm volatile("");
 }
 
-// Two cache lines hold a key with a typical short string.
+// Prefetches the entry's first two cache lines, which cover a typical key and short string value.
 void prefetch_lines(const Entry& entry) {
   prefetch_line(&entry);
   prefetch_line(reinterpret_cast<const char*>(&entry) + kCacheLineBytes);
@@ -35,7 +35,8 @@ void Lookahead::advance() {
   ++next_;
 }
 
-// This has no branch, because the processor could not predict which tag matches.
+// Returns a bitmask of the bucket's positions that have this tag. It avoids branches, because the
+// processor could not predict which position matches.
 inline unsigned Table::Bucket::matches(Tag tag) const {
   const auto bit = [&](std::size_t i) { return static_cast<unsigned>(tags[i] == tag) << i; };
   return bit(0) | bit(1) | bit(2) | bit(3) | bit(4) | bit(5);
@@ -131,7 +132,8 @@ void Table::reserve(std::size_t count) {
   if (count > capacity()) rebuild(count);
 }
 
-// The new table is at most half full, so that it does not grow again soon.
+// Shrinks a table that is at most one eighth full. The new table is at most half full, so that it
+// need not grow again soon.
 bool Table::maybe_shrink() {
   if (size() > capacity() / 8 || bucket_count_ <= 2) return false;
   rebuild(2 * size());
@@ -144,7 +146,8 @@ void Table::compact(collection::Compaction& compaction) {
   if (is_oversized || compaction.should_move(buckets_.get())) rebuild(size());
 }
 
-// A table has 1, 2, 3, 4, 6, 8, 12, 16 … buckets. The allocator has size classes for all of these.
+// Rehashes into the smallest table that holds `count` entries. The possible bucket counts are 1, 2,
+// 3, 4, 6, 8, 12, 16 …, which match the allocator's size classes, so that no memory is wasted.
 void Table::rebuild(std::size_t count) {
   Table larger;
   std::uint32_t& buckets = larger.bucket_count_;

@@ -14,7 +14,7 @@
 
 namespace holdfast::kv {
 
-// Snapshots contain these numbers.
+// Snapshots store the numeric values, so they must not change.
 enum class Type : std::uint8_t { kString, kList, kSet, kSortedSet, kHash, kStream, kJson, kBloom };
 
 enum class Makeup : std::uint8_t {
@@ -23,11 +23,13 @@ enum class Makeup : std::uint8_t {
   kElementsOrNone,  // the key continues to exist when empty
   kStructure,       // the size is measured by weight_of(), not by count_in()
 };
-// Where commands change a value. Repeated changes at the ends hit tree leaves that were already
-// copied for the undo, so KeyJournal counts only the first change.
+// Says whether commands usually change a type's values at their ends, as for lists, or anywhere.
+// KeyJournal uses this to estimate the memory of an undo: repeated changes at the ends hit the same
+// tree leaves, so only the first one has to copy a leaf.
 enum class Edits : bool { kAtEnds, kAnywhere };
 
-// These numbers affect the result of log entries, so changing one needs a new feature in rules.hpp.
+// The properties of a value type. They affect the results of log entries, so changing one needs a
+// new feature in rules.hpp.
 struct TypeRow {
   Type type;
   std::string_view name;  // as TYPE replies

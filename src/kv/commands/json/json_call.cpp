@@ -64,7 +64,8 @@ void JsonCall::for_each_match(const json::Document& document, const json::Path& 
   });
 }
 
-// Each match takes some memory until the new version is built, so their number has a limit too.
+// The number of matches is limited even though they are not in the reply, because each match takes
+// memory until the changed document has been built.
 void JsonCall::for_each_target(const json::Document& document, const json::Path& path,
                                Visit visit) {
   constexpr std::uint64_t kLeastMax = 2'000'000, kBytesForMatch = 16;
@@ -121,8 +122,8 @@ Reply JsonCall::too_costly(std::string_view excess, std::string_view advice) con
   return Reply::error(resp::ErrorCode::kPathTooCostly, {detail});
 }
 
-// A path search cut short by the work limit can cause a misleading error, so is_ok() records the
-// limit's error first.
+// Records `error`, unless there is an earlier one. If the work limit was reached, is_ok() records
+// that as the earlier error. Otherwise an aborted path search could be reported as a missing path.
 void JsonCall::fail(Reply error) {
   if (is_ok()) error_ = std::move(error);
 }
@@ -155,8 +156,9 @@ std::optional<JsonWrite::Version> JsonWrite::whole(const json::Compact& text,
   return Version{json::Document::of(text.text), 1, old == nullptr ? 0 : old->size()};
 }
 
-// After a large change, the old version is treated as a replaced value: it is freed incrementally,
-// and counts toward the memory held for an undo.
+// A small change is stored as an edit of the key. A large change is stored as a replacement of the
+// whole value, so that the old document is freed incrementally, and counts toward the memory held
+// for an undo.
 void JsonWrite::store(std::string_view key, Version version, std::string_view event) {
   constexpr std::uint64_t kLargeChangeBytes = 16 << 10;
   Keyspace& keyspace = execution_.keyspace();

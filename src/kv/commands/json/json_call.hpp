@@ -43,9 +43,11 @@ class JsonCall {
   // Like for_each_match(), for a write whose reply does not have an item per match.
   void for_each_target(const json::Document& document, const json::Path& path, Visit visit);
   std::optional<json::Value> first_match(const json::Document& document, const json::Path& path);
-  // Accounts for memory that the command needs until it ends. Returns is_ok().
+  // Adds `bytes` to the command's temporary memory, and records an error if the total exceeds the
+  // ReplyLimit. Returns is_ok().
   bool hold(std::uint64_t bytes);
-  // Appends the text of a value, unless hold() refuses the memory for it.
+  // Appends the JSON text of `value` to `out`. Records an error if the text exceeds the memory
+  // limit of hold().
   void append_text(const json::Value& value, std::string& out);
 
   json::Rules rules() const { return json_rules(rules_); }
@@ -54,8 +56,8 @@ class JsonCall {
   void fail(Reply error);
   Reply finish(Reply reply = {}) { return is_ok() ? std::move(reply) : std::move(*error_); }
 
-  // Depending on the command, Redis's errors quote a path as given, or converted to a JSONPath
-  // ("$").
+  // How an error message quotes a path: as the client gave it (".a"), or converted to a JSONPath
+  // ("$.a"). In Redis, this differs from command to command.
   enum class Spelling : bool { kGiven, kDollar };
   Reply missing_path(Spelling spelling, std::string_view other_cause = {}) const;
 
@@ -88,10 +90,12 @@ class JsonWrite : public JsonCall {
   JsonWrite& operator=(const JsonWrite&) = delete;
 
   json::Edits edits() const { return json::Edits(execution_.value_bytes_max, rules()); }
-  // These two return nullopt after an error, or if nothing has changed.
+  // Both functions build a document's new version: apply() from edits, and whole() from a complete
+  // text. They return nullopt after an error, or if nothing has changed.
   std::optional<Version> apply(json::Edits& changes, const json::Document& document);
   std::optional<Version> whole(const json::Compact& text, const json::Document* old);
-  // The key keeps its expiry. The change is final, so the caller must check for errors beforehand.
+  // Stores `version` under the key, which keeps its expiry. A later error of the command does not
+  // revert this, so the caller must check for errors first.
   void store(std::string_view key, Version version, std::string_view event);
   // Ends a single-key command: stores `version` and returns `reply`, or returns the first error.
   Reply commit(std::string_view key, std::optional<Version> version, std::string_view event,

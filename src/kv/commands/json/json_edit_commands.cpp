@@ -31,8 +31,9 @@ class PathEdit : public JsonWrite {
 
   bool is_legacy() const { return path_.is_legacy(); }
 
-  // `cause` and `spelling` make the error for a legacy path that matches no value of the right
-  // type.
+  // Calls `change` for each match of the path, stores the result, and returns the command's reply.
+  // If a legacy path matches no value of the right type, `cause` and `spelling` are passed to
+  // missing_path() to build the error.
   Reply run(std::string_view cause, Change change, Spelling spelling = Spelling::kDollar) {
     if (document_ == nullptr) return finish(no_json_key());
     json::Edits changes = edits();
@@ -75,7 +76,8 @@ class PathEdit : public JsonWrite {
 
 enum class Operation : bool { kAdd, kMultiply };
 
-// Integers stay exact. Only an unsigned operand can give an unsigned result.
+// Adds or multiplies two numbers. Two integers give an exact integer, or an overflow error. That
+// integer may exceed INT64_MAX only if one of the operands does.
 std::expected<Number, const char*> calculate(Operation operation, const Number& left,
                                              const Number& right) {
   const bool adds = operation == Operation::kAdd;
@@ -94,7 +96,8 @@ std::expected<Number, const char*> calculate(Operation operation, const Number& 
   return std::unexpected("ERR numeric overflow");
 }
 
-// The reply is JSON text in RESP2, and an array of numbers in RESP3.
+// Executes JSON.NUMINCRBY or JSON.NUMMULTBY. The reply is JSON text in RESP2, and an array of
+// numbers in RESP3.
 Reply change_numbers(Execution& execution, Args args, Operation operation, std::string_view event) {
   PathEdit edit(execution, args, args[2], event);
   const std::optional<Number> operand = json::read_number(edit.value(args[3]).text);

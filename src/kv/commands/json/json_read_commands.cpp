@@ -17,7 +17,7 @@ using json::Document;
 using json::Path;
 using Spelling = JsonCall::Spelling;
 
-// A read with one key and one path, which follows the key.
+// A JsonCall for a read command whose arguments are a key and then a path.
 struct PathRead : JsonCall {
   PathRead(const Keyspace& keyspace, std::uint32_t rules, Args args, std::size_t words_max = 3,
            std::size_t key_at = 1)
@@ -25,8 +25,8 @@ struct PathRead : JsonCall {
     allow_words(words_max);
   }
 
-  // `if_missing` chooses the error for a legacy path without a match. With nullopt, the reply is
-  // null.
+  // Builds the command's reply by calling `reply_for` on the path's matches. If a legacy path has
+  // no match, the reply is the error missing_path(*if_missing), or null if `if_missing` is nullopt.
   Reply answer(std::optional<Spelling> if_missing,
                absl::FunctionRef<Reply(const json::Value&)> reply_for) {
     if (wanted.is_legacy()) {
@@ -54,7 +54,8 @@ struct PathRead : JsonCall {
   Path wanted;
 };
 
-// Returns false if only the first match is wanted, and there is none.
+// Appends the path's matches to `out` as a JSON array. With `only_first`, appends just the first
+// match, and returns false if there is none.
 bool append_matches(JsonCall& call, const Document& document, const Path& path, bool only_first,
                     std::string& out) {
   if (only_first) {
@@ -96,8 +97,8 @@ std::expected<GetOptions, Reply> read_get_options(Args args) {
   return in.result(std::move(options));
 }
 
-// The result is an object with a member for each path. If any path is a JSONPath and not a legacy
-// path, every member is an array of matches.
+// Returns the text for a JSON.GET with several paths: an object with a member for each path. If all
+// are legacy paths, each member is its path's first match. Otherwise each is an array of matches.
 std::string text_of_paths(JsonCall& call, const Document& document, Args paths) {
   const bool only_first = std::ranges::all_of(
       paths, [&](std::string_view text) { return call.path(text).is_legacy(); });
@@ -218,7 +219,8 @@ Reply array_index(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   });
 }
 
-// Two nesting levels are reserved, for the array of matches and for the reply of EXEC.
+// The maximum nesting depth of a value in JSON.RESP. It leaves two levels for the arrays that may
+// enclose the value: the list of matches, and the reply of EXEC.
 constexpr int kRespLevelsMax = kReplyDepthMax - 2;
 
 Reply to_resp(JsonCall& call, const json::Value& value, int level) {
@@ -256,11 +258,13 @@ Reply debug_memory(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   });
 }
 
-// Work estimates. They decide whether a read runs on another thread. JsonCall limits the real work.
+// The estimates below decide whether a read is slow enough to run on another thread. They need not
+// be exact, because JsonCall limits the actual work.
 
 constexpr std::uint64_t kVisitedByteWork = 8;
 
-// `matched_byte_work` is the work for each byte of the value that a definite path finds.
+// Estimates the work of reading the path `text`. A definite path, which has at most one match,
+// costs `matched_byte_work` per byte of that match. Any other path may visit the whole document.
 std::uint64_t work_of_path(const EstimatedCall& call, std::string_view text,
                            std::uint64_t matched_byte_work) {
   const Document* document = find_typed<Document>(call.keyspace, call.args[1]).value_or(nullptr);
@@ -278,8 +282,8 @@ std::uint64_t work_of_read(const EstimatedCall& call) {
   return work_of_path(call, call.args.size() > 2 ? call.args[2] : ".", kMatchedByteWork);
 }
 
-// For a command with several arguments or keys, this simply charges for copying each whole
-// document, which is cheap to compute.
+// Estimates the work of a command with several paths or keys as the total size of its documents.
+// This is rough, but cheaper than evaluating the paths.
 std::uint64_t work_of_documents(const EstimatedCall& call) {
   std::uint64_t bytes = 0;
   for_each_key(call.row.keys, call.args, [&](std::size_t at) {
@@ -293,14 +297,15 @@ std::uint64_t work_of_get(const EstimatedCall& call) {
   return call.args.size() <= 3 ? work_of_read<1>(call) : work_of_documents(call);
 }
 
-// In a transaction or script, the estimate is zero, so a read is charged only for what it visits.
+// Returns a Work that uses the estimate `on_data` only for a standalone command. In a transaction
+// or script the estimate is zero, so the read is charged only for what it actually visits.
 constexpr Work estimated(std::uint64_t (*on_data)(const EstimatedCall&)) {
   return {.on_data = on_data,
           .as_part = [](const EstimatedCall&, std::uint64_t) { return std::uint64_t{0}; }};
 }
 
-// JSON.TYPE has no work estimate, so it never runs on another thread, where its reply would be
-// encoded before the RESP2 or RESP3 form is chosen.
+// JSON.TYPE deliberately has no work estimate, so that it never runs on another thread. Its reply
+// has different forms in RESP2 and RESP3, and that thread would encode it before one is chosen.
 // clang-format off
 constexpr Command kCommands[] = {
     {.name = "json.arrindex", .arity = -4, .keys = one_key(Use::kRead),

@@ -16,7 +16,8 @@ using Version = JsonWrite::Version;
 
 enum class Mode : std::uint8_t { kAlways, kIfMissing, kIfPresent, kMerge };
 
-// A path without a match may name a new member of an object that exists.
+// Handles a write to a path that has no match, by adding a new object member. For example, `$.a.b`
+// adds the member "b" if `$.a` is an object.
 void add_member(JsonWrite& call, const Document& document, const Path& path, const Compact& value,
                 Edits& edits) {
   const std::optional<std::string_view> label = path.last_label();
@@ -28,7 +29,8 @@ void add_member(JsonWrite& call, const Document& document, const Path& path, con
   });
 }
 
-// `words` are a path and a value. `document` is null for a missing key.
+// Returns the version of `document` that results from writing the value words[1] at the path
+// words[0], or nullopt if nothing is written. `document` is null for a missing key.
 std::optional<Version> with_value(JsonWrite& call, const Document* document, Args words,
                                   Mode mode) {
   const Path path = call.path(words[0]);
@@ -93,7 +95,8 @@ Reply mset(Execution& execution, Args args) {
         earlier != versions.end() ? &earlier->second.document : call.find(args[at]);
     auto version = with_value(call, old, args.subspan(at + 1), Mode::kAlways);
     if (!version) continue;
-    // Limit the extra growth, because wildcards can add far more bytes than the command has.
+    // A wildcard path copies the value to many places, so a short command can add a lot of data.
+    // Count all growth beyond one copy of the value toward the command's memory limit.
     const std::uint64_t given = (old == nullptr ? 0 : old->weight()) + args[at + 2].size();
     call.hold(std::max(version->document.weight(), given) - given);
     Version& latest = versions[args[at]];
@@ -118,7 +121,7 @@ std::optional<Reply> find_error_of_mset(Args args) {
   return std::nullopt;
 }
 
-// As in Redis 8, the key is also deleted if the root loses its last child.
+// Executes JSON.DEL. As in Redis 8, removing the root's last child deletes the whole key.
 Reply del(Execution& execution, Args args) {
   JsonWrite call(execution, args);
   call.allow_words(3);

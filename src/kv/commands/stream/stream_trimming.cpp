@@ -17,19 +17,21 @@ using collection::Garbage;
 using collection::Stream;
 using collection::StreamId;
 
-// Redis stores a stream in nodes of at most this many entries and bytes. After "~", it removes only
-// whole nodes, and by default at most a hundred of them.
+// Redis stores a stream in nodes of at most this many entries and bytes. Approximate trimming (the
+// option "~") removes only whole nodes, and by default at most a hundred of them.
 constexpr std::uint64_t kNodeEntries = 100;
 constexpr std::uint64_t kNodeBytes = 4096;
 constexpr std::uint64_t kDefaultLimit = 100 * kNodeEntries;
 
 // Returns how many of the `count` oldest entries would fill whole nodes in Redis.
 //
-// Exact trimming would be no slower here, but clients and their tests expect "~" to leave as many
-// entries as in Redis. Redis starts a node at every hundredth entry added, or earlier if the
-// entries are large. The rest of a partly trimmed first node counts as a whole node. The result
-// must not depend on our own tree leaves, because they differ on a replica that has loaded a
-// snapshot.
+// Clients and their tests expect approximate trimming ("~") to leave as many entries as in Redis,
+// so this function imitates Redis's nodes, although exact trimming would be just as fast. Redis
+// starts a node at every hundredth entry added, or earlier if the entries are large. The rest of a
+// partly trimmed first node counts as a whole node.
+//
+// The leaves of our own tree can't serve as the nodes, because their boundaries differ on a replica
+// that has loaded a snapshot.
 std::uint64_t in_whole_nodes(const Stream& stream, std::uint64_t count, std::uint32_t rules) {
   if (count == stream.count()) return count;
   const std::uint64_t removed = stream.entries_added - stream.count();
@@ -39,8 +41,8 @@ std::uint64_t in_whole_nodes(const Stream& stream, std::uint64_t count, std::uin
   return fills_node ? count : count - rest;
 }
 
-// The indexes of the pending entries of a group that lie among the `count` oldest entries of the
-// stream. Some of them may name entries that were deleted. REQUIRES: count > 0.
+// Returns the range of the group's pending list whose ids fall within the stream's `count` oldest
+// entries. The range may include ids of deleted entries. REQUIRES: count > 0.
 Range pending_among(const Stream& stream, const ConsumerGroup& group, std::uint64_t count) {
   const std::uint64_t first = group.pending_below(stream.at(0).id);
   const StreamId last = stream.at(count - 1).id;
@@ -66,8 +68,8 @@ void forget_pending(Stream& stream, std::uint64_t count) {
   });
 }
 
-// Removes up to `count` entries that are not pending from the `candidates` oldest ones. Returns
-// their number.
+// Looks at the `candidates` oldest entries, and removes up to `count` of them that are not pending
+// in any consumer group. Returns the number removed.
 std::uint64_t trim_acknowledged(Stream& stream, std::uint64_t candidates, std::uint64_t count,
                                 Garbage& garbage) {
   count = std::min(count, candidates);
@@ -164,7 +166,8 @@ std::uint64_t Trimming::count(const Stream& stream) const {
   if (!is_approximate_) return surplus;
   const std::uint64_t limit = limit_.value_or(kDefaultLimit);
   const std::uint64_t allowed = limit == 0 ? stream.count() : std::min(stream.count(), limit);
-  // With DELREF and ACKED, Redis trims single entries, and rounds only LIMIT to whole nodes.
+  // With DELREF or ACKED, Redis can remove part of a node even when trimming approximately. So only
+  // LIMIT is rounded down to whole nodes, and `surplus` is not.
   if (pending_.value_or(Pending::kKeep) != Pending::kKeep) {
     return std::min(surplus, in_whole_nodes(stream, allowed, rules_));
   }
@@ -197,7 +200,8 @@ std::uint64_t Trimming::count_lookups(const Stream& stream) const {
   const std::uint64_t surplus = std::min(count(stream) + 1, stream.count());
   const std::uint64_t pending = count_pending_among(stream, surplus);
   if (pending_ == Pending::kDelete || pending == 0) return stream.groups.size() + pending;
-  // ACKED iterates over entries in order, which is much faster than looking each one up.
+  // Trimming with ACKED visits entries in order, which is much faster than looking each one up. So
+  // this many visits count as one lookup.
   constexpr std::uint64_t kVisitsInLookup = 8;
   return stream.groups.size() + std::min(pending, surplus) +
          (surplus + count_pending_among(stream, stream.count())) / kVisitsInLookup;

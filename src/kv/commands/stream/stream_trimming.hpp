@@ -25,7 +25,8 @@ class Trimming {
  public:
   explicit Trimming(std::uint32_t rules) : rules_(rules) {}  // the version in force; see rules.hpp
 
-  // Returns false if the next word is not an option of trimming. REQUIRES: there is a word.
+  // Consumes one trimming option with its values. Returns false if the next word is no such option.
+  // REQUIRES: `in` has another word.
   bool read_option(OptionReader& in);
   // Returns an error if the options contradict each other.
   std::optional<Reply> refuse(bool is_required) const;
@@ -41,7 +42,8 @@ class Trimming {
   void read_threshold(OptionReader& in, By by);
   // The number of entries to remove, ignoring whether they are pending in a consumer group.
   std::uint64_t count(const collection::Stream& stream) const;
-  // How many of the oldest entries ACKED may consider. They were all delivered to every group.
+  // Returns how many of the oldest entries are candidates for trimming with ACKED. An entry is a
+  // candidate only if it was delivered to every consumer group.
   std::uint64_t count_candidates(const collection::Stream& stream) const;
 
   std::uint32_t rules_;
