@@ -58,10 +58,10 @@ def damage_log(node):
 
 
 def await_value_after_loss(shape, node, value):
-    """Waits until GET k returns `value`.
+    """Waits until GET k at `node` returns `value`, after the test has made the cluster lose a write.
 
-    A shard stops serving if other shards know that it has lost a write. In that case, this runs `shard replace
-    --accept-loss`.
+    A shard stops serving if other shards know that it has lost a write. This function then makes it serve again with
+    `shard replace --accept-loss`.
     """
     def has_it():
         reply = node.ask("GET", "k")
@@ -85,7 +85,10 @@ def put_disk_back(node):
 
 @contextlib.contextmanager
 def writing(shape):
-    """Pushes numbers to lists in several slots and databases. No acknowledged push may be lost or duplicated."""
+    """Keeps pushing numbers to lists in several slots and databases while the `with` block runs.
+
+    The test fails if an acknowledged push is lost or duplicated.
+    """
     lists = [(db, f"list{n}") for n, db in enumerate((0, 0, 0, 1))]
     clients = {db: shape.connect(db=db) for db in (0, 1)}
     replies = []

@@ -1,4 +1,4 @@
-"""`holdfast put`, `append`, `get`, `status` and `snapshot`."""
+"""Tests the commands `holdfast put`, `append`, `get`, `status` and `snapshot`."""
 
 from admin.chores import expect
 from harness import HOST, free_port

@@ -1,4 +1,4 @@
-"""The disk size that docs/sizing.md recommends is enough for a node."""
+"""Tests that the disk size recommended in docs/sizing.md is enough for a node."""
 
 import random
 import subprocess
@@ -11,7 +11,8 @@ from harness.marks import shapeless
 pytestmark = shapeless("one node gets a small disk")
 
 KEYS, VALUE_BYTES = 200, 100_000
-# These settings scale the fixed disk overhead down from the 1 GB of docs/sizing.md to 8 MB.
+# docs/sizing.md adds a fixed overhead of 1 GB to the disk size. These settings reduce the overhead to 8 MB, so that the
+# test can use a small disk.
 SMALL = ("--segment-bytes=1mb", "--disk-reserve=1mb", "--snapshot-log-bytes=1mb")
 
 

@@ -1,4 +1,4 @@
-"""Nodes that join a running cluster, that lose their data, and that are removed."""
+"""Tests nodes that join a running cluster, lose their data, or are removed."""
 
 import pytest
 
@@ -135,7 +135,7 @@ def test_DamagedLog_IsMovedAsideByRepair(holdfast, cluster, victim):
     await_standing(cluster, victim, "voter")
     assert victim.stop() == 0
     expect(holdfast.run("log", victim.data), 0, ", votes only for logs that reach entry ")
-    # The data is intact now, so --repair must do nothing: it may stay in a start script.
+    # The data is intact now, so --repair must do nothing. This lets operators leave the flag in a start script.
     victim.start(*joining(cluster), "--repair")
     await_value(victim, "v")
     assert not (victim.data / "damaged-2").exists()
@@ -153,7 +153,8 @@ def test_RestoredNode_GetsTheDataOfTheClusterInstead(shape, cluster, holdfast, t
     with Cluster(holdfast) as other:
         other.tool.must("put", "k", "of the backup")
         expect(other.tool.run("backup", tmp_path / "backup"), 0, " of term ")
-    # Grow the cluster's log, so that it may have an entry with the same index and term as the backup's last entry.
+    # Grow the cluster's log, so that it may have an entry with the same index and term as the backup's last entry. Raft
+    # alone would then take the restored node's unrelated data for a prefix of the cluster's log.
     for _ in range(20):
         shape.ask("APPEND", "other", "x")
     node = cluster.add()
@@ -182,21 +183,27 @@ def test_OutdatedFolder_IsMovedAsideByRepair(cluster, victim):
 @not_in("moving", reason="the lost write must stay in the shard whose disk is put back")
 @started_with(steady=False)
 def test_LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside(shape, cluster, holdfast, tmp_path):
-    """Nodes 1 and 2 acknowledge a write. Node 1's disk is rolled back, and then nodes 1 and 3 elect a leader."""
+    """Loses an acknowledged write, and checks that the only node that still has it reports and saves it.
+
+    Nodes 1 and 2 acknowledge the write. Node 1's disk is replaced by an older copy, and then nodes 1 and 3, which both
+    lack the write, elect a leader.
+    """
     forgetful, witness, absent = cluster
     await_equal_replicas(shape)
     absent.kill()
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
-    # If the rollback leads to a reused term number, Raft notices the loss only if the lost term has more entries.
+    # Repeat the write, so that many entries are lost. With its old disk, node 1 may lead the same term number again.
+    # Raft compares only indexes and terms, so it notices the loss only if the lost entries outnumber the new ones.
     for _ in range(50):
         witness.ask("SET", "k", "acknowledged")
     await_equal_replicas(shape)
     term = witness.status()["term"]
     witness.suspend()
     put_disk_back(forgetful)
-    # Force elections until node 1 is past any term that it forgot. A second leader in such a term would stop node 2.
+    # Force elections until node 1's term is higher than node 2's. Otherwise node 2 might see a second leader for its
+    # current term when it resumes, and would stop because that breaks a safety rule of Raft.
     while forgetful.status().get("term", 0) <= term:
         forgetful.kill()
         absent.kill()
@@ -213,7 +220,10 @@ def test_LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside(shape, 
 @not_in("moving", reason="a node that was alone serves its old state until a member connects")
 @started_with(sizes=(1, 1, 1), steady=False)
 def test_DiskPutBackToWhenTheNodeWasAlone_ItJoinsTheOthers(shape, cluster):
-    """Guards against a bug in which node 1 elects itself, and tells the other nodes that they were removed."""
+    """Restarts node 1 with an old copy of its disk, from the time when it was the only member.
+
+    Node 1 must not elect itself and then tell the other nodes that they were removed.
+    """
     copy_disk(cluster[1])
     cluster.start()
     for node in (cluster.add(), cluster.add()):

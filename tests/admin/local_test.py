@@ -1,4 +1,4 @@
-"""`holdfast local` and `holdfast demo`, which start nodes of their own."""
+"""Tests `holdfast local` and `holdfast demo`, the two commands that start nodes as child processes."""
 
 import os
 import re
@@ -27,7 +27,10 @@ class Local:
     @pytest.fixture
     def start(self, holdfast, cleanup, tmp_path):
         def start(*options):
-            """Starts `holdfast local`. The invalid HOLDFAST_JOIN checks that the nodes do not inherit the variable."""
+            """Starts `holdfast local`. Returns its process, and a Program that connects to its nodes.
+
+            HOLDFAST_JOIN has an invalid value, so that the nodes fail to start if they inherit the variable.
+            """
             local = cleanup.enter_context(holdfast.having(HOLDFAST_JOIN="nonsense").start(
                 "local", "--port", 0, "--data", tmp_path / "store", *options))
             local.await_log("Ctrl-C")
@@ -54,7 +57,7 @@ class Local:
 
     def test_Killed_LeavesNoServer(self, start):
         def has_ended(id):
-            """Tells whether the node has exited. A zombie counts too, because its /proc/PID/cmdline is empty."""
+            """Tells whether the node has exited: its /proc/PID/cmdline is missing or, for a zombie, empty."""
             try:
                 return not Path(f"/proc/{process_of(local, id)}/cmdline").read_bytes()
             except OSError:

@@ -1,4 +1,4 @@
-"""`holdfast log`, and a log that is damaged."""
+"""Tests `holdfast log`, and the handling of a damaged log."""
 
 from admin.chores import damage_log, expect
 from harness import wait_until
@@ -9,7 +9,7 @@ def test_ServerRuns_ItsLogIsPrinted(shape, holdfast):
     with shape.at_rest():
         node = shape.cluster.leader()
         node.connect().must("SET", "k\n", "v")
-        # The leader may acknowledge a write before it is on its own disk.
+        # Poll, because the leader may acknowledge a write that so far only the followers have on disk.
         wait_until("the entry", lambda: r'"SET" "k\x0a" "v"' in holdfast.must("log", node.data))
         assert r'"args":["SET","k\\x0a","v"]' in holdfast.must("log", "--json", node.data)
         assert "no-op" not in holdfast.must("log", "--from", node.status()["commit_index"], "--limit", 1, node.data)

@@ -1,4 +1,7 @@
-"""No change of logins locks the administrators out, and anyone who controls the machines can regain access."""
+"""Tests that changing users or passwords can't lock out the administrators.
+
+Also tests that anyone who controls the machines can regain access.
+"""
 
 import json
 import signal

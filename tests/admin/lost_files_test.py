@@ -1,4 +1,4 @@
-"""Somebody deletes, moves or replaces the files of a running node, or a stopped node loses the end of its log."""
+"""Tests a running node whose files are deleted, moved or replaced, and a stopped node whose log is truncated."""
 
 import json
 import re
@@ -28,7 +28,7 @@ def replace_by_copy(node):
 
 
 def delete_folder(node):
-    """Renames the data directory before deleting it, because the running node may recreate it meanwhile."""
+    """Deletes the node's data directory. Renames it first, so that the node can't add files during the deletion."""
     shutil.rmtree(node.data.rename(node.data.with_suffix(".deleted")))
 
 

@@ -1,4 +1,4 @@
-"""A node has the last copy of writes that its cluster has lost."""
+"""Tests what happens when a cluster has lost acknowledged writes, and only one node still has them."""
 
 import json
 import re
@@ -31,7 +31,9 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
-    # If the rollback leads to a reused term number, Raft notices the loss only if the lost term has more entries.
+    # Repeat the write, so that many entries are lost. With its old disk, `forgetful` may lead the same term number
+    # again. Raft compares only indexes and terms, so it notices the loss only if the lost entries outnumber the new
+    # ones.
     for _ in range(50):
         witness.ask("SET", "k", "acknowledged")
     await_value(witness, "acknowledged")

@@ -1,4 +1,4 @@
-"""`holdfast member`, `transfer` and `wait`."""
+"""Tests the commands `holdfast member`, `transfer` and `wait`."""
 
 import pytest
 
@@ -71,7 +71,9 @@ def test_ImpossibleChanges_AreRefusedWithTheReason(shape):
 
 
 def test_NodeThatIsNotRunning_IsWaitedFor(shape):
-    def explained():  # retried, because the command may time out before it knows why it is waiting
+    # Runs `member add`, and returns the result if the command has said why it waits. The caller retries, because the
+    # command may time out before it has found the reason.
+    def explained():
         done = shape.cluster.tool.run("member", "add", 4, "127.0.0.1:1", "--timeout", 2)
         return "node 4: waiting until it has joined: start it with --join" in done.stderr and done
 

@@ -1,4 +1,4 @@
-"""Cluster and Sentinel clients are offered exactly the nodes that can serve."""
+"""Tests that CLUSTER and SENTINEL replies report a node as available exactly when it can serve requests."""
 
 import os
 
@@ -61,7 +61,7 @@ def test_ReplicaReceivesASnapshot_IsNotOfferedAndSendsReadersAway(shape):
         leader = shape.cluster.leader()
         away = next(node for node in shape.cluster.followers() if node is not shape.entry)
         await_offer(shape, away, "online")
-        # The snapshot lets the node know about the other shards as soon as it restarts.
+        # Take a snapshot, so that after its restart the node knows the other shards without having to catch up first.
         away.connect().must_all(["EXISTS k", "RAFT SNAPSHOT"])
         away.kill()
         writer = leader.connect()
@@ -75,5 +75,6 @@ def test_ReplicaReceivesASnapshot_IsNotOfferedAndSendsReadersAway(shape):
         reader.must("READONLY")
         assert reader.do("STRLEN", "k").startswith("LOADING")
         reader.must("CLUSTER", "SLOTS")
-        # With shards, the node can't know yet who owns the slot.
+        # CLUSTER SLOTS has marked `reader` as a cluster client, so it is now redirected to the leader. With shards it
+        # still gets LOADING, because the node can't know who owns the slot until it has caught up.
         assert reader.do("STRLEN", "k").startswith("LOADING" if shape.has_shards else f"MOVED 7629 {leader.address}")

@@ -1,4 +1,4 @@
-"""The port for other nodes (--peer-listen) gets foreign connections and damaged messages."""
+"""Tests how a node's peer port (--peer-listen) handles connections from non-members, and damaged messages."""
 
 import collections
 import contextlib
@@ -13,9 +13,10 @@ from harness import HOST, ROOT, free_port, wait_until, wire
 pytestmark = needs_others
 
 VERSION = int(re.findall(r"kVersion = (\d+)", (ROOT / "src/wire/messages.hpp").read_text())[0])
-# A node that accepts a message adopts its term. Elections never get this high, so this term proves acceptance.
+# The term of the messages that the tests send. A node adopts the term of a message that it accepts, and real elections
+# never get this high. So a node that has this term must have accepted a test's message.
 LATER_TERM = 1_000_000
-# The message's index is beyond the end of the log, so that it contradicts no committed entry.
+# An AppendEntries request. Its index is beyond the end of the log, so that it contradicts no committed entry.
 MESSAGE = peer_protocol.append_request(LATER_TERM, 1_000_000, b"payload")
 
 
@@ -36,7 +37,10 @@ class Pretender:
 
     @contextlib.contextmanager
     def greeting(self, message=b"", is_answered=True, **fields):
-        """Sends a hello and the message, and reads the node's own hello."""
+        """Connects to `node`, sends the handshake ("hello") followed by `message`, and yields the connection.
+
+        If `is_answered`, it reads the node's handshake before it yields.
+        """
         with self.connect() as connection:
             hello = peer_protocol.hello(**self.fields | fields, client_address=self.nowhere)
             connection.socket.sendall(hello + message)
@@ -65,7 +69,7 @@ def peer(shape, cleanup):
 
 
 def test_HealthyStart_NoMemberIsReportedAsANonMember(shape):
-    """A node must know the members before the first of them connects to it."""
+    """A node must load the member list before it accepts peers, or it would log a member as "not a member"."""
     assert [node for node in shape.nodes if "not a member" in node.log()] == []
 
 
@@ -85,14 +89,17 @@ def test_NodeOfAnotherClusterOrVersion_IsRefusedAndBothSidesCanSayWhy(peer):
 
 
 def test_NonMember_IsAcceptedAndItsPreVoteRequestChangesNothing(peer):
-    """The sender may be about to join, or be a member that this node does not know yet, so normal Raft rules apply."""
+    """A node must accept connections from non-members, and apply the normal Raft rules to their messages.
+
+    The sender may be about to join, or may be a new member that this node has not heard of yet.
+    """
     with peer.greeting(peer_protocol.pre_vote_request(LATER_TERM), sender=9, peer_address=peer.nowhere):
         peer.node.await_log(f"node 9 at {peer.nowhere}, which is not a member")
         peer.assert_unharmed()
 
 
 def test_NodeWithTheIdOfAnother_IsRefused(peer):
-    peer.assert_service()  # now the real leader is connected
+    peer.assert_service()  # ensures that the real leader is connected before the test claims its id
     for id in (peer.node.id, peer.leader.id):
         with peer.greeting(MESSAGE, is_answered=False, sender=id, peer_address=peer.nowhere) as connection:
             read_until_closed(connection)
@@ -101,7 +108,7 @@ def test_NodeWithTheIdOfAnother_IsRefused(peer):
 
 
 def test_IntactMessage_IsAccepted(peer):
-    peer.assert_service()  # commits entries that MESSAGE conflicts with and must not replace
+    peer.assert_service()  # commits some entries, which must survive MESSAGE
     with peer.greeting(MESSAGE):
         wait_until("the later term", lambda: peer.node.status()["term"] >= LATER_TERM)
     peer.assert_service()
@@ -117,7 +124,9 @@ def test_MessageIsCutOffAtAnyByte_ChangesNothing(peer):
 def test_AnyByteOfAMessageIsChanged_ItIsDroppedWithItsConnection(peer):
     for at, byte in enumerate(MESSAGE):
         with peer.greeting(MESSAGE[:at] + bytes([byte ^ 0x20]) + MESSAGE[at + 1:]) as connection:
-            if at >= peer_protocol.LENGTHS_BYTES:  # if a length became larger, the node may wait for more bytes
+            # Expect the node to close the connection, unless the changed byte is in a length field. A larger length may
+            # make the node wait for more bytes.
+            if at >= peer_protocol.LENGTHS_BYTES:
                 assert read_until_closed(connection) == b"", at
     peer.assert_unharmed()
 
@@ -126,7 +135,11 @@ def test_ManySilentConnections_DoNotKeepTheRealPeerOut(shape, peer, cleanup):
     silent = collections.deque(cleanup.enter_context(wire.Connection(peer.leader.ports["peer"])) for _ in range(400))
 
     def hears_the_leader():
-        """Also replaces the oldest silent connection, because the leader closes such connections after a timeout."""
+        """Tells whether the restarted node knows a leader.
+
+        Each call also replaces the oldest silent connection with a new one. Otherwise the leader would time them all
+        out, and they would no longer be in the node's way.
+        """
         silent.popleft().__exit__()
         silent.append(cleanup.enter_context(wire.Connection(peer.leader.ports["peer"])))
         return peer.dead.status().get("leader")

@@ -4,7 +4,7 @@ import ctypes
 import struct
 
 HELLO_HEAD = struct.Struct("<8sHIQ")
-LENGTHS_BYTES = 8  # a frame begins with two lengths
+LENGTHS_BYTES = 8  # the size of the two 32-bit length fields at the start of a frame
 
 _xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
 _xxh3.argtypes = (ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64)

@@ -1,4 +1,4 @@
-"""Administrative commands when another cluster is reachable, when a node hangs, and when they are run twice."""
+"""Tests administrative commands that can reach the wrong cluster, meet a hung node, or are run twice."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from harness.marks import shapeless, started_with
 
 @pytest.fixture
 def watch(cleanup):
-    """Starts `holdfast watch`, and waits until it is ready."""
+    """Returns a function that starts `holdfast watch` and waits until it is ready."""
     def start(tool):
         process = cleanup.enter_context(tool.start("watch", "{job}:"))
         process.await_log("ready\n")
@@ -20,7 +20,10 @@ def watch(cleanup):
 
 @needs_others
 class BesideAnotherCluster:
-    """The nodes of `named` advertise the client addresses of `other` as their own."""
+    """Tests that a tool stays in the cluster that its endpoints name, `self.named`.
+
+    To mislead the tool, that cluster's nodes advertise the client addresses of a second cluster, `self.other`.
+    """
 
     @pytest.fixture(autouse=True)
     def stores(self, shape, new_shape, cleanup):

@@ -1,4 +1,4 @@
-"""The archive of a store, in the folder `archive`."""
+"""Lets a test archive a store into the directory `archive` with `holdfast backup --follow`, and inspect the result."""
 
 import re
 from pathlib import Path
@@ -8,7 +8,11 @@ from harness import wait_until
 
 
 class Archive:
-    """Runs and inspects an archiver. Log indexes refer to `shape.cluster`, whose files are in the directory `part`."""
+    """Runs the archiver (`holdfast backup --follow`), and inspects the archive that it writes.
+
+    Each shard has its own log. All log indexes in this class refer to the log of `shape.cluster`, which is archived in
+    the directory `self.part`.
+    """
 
     def __init__(self, tool, shape):
         self.tool = tool
@@ -22,7 +26,11 @@ class Archive:
         self.archiver = self.tool.cleanup.enter_context((program or self.tool.program).start(*words, *options))
 
     def begin(self, *options):
-        """Starts the archiver. If slots are moving, archives one move and then keeps all slots at `shape.cluster`."""
+        """Starts the archiver, and waits until it has caught up.
+
+        In the shape `moving`, it lets one move of all slots be archived. The slots then stay at `shape.cluster` for the
+        rest of the test.
+        """
         self.follow(*options)
         self.catch_up()
         self.end_moves()
@@ -41,7 +49,7 @@ class Archive:
         wait_until(text, lambda: self.archiver.log().count(text) >= len(self.shape.clusters))
 
     def reports(self):
-        """Returns what `verify` says of each cluster, or nothing if the archive can't be used yet."""
+        """Returns the report of `holdfast verify` for each cluster, or [] if the archive is not usable yet."""
         done = self.tool.run("verify", "archive", "--json", code=None)
         return reports_in(done.stdout) if done.returncode == 0 else []
 

@@ -14,7 +14,10 @@ MONTH_S = 30 * 86400
 
 
 def make_three_bases(archive):
-    """Forces three base backups with a short retention, and then restarts the archiver with --keep=1d."""
+    """Fills the archive with three base backups, and leaves the archiver running.
+
+    The short --keep=6s makes base backups frequent. The restart with --keep=1d then prevents their expiry.
+    """
     client = archive.shape.connect()
     archive.follow("--keep=6s")
     wait_until("three base backups", lambda: do(client, "INCR n") and len(archive.bases()) >= 3)
@@ -87,7 +90,8 @@ class ArchivesInTrouble:
     def test_FilesAreRemovedWhileTheyAreRead_TheReaderComesToItsEnd(self, holdfast, shape, archive):
         archive.begin("--max-size=1mb")
         bases = archive.bases()
-        # Write enough to trigger a base backup, and for the output of `holdfast log` to overflow a pipe buffer.
+        # Write enough to trigger a new base backup. The output of `holdfast log` then also exceeds the pipe buffer, so
+        # that the command is still running when the archive is deleted below.
         shape.connect().must_all([["SET", "k", os.urandom(100)] for _ in range(3000)])
         wait_until("a new log file", lambda: archive.bases()[-1] != bases[-1])
         do(shape.connect(), "SET last 1")

@@ -75,14 +75,17 @@ class Archives:
         assert archive.keys_at("--until", re.search(r"--until ('[^']+'|\S+)", found)[1].strip("'")) == 1
 
     def test_CommandsAndKeys_AreFoundInTransactionsAndScripts(self, tool, shape, archive):
-        # These requests span slots or change users, so with shards they are in the log of shard 1.
+        # Search the archives of all shards. The requests below span slots or change users, so they are logged by shard
+        # 1 and not by `shape.cluster`, whose archive is searched by default.
         archive.part = Path("archive")
         client = shape.connect(db=shape.whole_db)
         known = do(client, "SCRIPT LOAD 'return redis.call(\"FlushAll\")'")
         archive.begin()
         client.must("FUNCTION", "LOAD", "#!lua name=l\n"
                     "redis.register_function('wipe', function() return redis.call('flushall') end)")
-        if shape.has_shards:  # a transaction or script can flush only one shard
+        # A transaction or script can't run FLUSHALL on several shards. So connect to the shard port of shard 1, where
+        # commands affect only that shard.
+        if shape.has_shards:
             home = shape.clusters[0].leader()
             client = home.connect(port=home.ports["shard"], db=shape.whole_db)
         do(client, "SET word flushall", "MULTI", "SET user:1 x", "FLUSHALL", "EXEC", f"EVALSHA {known} 0",
@@ -107,7 +110,7 @@ class Archives:
         at = datetime.datetime.fromtimestamp(entry["cluster_time_ms"] // 1000, datetime.timezone.utc)
         at += datetime.timedelta(milliseconds=entry["cluster_time_ms"] % 1000)
         local = (at + datetime.timedelta(hours=2)).strftime("%F %T.%f")
-        # The archive's end time keeps advancing after the last write.
+        # Choose a time after the last write. The archive will reach it, because its end advances even without writes.
         later = json.loads(archive.find("--key", "c", "--json"))["cluster_time_ms"] + 300
         wait_until("a later time", lambda: archive.end_ms() > later)
         for text in (archive.moment_of(entry["index"]), at.isoformat(), local, f"{at.timestamp():.3f}"):

@@ -1,4 +1,4 @@
-"""Something goes wrong while a backup is fetched."""
+"""Tests failures that happen while `holdfast backup` fetches a snapshot from a node."""
 
 import os
 import re
@@ -45,7 +45,8 @@ class HangingDisk:
         shape.start()
         do(shape.connect(), "SET k v")
         set_fault("hang", 1)
-        # The tool's first attempt at each node has a shorter timeout. Without that, it would wait an hour here.
+        # The first node that is asked for a snapshot hangs. The tool must move on to another node after the short
+        # timeout that it uses for first attempts, and not wait for its full timeout of an hour.
         done = tool.run("backup", "file", endpoints(shape))
         assert not Path("hang").is_symlink()
         asked = re.findall(r"fetching a snapshot from node \d at (\S+)", done.stderr)

@@ -1,4 +1,4 @@
-"""Runs the commands for backups, with or without shards."""
+"""Helpers that run `holdfast backup`, `verify` and `restore` on stores with or without shards."""
 
 import json
 import shlex
@@ -31,7 +31,7 @@ def says(done, *texts):
 
 
 def reports_in(output):
-    """Returns what `verify --json` has said of each cluster."""
+    """Parses the output of `holdfast verify --json`, and returns a list with one report per cluster."""
     report = json.loads(output)
     return report.get("shards", [report])
 
@@ -42,7 +42,10 @@ class Commands:
         self.cleanup = cleanup
 
     def run(self, *words, code=0, env=None, **options):
-        """Checks the exit code unless `code` is None. Input and output are bytes, but stderr is text."""
+        """Runs `holdfast`, and asserts that it exits with `code`, unless `code` is None.
+
+        Returns the CompletedProcess. stdin and stdout are bytes, but stderr is decoded to text.
+        """
         done = self.program.having(**env or {}).run(*words, binary=True, **options)
         done.stderr = done.stderr.decode()
         assert code in (None, done.returncode), f"{words}: exit code {done.returncode}: {done.stderr}"
@@ -53,7 +56,10 @@ class Commands:
         return sum(report["keys"] for report in reports_in(self.run("verify", name, "--json", input=backup).stdout))
 
     def restored(self, like, *words, nodes=None, **options):
-        """Restores and starts a store with the topology of `like`. `nodes` sizes the cluster that has the keys."""
+        """Creates a store with `holdfast restore WORDS`, and starts it. It has the topology of the Shape `like`.
+
+        `nodes` overrides the number of nodes in the cluster that has the keys.
+        """
         nodes = nodes or len(like.cluster)
         name = like.name if like.has_shards else {1: "single", 3: "follower"}[nodes]
         shape = Shape(name, self.program, sizes=(1, 1, nodes))

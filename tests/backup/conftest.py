@@ -1,6 +1,7 @@
-"""Tests backups in pipes, exports, archives and restores. They need redis-server, redis-tools and a C compiler.
+"""Tests backups, exports, archives and restores. The tests need redis-server, redis-tools and a C compiler.
 
-Each WORD chooses a class, or one of its tests as CLASS.TEST. $REDIS_SERVER names another server than redis-server.
+Each WORD on the command line selects a test class, or a single test as CLASS.TEST. Set $REDIS_SERVER to use another
+program in place of redis-server.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""An export of commands rebuilds the same keys in Holdfast and in Redis."""
+"""Tests that the commands written by `holdfast export` rebuild the same keys, both in Holdfast and in Redis."""
 
 import subprocess
 
@@ -15,7 +15,10 @@ def stream_with_pending(key, *then):
 
 
 def contents_of(server):
-    """Returns all keys and values, without server-specific details: internal layout and stream consumers' times."""
+    """Returns all keys and values of `server`, for a comparison with another server.
+
+    It omits details that may differ between servers: the internal layout, and the timestamps of stream consumers.
+    """
     def fields(reply, *names):
         found = dict(zip(reply[::2], reply[1::2]))
         return [found[name.encode()] for name in names]
@@ -70,7 +73,7 @@ class Export:
         assert do(connection, "XPENDING emptied g")[0] == 5
         shape.await_move()
         commands = tool.run("export", endpoints(shape)).stdout
-        for _ in range(2):  # an export may be imported twice
+        for _ in range(2):  # importing the export a second time must give the same data
             tool.run("import", "-", endpoints(target), input=commands)
             subprocess.run(["redis-cli", "-p", str(redis_server.port), "--pipe"], input=commands, check=True)
         with target.at_rest():

@@ -1,4 +1,4 @@
-"""What `backup`, `verify` and `restore` do with whole files, damaged ones, and data folders."""
+"""Tests `holdfast backup`, `verify` and `restore` with intact files, damaged files and data directories."""
 
 import os
 import re
@@ -54,7 +54,9 @@ class Files:
 
     def test_BackupIsDamagedOrCutOff_IsRefusedWithTheOffsetAndNothingIsCreated(self, tool, shape):
         shape.connect().must_all([["SET", key, os.urandom(40_000)] for key in range(30)])
-        with shape.at_rest():  # a node restores only the part of its own shard
+        # Put all keys into the shard that is restored below. `restore` loads only that shard's part of the backup, so
+        # the damage has to be in that part.
+        with shape.at_rest():
             assert says(tool.run("backup", "file", endpoints(shape)), "30 keys")
         whole = Path("file").read_bytes()
         damaged = bytearray(whole)

@@ -1,4 +1,4 @@
-"""`backup` and `restore` are killed at any moment of their run."""
+"""Kills `holdfast backup` and `restore` at many different moments, and checks what they leave behind."""
 
 import contextlib
 import itertools
@@ -32,10 +32,10 @@ def is_killed(process, after_s):
 
 
 def kill_later_and_later(attempt):
-    """Calls `attempt` with growing kill delays until it returns False, because its command finished before the kill.
+    """Calls `attempt(delay)` with growing delays, to spread kills over the whole run of a command.
 
-    This spreads the kills over the command's whole run on any machine. If too few kills came in time, the series is
-    repeated.
+    `attempt` must start the command, kill it after the delay, and return False if it had already finished. That ends
+    the series. The series is repeated until at least two kills have hit a running command.
     """
     kills = []
 

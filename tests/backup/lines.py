@@ -12,12 +12,15 @@ def in_background(work, *arguments):
 
 
 class Lines(contextlib.ExitStack):
-    """One proxy per node. Nodes advertise their proxies, so no tool bypasses them. REQUIRES: `shape` is not started."""
+    """Puts a TCP proxy in front of each node. Nodes advertise their proxy's address, so that no tool bypasses it.
+
+    REQUIRES: `shape` has not been started.
+    """
 
     def __init__(self, shape):
         super().__init__()
         self.shape = shape
-        self.sender = None  # the node that was sending when the last event of endpoints() fired
+        self.sender = None  # the node that was sending data when a callback given to endpoints() was last called
         self._addresses = {}
         self._events = []
         self._carried = 0
@@ -29,7 +32,7 @@ class Lines(contextlib.ExitStack):
             in_background(self._serve, listener, node)
 
     def endpoints(self, *events):
-        """Installs the events, and returns the --endpoints flag that connects a tool through the proxies.
+        """Schedules `events` for the next download, and returns an --endpoints flag that points at a proxy.
 
         An event is a pair (byte count, callback). When that many bytes have been fetched, the callback is called once
         with the sending node. The connection is closed if the callback returns true.

@@ -8,7 +8,7 @@ from harness import repeating, wait_until
 
 
 class Load(contextlib.ExitStack):
-    """Appends numbers to lists at any node until it is closed, and remembers those that were acknowledged."""
+    """Appends numbers to lists in the background until close(), and records which appends were acknowledged."""
 
     def __init__(self, shape):
         super().__init__()

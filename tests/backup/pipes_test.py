@@ -1,4 +1,4 @@
-"""Backups go through pipes."""
+"""Tests writing backups to stdout and reading them from stdin."""
 
 import os
 import pty

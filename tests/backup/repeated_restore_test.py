@@ -1,4 +1,7 @@
-"""A failed restore from an archive can be retried, although the current time and the archive's end have advanced."""
+"""Tests retrying a failed restore from an archive.
+
+The retry must work although `--until now` and the end of the archive both mean a later time than in the first attempt.
+"""
 
 import os
 import re

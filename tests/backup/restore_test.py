@@ -1,4 +1,4 @@
-"""A restored store has all that its backup has promised."""
+"""Tests that a restored store has everything that was acknowledged before the backup."""
 
 import json
 import os
@@ -14,7 +14,8 @@ from backup.load import Load, assert_has_each_once
 class Restores:
     def test_UnderLoad_NewStoreHasAllThatWasAcknowledgedBefore(self, tool, shape):
         client = shape.connect()
-        with shape.at_rest():  # a session that is opened during a move is not valid for the moving slots
+        # Pause slot moves, because a session that is opened during a move is not valid for the moving slots.
+        with shape.at_rest():
             session = do(client, "SESSION OPEN")
         with Load(shape) as load:
             load.go_on()
@@ -32,7 +33,8 @@ class Restores:
         assert_has_each_once(restored, before)
         client = restored.connect()
         assert do(client, "GET last") == "before the backup"
-        # A request that was answered before the backup gets its recorded reply.
+        # Request 1 was executed before the backup. Repeating it must return the recorded reply, and not increment
+        # again.
         assert do(client, f"ONCE {session} 1 INCR visits") == 1
         assert do(client, "GET visits") == "1"
         assert do(client, f"ONCE {session} 2 INCR visits") == 2
@@ -46,7 +48,7 @@ class Restores:
         restored = tool.restored(shape, "file", nodes=1)
         do(restored.connect(), "SET later 1")
         again = ("restore", "file", "--id=1", "--data", restored.cluster[1].data, *shard_option(shape))
-        for _ in range(2):  # while the node runs, and while it does not
+        for _ in range(2):  # first while the node runs, and then after it was killed
             assert "it has a node's data" in tool.run(*again, code=1).stderr
             restored.cluster.kill()
         restored.start()
@@ -105,7 +107,7 @@ class Numbers:
 
     def test_BackupIsRestoredTwiceAndThenThatOfARestoredCluster_NoNumberRepeats(self, tool, shape):
         def give_out():
-            """Returns a revision in each of two databases, a number of the feed, and the id of a session."""
+            """Makes the store issue new numbers, and returns them: two key revisions, a feed number, a session id."""
             return [*(do(shape.connect(db=db), "SET {t}k v", "REVISION {t}k") for db in (0, 5)),
                     do(shape.connect(), "FEED CREATE {t}changes {t}k"), do(shape.connect(), "SESSION OPEN")]
 

@@ -1,4 +1,4 @@
-"""`holdfast backup --without-quorum` backs up the data of the surviving nodes."""
+"""Tests `holdfast backup --without-quorum`, which saves the data of the nodes left after a majority is lost."""
 
 import json
 

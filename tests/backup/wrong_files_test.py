@@ -1,4 +1,4 @@
-"""The tools name the actual type of a wrong input file, and accept a compressed backup."""
+"""Tests that the tools accept a compressed backup, and that they name the type of a file that is no backup."""
 
 import bz2
 import gzip

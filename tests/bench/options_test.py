@@ -1,4 +1,4 @@
-"""Tests the command lines of the benchmarks. scripts/bench takes every flag that it has had in a release."""
+"""Tests the command lines of the benchmarks. scripts/bench must still accept the flags of all earlier releases."""
 
 import json
 import subprocess
@@ -58,11 +58,13 @@ def test_a_report_goes_to_out_with_its_note(tmp_path):
 
 
 def test_a_run_measures_the_chosen_system_with_its_files_in_data(holdfast, tools, tmp_path, cleanup):
-    data = cleanup.enter_context(tempfile.TemporaryDirectory(dir="/var/tmp"))  # /tmp may be in memory
+    # The benchmark's data belongs on a real disk, so avoid /tmp, which may be a tmpfs.
+    data = cleanup.enter_context(tempfile.TemporaryDirectory(dir="/var/tmp"))
     peer = tmp_path / "peer"
     peer.write_text('#!/bin/sh\necho "$@" >>"$0.calls"\nexec redis-server "$@"\n')
     peer.chmod(0o755)
-    # Use a fake bench_load, because on a busy machine the real one may get no reply during so short a measurement.
+    # Use a fake bench_load that prints fixed figures. The measurement is so short that, on a busy machine, the real
+    # program might not get a single reply.
     (tmp_path / "bench_relay").symlink_to(tools / "bench_relay")
     figures = dict(seconds=1, offered=7, answered=7, unanswered=0, misses=0, p50=1, p99=1)
     (tmp_path / "bench_load").write_text(f"#!/bin/sh\necho '{json.dumps(figures)}'\n")

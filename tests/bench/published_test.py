@@ -1,4 +1,4 @@
-"""The README and docs/benchmarks.md show the figures of docs/benchmarks/results.json."""
+"""Tests that the figures in the README and docs/benchmarks.md match docs/benchmarks/results.json."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""Runs the measurements of scripts/bench for a moment: the workloads, the relay, WAITAOF and errors."""
+"""Tests scripts/bench with very short runs. They cover its workloads, bench_relay, WAITAOF and error handling."""
 
 import dataclasses
 import json
@@ -62,7 +62,10 @@ class Loads:
 
 
 class Zones:
-    """These tests start real servers, but a fake bench_load only records where each load would be sent."""
+    """Tests to which servers the benchmark sends its load.
+
+    The servers are real, but bench_load is replaced by a fake that only records its target.
+    """
 
     @pytest.fixture(autouse=True)
     def prepare(self, holdfast, tools, cleanup, monkeypatch):
@@ -128,7 +131,10 @@ class Timeline:
 
 class Waitaof:
     def errors_after(self, tools, reply):
-        """Acts as a server that gets one pipeline of three SETs, and answers its WAITAOF with `reply`."""
+        """Runs bench_load against a fake server, and returns the errors that bench_load reports.
+
+        The server receives one pipeline of three SETs and a WAITAOF, and answers the WAITAOF with `reply`.
+        """
         with socket.create_server((HOST, 0)) as listener:
             listener.settimeout(60)
             command = [tools / "bench_load", f"{HOST}:{listener.getsockname()[1]}", "--waitaof", "--fill", "--keys=3",

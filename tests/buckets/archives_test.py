@@ -1,4 +1,4 @@
-"""An archive in an S3 bucket keeps a single consistent history despite kills, outages and a second archiver."""
+"""Tests that an archive in an S3 bucket stays consistent despite kills, outages and a second archiver."""
 
 import os
 
@@ -16,7 +16,9 @@ HEAD = "the archive/archive"
 
 def test_ArchiverIsKilledAndTheBucketIsDown_TheMomentBeforeAFlushComesBack(tool, s3, shape, new_shape):
     archive = Archive(tool, shape)
-    with shape.at_rest():  # moving slots to a shard that has no base backup yet would leave a gap in the archive
+    # Pause slot moves until each shard has a base backup. Moving slots to a shard that has none would leave a gap in
+    # the archive.
+    with shape.at_rest():
         archive.follow()
         wait_until("all base backups", lambda: archive.archiver.log().count("made a base") >= len(shape.clusters))
         archive.catch_up()
@@ -50,7 +52,10 @@ class OneNode:
         archive.catch_up()
 
         def await_next_head(request):
-            """Delays a read of the head object until the first archiver updates it, so the second sees activity."""
+            """Delays each read of the object HEAD until the first archiver has rewritten that object.
+
+            The second archiver watches HEAD to detect a running archiver. With this delay, it is sure to see a change.
+            """
             if request.operation == "get" and request.key == HEAD:
                 etag = s3.objects[HEAD].etag
                 wait_until("a new head", lambda: s3.objects[HEAD].etag != etag)

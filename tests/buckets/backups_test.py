@@ -1,4 +1,4 @@
-"""A backup in an S3 bucket is either complete or absent."""
+"""Tests that a backup in an S3 bucket is either complete or absent."""
 
 import gzip
 import itertools

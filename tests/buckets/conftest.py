@@ -1,7 +1,8 @@
-"""Tests backups and archives in a bucket on loopback.
+"""Tests backups and archives in S3 buckets, with S3 servers that run on the loopback interface.
 
-Most use a stand-in. Those of real_server_test.py need MinIO or SeaweedFS, and are skipped unless $HOLDFAST_MINIO names
-the program `minio`, or $HOLDFAST_WEED the program `weed`. `scripts/test --full` finds them in the PATH.
+Most tests use the fake server of stand_in.py. The tests in real_server_test.py need MinIO or SeaweedFS, and are skipped
+unless $HOLDFAST_MINIO names the program `minio` or $HOLDFAST_WEED names the program `weed`. `scripts/test --full` looks
+for both programs in the PATH.
 """
 
 import os
@@ -14,7 +15,10 @@ from buckets.stand_in import KEY_ID, SECRET, StandIn
 
 @pytest.fixture
 def tool_for(holdfast, cleanup, tmp_path, monkeypatch):
-    """Returns a factory for Commands that use only the given S3 server, and whose TMPDIR does not exist."""
+    """Returns a function that creates a Commands object for a given S3 server, ignoring the user's AWS settings.
+
+    TMPDIR is set to a missing directory, so that a command fails if it tries to write a temporary file.
+    """
     def make(server, **variables):
         own = {name: None for name in os.environ if name.startswith("AWS_")}
         own.update(HOME=tmp_path, TMPDIR=tmp_path / "none", AWS_ENDPOINT_URL=server.url, AWS_ACCESS_KEY_ID=KEY_ID,

@@ -1,4 +1,4 @@
-"""The tools against real servers of S3's API."""
+"""Tests the backup tools against real S3-compatible servers: MinIO and SeaweedFS."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""MinIO and SeaweedFS on loopback, each with the bucket `saved`."""
+"""Starts MinIO or SeaweedFS on the loopback interface, with a bucket named `saved`."""
 
 import json
 import os

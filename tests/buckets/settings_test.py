@@ -1,4 +1,8 @@
-"""Credentials, TLS and encryption. No test may connect to the default endpoints; tests/tools/bucket covers them."""
+"""Tests the S3 settings for credentials, TLS and encryption.
+
+No test may connect to the default endpoints, which are the real servers of AWS. The unit tests in tests/tools/bucket
+check those URLs.
+"""
 
 import base64
 import os

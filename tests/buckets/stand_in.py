@@ -1,4 +1,7 @@
-"""A fake S3 and STS server on loopback. It checks signatures, lists in small pages, and lets tests inject faults."""
+"""A fake server for AWS S3 and STS (temporary credentials), on the loopback interface.
+
+It checks request signatures, splits listings into small pages, and lets tests inject faults.
+"""
 
 import base64
 import hashlib

@@ -1,4 +1,4 @@
-"""Tests the sentinels of nodes that listen on all interfaces. sentinel_test.py runs this in a private network."""
+"""Tests the sentinel ports of nodes that listen on 0.0.0.0. sentinel_test.py runs this in a network namespace."""
 
 import sys
 
@@ -6,7 +6,11 @@ from harness import HOST, Cluster, Program, wait_until
 
 
 def two_nodes(program):
-    """Node N listens for peers at 127.0.0.N. Node 2 joins, and neither node is told which client host to advertise."""
+    """Returns a cluster, not yet started, in which node 2 will join node 1.
+
+    Both listen for clients at 0.0.0.0 and have no --advertise. So node N has to derive the host that it announces to
+    clients from its peer address, 127.0.0.N.
+    """
     cluster = Cluster(program, 1, listeners=["sentinel"])
     cluster[1].options += ["--id=1", f"--cluster=1={cluster[1].peer_address}"]
     cluster.add()

@@ -1,4 +1,4 @@
-"""Whatever one client sends, or fails to read, all nodes go on serving the others."""
+"""Tests that nodes keep serving other clients when one client sends bad input or does not read its replies."""
 
 import contextlib
 import random
@@ -32,7 +32,10 @@ def await_alone(client):
 
 
 def test_CommandThatHoldfastLacks_IsLoggedOnce(shape):
-    """A client must not fill the disk with log lines. The server logs in the background, but in order."""
+    """An unsupported command is logged only once, so that a client can't fill the disk by repeating it.
+
+    The log is written in the background but in order, so once PSYNC appears, all lines about FAILOVER are there too.
+    """
     for reply in shape.connect().do_all(["FAILOVER", "FAILOVER", "FAILOVER", "PSYNC"]):
         assert reply.startswith("ERR unknown command")
     shape.entry.await_log("asked for PSYNC")
@@ -105,14 +108,14 @@ def test_TenThousandConnections_AreAllServed(shape):
 
 
 def test_ClientNeverReadsReplies_UsesBoundedMemoryAndBlocksNobody(shape):
-    """The client sends 4 MB of requests. Each asks for 2 MiB, so all replies would take 400 GB."""
+    """The client sends 200,000 GETs of a 2 MiB value. Buffering all replies would take 400 GB."""
     with shape.at_rest():
         leader, value = shape.cluster.leader(), "v" * (2 << 20)
         other = leader.connect()
         other.must("SET", "big", value)
         before = leader.resident_bytes()
         with wire.Connection(leader.port) as greedy:
-            greedy.socket.sendall(encode("GET", "big") * 200_000)  # the server must go on reading
+            greedy.socket.sendall(encode("GET", "big") * 200_000)  # would block if the server stopped reading
             assert other.do("GET", "big") == value
             assert leader.resident_bytes() < before + (100 << 20)
 

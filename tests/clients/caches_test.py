@@ -1,4 +1,4 @@
-"""Declares caches and overflows them with redis-py."""
+"""Tests the setting `caches` and eviction, by writing more data with redis-py than a cache's budget allows."""
 
 import signal
 

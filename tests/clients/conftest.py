@@ -1,4 +1,4 @@
-"""Runs real Redis clients, and tests messages, waiting, permissions and limits as clients see them.
+"""Tests Holdfast with real Redis clients: Pub/Sub, blocking commands, permissions and limits.
 
 Needs redis-tools, libnginx-mod-nchan, nodejs and npm.
 """
@@ -7,7 +7,7 @@ import pytest
 
 
 @pytest.fixture
-def new_shape(new_shape, shape_name):  # `shape_name` is unused, but pytest parametrizes only if it is listed here
+def new_shape(new_shape, shape_name):  # without the unused `shape_name`, pytest would not vary the shape
     """Overrides the harness's fixture to give the nodes 0, 1 and 2 I/O threads, round-robin."""
     def make(*options, **setup):
         shape = new_shape(*options, **setup)

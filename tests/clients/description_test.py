@@ -1,4 +1,4 @@
-"""Tests what a node says about itself, and answers that must mean the same as in Redis."""
+"""Tests how a node describes itself, as in INFO and SLOWLOG, and other replies whose meaning must match Redis."""
 
 import importlib.util
 import os
@@ -28,10 +28,10 @@ class Info:
             assert shape.connect().must_all([greeting, "INFO"])[-1].count("\nmodule:") == 3
 
     def test_ClientMayBeHangfire_NamesDifferUnlessModulesAreAskedFor(self, shape):
-        """Hangfire, which uses StackExchange.Redis, fails if INFO repeats a field name.
+        """INFO must repeat no field name for a StackExchange.Redis client, because the job library Hangfire would fail.
 
-        The server also detects that library by its ECHO of a GUID, because old versions send no library name, and an
-        application may override both the library name and the client name.
+        The server recognizes such a client by its library name, by its client name, or by its ECHO of a GUID. The ECHO
+        is needed because old versions send no library name, and an application may override both names.
         """
         for greeting in ("CLIENT SETINFO LIB-NAME SE.Redis", "CLIENT SETNAME web(SE.Redis-v2.6.66)",
                          ["ECHO", uuid.uuid4().bytes_le]):
@@ -119,7 +119,7 @@ class Info:
 def test_Read_IsCachedUntilAnotherNodeChangesTheKey(shape):
     config = importlib.import_module("redis.cache").CacheConfig()
     client, cached = shape.redis(), shape.redis(protocol=3, cache_config=config, decode_responses=False)
-    with shape.at_rest():  # a slot move would invalidate the client-side cache
+    with shape.at_rest():  # pauses slot moves, which would invalidate the client-side cache
         client.set("k", "old")
         assert [cached.get("k"), cached.get("k")] == [b"old", b"old"]
     assert client.info("commandstats")["cmdstat_get"]["calls"] == 1
@@ -138,7 +138,11 @@ def scan(shape, *words, count, after_page=lambda: None):
 
 
 def fill_collections(client, names):
-    """Fills a hash, a set and a sorted set. Returns each one's scan command and its reply items per element."""
+    """Fills a hash, a set and a sorted set with `names`.
+
+    Returns a pair for each key: the command that scans it, and the number of reply items per element (HSCAN has 2, a
+    field and its value).
+    """
     client.hset("hash", mapping=dict.fromkeys(names, 1))
     client.sadd("set", *names)
     client.zadd("zset", dict.fromkeys(names, 1))
@@ -161,7 +165,8 @@ class Scans:
         for words, step in [*scans, (("SCAN",), 1)]:
             pages = [[name for name in page[::step] if len(name) > 4] for page in scan(shape, *words, count=9999)]
             assert max(len("".join(page)) for page in pages) < 4 * MEGABYTE + 50_000
-            is_complete = sorted(sum(pages, [])) == names  # pytest would take long to show the difference
+            # Compare outside the assert, because pytest would take very long to print a diff of these lists.
+            is_complete = sorted(sum(pages, [])) == names
             assert is_complete, words
 
 
@@ -210,7 +215,8 @@ class Nchan:
         assert program, "scripts/setup --tests installs nginx"
         nginx = Process([program, "-p", folder, "-c", "nginx.conf", "-e", "stderr"])
         cleanup.callback(nginx.stop)  # uses SIGTERM, because nginx's workers would survive a SIGKILL of their master
-        nginx.await_log("store: ready")  # Nchan may never answer a request that arrives while it connects
+        # Wait until Nchan has connected to the store, because it may never answer a request that arrives earlier.
+        nginx.await_log("store: ready")
         return f"http://{address}"
 
     @not_in("moving", reason="Nchan is a cluster client that does not repeat a message after MOVED")

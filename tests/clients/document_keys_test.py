@@ -1,4 +1,4 @@
-"""JSON documents and Bloom filters are keys like all others."""
+"""Tests that the features common to all key types also work for JSON documents and Bloom filters."""
 
 import json
 import subprocess

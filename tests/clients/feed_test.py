@@ -1,4 +1,4 @@
-"""Reads feeds with redis-py and with `holdfast watch`, at different nodes and through failures."""
+"""Tests reading change feeds with redis-py and `holdfast watch`, at different nodes and while nodes fail."""
 
 import json
 import signal

@@ -1,4 +1,4 @@
-"""A client id identifies the same connection at every node of the store."""
+"""Tests that a client id identifies the same connection at every node of the store."""
 
 import pytest
 
@@ -18,7 +18,7 @@ def listed(client, *ids):
 
 @started_with(listeners=["sentinel", "replica"])
 def test_IdsOfAllPorts_DifferAndAreExactAsDoubles(shape):
-    """The ids of a port are consecutive, so the test compares the ranges that the ports have used."""
+    """Each port assigns consecutive client ids from a range of 2**31 numbers. No two ports may share a range."""
     ranges = []
     for node in shape.nodes:
         for port in (node.port, node.ports["sentinel"]):
@@ -42,7 +42,9 @@ class ConnectionOfAnotherNode:
     def test_ListAndKill_ReachItBesideAnOwnOne(self, shape, other):
         (far, far_id), (near, near_id), spared = with_id(other), with_id(shape.entry), other.connect()
         operator = shape.connect()
-        operator.must("CLUSTER", "SLOTS")  # marks a cluster client, whose CLIENT LIST without ids is node-local
+        # CLUSTER SLOTS makes the node treat `operator` as a cluster client. Such a client normally lists only the
+        # connections of its own node, but with explicit ids it must still reach those of other nodes.
+        operator.must("CLUSTER", "SLOTS")
         assert listed(operator, far_id, near_id) == {far_id, near_id}
         assert operator.must("CLIENT", "KILL", "ID", near_id, far_id) == 2
         assert (read_until_closed(far), read_until_closed(near), spared.do("PING")) == ([], [], "PONG")

@@ -1,4 +1,4 @@
-"""The lifecycle of search indexes, and which writes are visible to a search."""
+"""Tests the lifecycle of search indexes, and which writes are visible to a search."""
 
 import itertools
 import socket

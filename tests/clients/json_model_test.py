@@ -1,4 +1,4 @@
-"""Compares random JSON commands with the same changes of Python's lists and dictionaries."""
+"""Sends random JSON commands, and checks the results against a model made of Python lists and dictionaries."""
 
 import json
 import random
@@ -27,7 +27,11 @@ def places_in(value):
 
 
 class Model:
-    """A JSON document in Python. Each mutator returns a command name, its arguments after the path, and the reply."""
+    """The expected state of a JSON document, as Python values.
+
+    Each method that changes a value returns the equivalent JSON command: its name, the arguments that follow the path,
+    and its expected reply.
+    """
 
     __test__ = False
 

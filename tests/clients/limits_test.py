@@ -67,7 +67,7 @@ def test_maxmemory_holds_for_a_pipeline_and_a_script(shape):
 
 @started_with("--max-value-bytes=2mb")
 def test_KeyOrValueOverTheLimit_IsRefusedAndTheConnectionGoesOn(shape):
-    """The longest value is larger than the chunks in which the server reads, replicates and stores a write."""
+    """The limit is 2 MiB so that the server has to read, replicate and store the longest value in several chunks."""
     client, longest = shape.connect(), "v" * (2 << 20)
     assert client.do("SET", "k", longest + "v").startswith("ERR value is longer than the limit")
     assert client.do("GET", "k" * 65_537).startswith("ERR key is longer than the limit")
@@ -86,7 +86,7 @@ def test_ProtocolErrorBehindAWrite_BothAreAnsweredThenTheConnectionIsClosed(shap
 
 
 def test_ClientThatSendsAllBeforeItReads_GetsAllReplies(shape):
-    """Requests and replies are each larger than the kernel's buffers."""
+    """Requests and replies both overflow the socket buffers, so the server must keep reading while it can't send."""
     client, key, value = shape.connect(binary=True), b"k" * 20_000, b"v" * 25_000
     client.must("SET", key, value)
     client.send_all([("GET", key)] * 1000)

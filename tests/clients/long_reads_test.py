@@ -1,4 +1,4 @@
-"""Other threads execute a long read, while the node changes its collection."""
+"""Tests that a long read, which runs on a background thread, sees one consistent state while its key is modified."""
 
 from harness import encode, repeating, wire
 

@@ -1,4 +1,4 @@
-"""Memory limits, eviction, expiry and blocking commands on real servers. No test measures a duration."""
+"""Tests memory limits, eviction, expiry and blocking commands on real servers, without measuring durations."""
 
 import pytest
 
@@ -174,7 +174,8 @@ def test_WaitsThatTimeOut_WriteNothing(shape):
         assert client.blmove("a", "{a}b", 0.01) is None
         assert client.bzpopmin("z", 0.01) is None
         assert not client.xreadgroup("group", "worker", {"stream": ">"}, block=10)
-    # Allow a few log entries: the nodes' settings and, on a slow machine, updates of the consumer's seen time.
+    # The 80 commands must not add a log entry each. A few entries are allowed, because nodes log their settings, and on
+    # a slow machine XREADGROUP may log an update of the consumer's seen-time.
     assert leader.status()["last_index"] - before < 8
 
 
@@ -192,7 +193,8 @@ def test_Read_NeverSeesAKeyThatIsDue(shape):
     client, leader = shape.redis(), shape.cluster.leader().redis()
     for _ in range(300):
         leader.set("brief", "v", px=2)
-        # PTTL uses the leader's clock, and would return 0 for a key that has expired but is still visible.
+        # PTTL must go from a positive value straight to -2 (no such key). It uses the leader's clock, so 0 would mean
+        # that the key has expired but is still visible.
         while (left := client.pttl("brief")) != -2:
             assert left > 0
 

@@ -96,7 +96,7 @@ def test_LargeMessageForManySubscribers_AllGetIt(new_shape, threads):
 
 
 def start_caching(shape, cleanup, *mode):
-    """Returns a connection with RESP3 that has read the key `price`."""
+    """Returns a RESP3 connection that has turned on CLIENT TRACKING and has read the key `price`."""
     assert shape.ask("SET", "price", "old") == "OK"
     cache = cleanup.enter_context(wire.Connection(shape.entry.port))
     cache.ask("HELLO", "3")

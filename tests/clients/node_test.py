@@ -62,5 +62,5 @@ class LeaderIsKilled:
         write_while_the_leader_is_killed(shape, "ioredis-cluster", shape.nodes, goes_on=True)
 
     def test_node_redis_cluster_goes_on_when_it_is_back(self, shape):
-        """While this client cannot reach the last known leader, it does not ask the other nodes."""
+        """node-redis resumes writing only when the killed leader is back, because it never asks the other nodes."""
         write_while_the_leader_is_killed(shape, "node-redis-cluster", shape.nodes, goes_on=False)

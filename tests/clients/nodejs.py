@@ -26,7 +26,7 @@ def start(*words, **options):
 
 
 def run(*words):
-    """Returns the standard output of a program that must succeed."""
+    """Runs Node.js with these arguments, asserts that it succeeds, and returns its standard output."""
     with start(*words, stdout=subprocess.PIPE, text=True) as program:
         output = program.popen.communicate(timeout=PATIENCE_S)[0]
         program.finish()

@@ -1,4 +1,8 @@
-"""A closed connection's writes run before later requests, and no request overtakes a write in the same pipeline."""
+"""Tests the order in which requests are executed.
+
+If a client sends writes and closes its connection, they run before any request that is sent later on another
+connection. Within a pipeline, no request overtakes a write.
+"""
 
 import contextlib
 import socket
@@ -48,7 +52,7 @@ def test_WriteWaitsBehindARead_ComesBeforeTheRetry(shape, reset):
             stall.callback(node.resume)
         send_and_close(shape.entry, [("GET", "order"), ("SET", "order", "paid")], reset)
         client.send("SET", "order", "shipped")
-        shape.connect().must("PING")  # the node has read the earlier connections by now
+        shape.connect().must("PING")  # once this is answered, the node has also read the requests sent above
     assert client.read() == "OK"
     wait_until("the closed connection is gone", lambda: "cmd=get" not in client.must("CLIENT", "LIST"))
     assert client.must_all([("SET", "{order}probe", 1), ("GET", "order")])[1] == "shipped"

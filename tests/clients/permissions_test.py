@@ -15,7 +15,7 @@ pytestmark = started_with(password="secret")
 
 @pytest.fixture
 def admin(shape):
-    """A client of the leader, which has created the example user of docs/security.md."""
+    """Creates the example user `orders` of docs/security.md. Returns an administrator's connection to the leader."""
     client = shape.cluster.leader().connect()
     client.must_all(["ACL SETUSER orders on >a-long-password ~order:* &orders +@all -@dangerous"])
     return client

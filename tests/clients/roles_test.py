@@ -1,7 +1,7 @@
-"""Imitates how StackExchange.Redis discovers the roles of nodes.
+"""Tests that StackExchange.Redis would notice when a node's role changes. The tests imitate that library.
 
-The library sends no write to a node that has reported itself as a replica. It asks for the role again only on a new
-connection, or after a message on its Pub/Sub channel.
+The library sends no writes to a node that has reported itself as a replica. It asks for the role again only on a new
+connection, or after a message on its Pub/Sub channel. So a node that becomes a master has to cause one of these.
 """
 
 import pytest

@@ -1,4 +1,4 @@
-"""Reads bypass the Raft log where that is faster, and go through the log where that saves a round trip."""
+"""Tests which reads go through the Raft log. A read should bypass it, unless logging saves a round trip."""
 
 from harness import Error
 from harness.marks import not_in

@@ -1,4 +1,4 @@
-"""FT.CONFIG accepts the options that change no result."""
+"""Tests that FT.CONFIG accepts those options that have no effect on search results."""
 
 from harness.wire import Connection
 

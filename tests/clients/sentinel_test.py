@@ -36,7 +36,10 @@ def master_port(node, name="mymaster"):
 
 
 def start_writers(cluster, cleanup, *libraries):
-    """Starts a Writer per library. The leader's sentinel is listed first, so it fails together with the master."""
+    """Starts a Writer for each library, and waits until all of them write.
+
+    The leader's sentinel port is listed first, so that killing the leader also takes away each client's first sentinel.
+    """
     ports = [node.ports["sentinel"] for node in cluster.leader_first()]
     writers = [cleanup.enter_context(Writer(library, ports)) for library in libraries]
     for writer in writers:

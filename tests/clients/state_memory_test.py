@@ -1,4 +1,7 @@
-"""State other than keys has memory limits, and removing data frees memory. bench/memory-limit has more cases."""
+"""Tests the memory limits of state that is not stored in keys, and that deleting data frees its memory.
+
+bench/memory-limit has more cases.
+"""
 
 from clients.steps import fills_one_shard, open_session, total
 from harness import Error, wait_until
@@ -65,7 +68,8 @@ class SmallestLimit:
 @started_with("--activedefrag=no")
 def test_TrimmedSortedSet_GivesItsMemoryBackAtAllNodes(shape):
     client = shape.connect()
-    with shape.at_rest():  # a slot move would rebuild the sorted set
+    # Pause slot moves. A move would rebuild the sorted set, and so free the memory even if trimming did not.
+    with shape.at_rest():
         client.must("EVAL", "for i = 1, 3000 do redis.call('zadd', KEYS[1], i, ('v'):rep(1e4) .. i) end", 1, "z")
         for node in shape.cluster:
             node.await_answer("ZCARD", "z")

@@ -18,7 +18,10 @@ def refused(pattern):
 
 
 def three_nodes(shape):
-    """Returns `shape.entry`, the leader that has the keys, and another node. A single node is returned three times."""
+    """Returns three nodes: `shape.entry`, the leader of `shape.cluster`, and one more.
+
+    In the shape `single`, all three are the same node.
+    """
     nodes = dict.fromkeys([shape.entry, shape.cluster.leader(), *shape.nodes])
     return list(itertools.islice(itertools.cycle(nodes), 3))
 
@@ -47,7 +50,7 @@ def await_waiting(shape, count=1):
 
 
 def kill_leader(shape):
-    """Kills the leader that has the keys.
+    """Kills the leader of `shape.cluster`, the cluster that stores the keys.
 
     With shards, waits until `shape.entry` has noticed, because a write forwarded to a dead node would get UNKNOWN.
     """
@@ -57,12 +60,13 @@ def kill_leader(shape):
 
 
 def open_session(shape):
-    with shape.at_rest():  # a session that is opened during a move is not valid for the moving slots
+    # Pause slot moves, because a session that is opened during a move is not valid for the moving slots.
+    with shape.at_rest():
         return shape.connect().must("SESSION", "OPEN")
 
 
 def subscribe(node, *words, **options):
-    """Returns a new client that has got the first reply to this command."""
+    """Opens a connection, sends the command `words` (such as SUBSCRIBE), reads one reply, and returns the client."""
     client = node.connect(**options)
     client.must(*words)
     return client

@@ -15,7 +15,10 @@ def start_waiting(shape, *commands):
 
 
 def test_ClientsWait_AreServedInTheirOrder(shape):
-    """Each push of six elements must serve the six longest waiters. Within one push, order holds only per node."""
+    """Each push of six elements must serve the six clients that have waited longest.
+
+    Among those six, an earlier client must get an earlier element only if both clients are connected to the same node.
+    """
     nodes = [shape.entry, *(cluster.leader() for cluster in shape.clusters if shape.entry not in cluster)]
     workers = [node.connect() for node in nodes * 6]
     with shape.at_rest():
@@ -92,7 +95,9 @@ def test_NothingArrives_WaitEndsAtItsTimeoutOrInATransactionAtOnce(shape):
 
 
 def test_ClientHasLeft_TakesNoElement(shape):
-    with shape.at_rest():  # during a slot move, a blocked client is briefly missing from blocked_clients
+    # Pause slot moves. During a move, blocked_clients briefly omits a blocked client, so the wait for 0 could end
+    # before the server has noticed the closed connection.
+    with shape.at_rest():
         start_waiting(shape, "BLPOP jobs 0").close()
         await_waiting(shape, 0)
     assert shape.ask("RPUSH", "jobs", "a") == 1

@@ -1,4 +1,7 @@
-"""usage: worker.py NAME PORT…  Processes jobs as in docs/recipes.md, and lists them in `{jobs}:done`."""
+"""A queue worker as in docs/recipes.md. It appends each finished job to the list `{jobs}:done`.
+
+usage: worker.py NAME PORT…
+"""
 
 import random
 import sys
@@ -8,7 +11,7 @@ import redis
 
 
 def work(connection, name):
-    """Finishes the worker's job, or waits for the next one."""
+    """Finishes the job in this worker's own list. If there is none, waits for a job and moves it into that list."""
     mine = f"{{jobs}}:{name}"
     with connection.pipeline() as transaction:
         transaction.watch(mine)
@@ -28,5 +31,5 @@ while True:
     try:
         while True:
             work(connection, name)
-    except redis.RedisError:  # the worker does not know what was executed
+    except redis.RedisError:  # the outcome is unknown, so reconnect and let work() look for an unfinished job
         time.sleep(0.01)

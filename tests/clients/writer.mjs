@@ -12,7 +12,8 @@ async function withIoredis() {
     sentinels, name: "mymaster", failoverDetector: true, sentinelCommandTimeout: 500, commandTimeout: 1000,
   });
   client.on("error", ignore);
-  client.on("end", () => client.connect().catch(ignore));  // see the known problems in docs/clients.md
+  // Reconnect, because ioredis may close for good during a failover; see docs/clients.md.
+  client.on("end", () => client.connect().catch(ignore));
   return (number) => client.sadd(key, number);
 }
 

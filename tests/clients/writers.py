@@ -1,4 +1,4 @@
-"""Applications that write through the sentinels."""
+"""Runs client programs that find the master through the sentinels and keep writing to it."""
 
 import subprocess
 import sys
@@ -15,7 +15,10 @@ WRITERS = {"redis-py": [sys.executable, "-B", "writer.py"],
 
 
 class Writer(Process):
-    """An application that knows only the sentinels. It adds numbers to a set with the name of its library."""
+    """A client process that finds the master through the sentinels, and keeps adding numbers to a set.
+
+    The set's key is the name of the client library.
+    """
 
     def __init__(self, library, sentinel_ports, command=None):
         if command is None:

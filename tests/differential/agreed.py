@@ -1,4 +1,4 @@
-"""Replies on which Redis 8 and Valkey 9 agree, and that the random commands do not reach.
+"""Checks edge cases that the random commands never produce. Redis 8 and Valkey 9 agree on all these replies.
 
 The replies are hard-coded, so that Holdfast is also checked where neither server is installed.
 """

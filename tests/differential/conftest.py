@@ -2,8 +2,10 @@
 
 Half of the random commands are sent in RESP2 and half in RESP3. After a wrong reply, the test prints the seed, and a
 short list of commands that reproduces the difference. Replies in which a server describes itself, such as INFO, are
-compared by type only, and by the names of their fields. A user gets random rights on both servers, and must be allowed
-to do the same. A node that has loaded a snapshot is compared with one that has not. The servers also get large inputs.
+compared only by their types and field names.
+
+Further tests check that random ACL rules allow the same commands on both servers, that a node answers alike whether or
+not it has loaded a snapshot, and that large inputs get the same replies.
 
   --commands N      the number of random commands (200,000); 0 leaves out all but the large inputs. A store with shards
                     gets a tenth of them in database 0, with a hash tag, and another tenth in its whole databases

@@ -1,7 +1,7 @@
-"""Compares replies for inputs as large as users have them.
+"""Compares the replies of Holdfast and Redis for large inputs, of the sizes that occur in production.
 
-Each case is a function of the number of elements. It yields batches of commands. A batch is sent
-whole before any of its replies is read.
+Each test case is a generator that takes the number of elements, and yields batches of commands. A whole batch is sent
+before any of its replies is read.
 """
 
 import random
@@ -107,7 +107,8 @@ def pipeline(_):
            for command in ([b"SET", key, b"%*d" % (size, number)], [b"GET", key])]
 
 
-# This script scans with a cursor that is converted to a Lua number and back. It returns the count of distinct elements.
+# This script runs a complete scan, and returns the number of distinct elements. It converts each cursor to a Lua number
+# and back, to check that cursors fit in a double.
 SCAN = b"""
 local seen, count, cursor = {}, 0, 0
 repeat

@@ -5,7 +5,7 @@ from differential.arguments import SET_EXPIRY, future, integer, key, many, maybe
 
 
 def counted(name, part):
-    """Returns a generator of the keyword `name`, a random count, and that many results of `part`."""
+    """Returns a function that draws arguments like `FIELDS 2 a b`: `name`, a count, and that many draws of `part`."""
     def draw(rng):
         count = rng.randint(1, 3)
         return [*word(name)(rng), b"%d" % count, *many(part, count, count)(rng)]
@@ -58,6 +58,6 @@ HASHES = {
                   counted("FIELDS", hashes.pair)),
 }
 
-# Each group has its generators, and the names of the commands that are sent more often.
+# Each group is a pair: a table of command generators, and the names of commands to send more often than the rest.
 GROUPS = [(STREAMS, 4 * ["xadd"] + ["xack", "xreadgroup"]), (STRINGS, ["set"]), (CONDITIONS, []), (HASHES, ["hset"])]
 ALSO_IN_VALKEY = [CONDITIONS, HASHES]

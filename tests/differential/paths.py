@@ -1,4 +1,4 @@
-"""Sends the same commands to one store on each path that a request can take, and compares the replies."""
+"""Sends the same commands to one store in different ways (alone, in MULTI, in a script…), and compares the replies."""
 
 import itertools
 import random
@@ -83,12 +83,15 @@ def data_commands(connection):
             if {b"+readonly", b"+write"} & set(row[2])}
 
 
-WRITE = [b"PUBLISH", b"nobody", b""]  # goes through the log, and changes no key
+WRITE = [b"PUBLISH", b"nobody", b""]  # a harmless write: it goes through the Raft log, but changes no key
 CALL = b"return redis.pcall(unpack(ARGV))"
 
 
 class Forms:
-    """Each method sends a command in one form, such as in a script, if the command allows it, and returns the reply."""
+    """Each method sends a command in a different form, such as inside a script, and returns the command's reply.
+
+    The methods for scripts send a command on its own if it is not allowed in the script.
+    """
 
     def __init__(self, connection):
         self.connection = connection
@@ -131,7 +134,8 @@ class Forms:
 ENCLOSING_FORMS = [Forms.in_once, Forms.in_transaction, Forms.in_writing_transaction]
 FORMS = [Forms.alone, Forms.before_a_write, Forms.after_a_write, *ENCLOSING_FORMS]
 SCRIPT_FORMS = [Forms.in_script, Forms.in_reading_script]
-READING_FORMS = [Forms.alone, Forms.in_transaction, Forms.in_reading_script]  # only these can use a lease
+# The only forms in which a node can answer a read locally, under its read lease.
+READING_FORMS = [Forms.alone, Forms.in_transaction, Forms.in_reading_script]
 
 
 def replies_to(batch, forms, form, has_shards):
@@ -145,7 +149,7 @@ def replies_to(batch, forms, form, has_shards):
 
 
 def as_lua_sees(reply):
-    """Converts the integers in a reply to floats. Lua keeps integers in doubles, and has only one kind of null."""
+    """Converts all integers in a parsed reply to floats, so that they lose the same precision as in a Lua script."""
     if isinstance(reply, list):
         return [as_lua_sees(item) for item in reply]
     return float(reply) if isinstance(reply, int) else reply

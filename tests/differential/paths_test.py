@@ -1,4 +1,8 @@
-"""A request gets the same reply on every path: plain read, lease read, Raft log, transaction, script or forwarding."""
+"""Tests that a command gets the same reply however it is executed.
+
+It may run as a plain read, under a read lease, through the Raft log, in a transaction, in a script, or at another
+shard.
+"""
 
 from collections import Counter
 
@@ -36,7 +40,7 @@ def test_AllCommands_GetTheRepliesOfTheLeaderOnEachPath(holdfast, cleanup, optio
         return paths.Forms(connection)
 
     def differences(forms):
-        # Scripts are compared only in RESP2, because Lua changes the reply types of RESP3, as in Redis.
+        # Skip the script forms in RESP3. There, as in Redis, a reply may change its type when it passes through Lua.
         for form in (form for form in forms if protocol == 2 or form not in paths.SCRIPT_FORMS):
             for batch, replies in zip(batches, expected):
                 own = paths.replies_to(batch, entry, form, shape.has_shards)

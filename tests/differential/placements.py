@@ -1,4 +1,4 @@
-"""Says in which databases and slots the commands of a comparison have their keys."""
+"""Adapts the test commands to a store with shards, by restricting which databases and slots they use."""
 
 from redis.crc import key_slot
 
@@ -10,10 +10,11 @@ WITH_TWO_DATABASES = (b"copy", b"move", b"swapdb")
 
 
 class Anywhere:
-    """The commands stay as they are, and none may be refused because of shards."""
+    """The base placement: it leaves the commands unchanged, and excuses no error as a result of sharding."""
 
     database = 0
-    differences = ()  # further intended differences, which leave all servers with the same data
+    # The intended differences from Redis that apply only to this placement. They affect replies, but never the data.
+    differences = ()
 
     def adapt(self, batch):
         return batch
@@ -23,7 +24,7 @@ class Anywhere:
 
 
 class WholeDatabases(Anywhere):
-    """The commands stay out of database 0, so their keys may span slots in a store with shards."""
+    """Keeps the commands out of database 0. Only that database is sharded, so elsewhere keys may span slots."""
 
     database = 1
     differences = WITH_SHARDS
@@ -33,7 +34,7 @@ class WholeDatabases(Anywhere):
 
 
 class OneSlot(Anywhere):
-    """The commands stay in the sharded database, and their keys get a hash tag."""
+    """Keeps the commands in the sharded database 0, and gives all keys the same hash tag, so that they share a slot."""
 
     differences = WITH_SHARDS
 
@@ -41,9 +42,10 @@ class OneSlot(Anywhere):
         return [tagged(args) for args in batch if args[0].lower() != b"select"]
 
     def is_rightly_refused(self, args, reply, redis):
-        """Tells whether sharding justifies the error `reply`.
+        """Tells whether `reply` is an error that a store with shards must give, as for keys in different slots.
 
-        A corrupted command may have any word in the place of a key, so Redis is asked which words are keys.
+        Some random commands are deliberately malformed, so a word without the hash tag may end up as a key. Therefore
+        this asks Redis which words are keys.
         """
         if not reply.startswith((b"-CROSSSLOT ", b"-ERR on several shards, ")):
             return False

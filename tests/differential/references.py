@@ -6,22 +6,24 @@ from differential import differences
 from harness import Redis
 from harness.wire import Connection, parse
 
-# Debian 12 has Redis 7.0, and Debian 13 has 8.0. Both are only asked for the commands of 7.0.
+# The names of the reference servers. OLD is Redis 7.0 on Debian 12 and Redis 8.0 on Debian 13. In both cases, it is
+# sent only the commands that 7.0 has.
 OLD, REDIS, VALKEY = "Debian's Redis", "Redis 8", "Valkey 9"
-# Works around a bug of Redis 7.0: SORT fails after a command with an out-of-range number, unless this is sent between.
+# This command is sent before each SORT, to work around a bug in Redis 7.0. Without it, SORT fails if an earlier command
+# had an out-of-range number.
 BEFORE_SORT = [b"GEORADIUS_RO", b"none", b"0", b"0", b"1", b"m"]
 
 
 @contextlib.contextmanager
 def reference_server(program, options):
     """Runs redis-server or valkey-server, and yields a connection to it."""
-    # Without compression, all servers return the same bytes of a string for DUMP.
+    # Turn off compression, so that DUMP of a string returns the same bytes on all servers.
     with Redis("--rdbcompression", "no", *options, program=program) as server, Connection(server.port) as connection:
         yield connection
 
 
 def is_right(args, replies, holdfast, with_old):
-    """Whether Holdfast's reply is right. `replies` has those of the other servers, by their names.
+    """Tells whether Holdfast's reply `holdfast` is right. `replies` maps each reference server's name to its reply.
 
     `with_old` lists the intended differences from the server OLD.
     If Redis 8 and Valkey 9 agree, Holdfast must match them. Otherwise it may match any server.
@@ -32,7 +34,8 @@ def is_right(args, replies, holdfast, with_old):
     if len(newer) == 2 and newer[0] == newer[1]:
         return False
     if OLD not in replies:
-        # The servers word the errors of the newest commands differently, so any ERR is accepted.
+        # OLD is left out for commands that are newer than Redis 7.0. The other servers word the errors of those
+        # commands differently, so if one of them replies with ERR, Holdfast may use any text after ERR.
         return holdfast.startswith(b"-ERR ") and any(reply.startswith(b"-ERR ") for reply in newer)
     return differences.is_meant(args, replies[OLD], holdfast, with_old)
 
@@ -53,7 +56,7 @@ class Panel:
         self.with_old = differences.WITH_OLD_REDIS if self.has_7_0 else differences.WITH_REDIS_8_0
 
     def only(self, names):
-        """Returns a Panel with only the reference servers in `names`, as far as they are running."""
+        """Returns a Panel with only the reference servers in `names`. Names of absent servers are ignored."""
         some = {name: server for name, server in self.references.items() if name in names}
         return Panel(some, self.holdfast, self.placement, self.await_move)
 
@@ -66,11 +69,13 @@ class Panel:
         self.has_same_data = True
 
     def first_difference(self, batch):
-        """Returns the position of the first wrong reply and all replies to that command, or None.
+        """Sends `batch` to all servers. Returns the index of the first wrongly answered command, and its replies.
 
-        If the servers disagree about a write, their data diverges. The rest of the batch is then skipped, and
-        has_same_data is false until the next reset. A command that Holdfast must reject because of sharding is not sent
-        to the reference servers, so later replies reveal it if the command had an effect.
+        Returns None if no reply is wrong. If the servers disagree about a write, their data diverges. The rest of the
+        batch is then not compared, and has_same_data is false until the next reset().
+
+        A command that Holdfast rightly rejects because of sharding is not sent to the reference servers. If it has
+        changed Holdfast's data nevertheless, later replies will differ.
         """
         redis = self.servers[0]
         executed = [(at, args, reply) for at, (args, reply) in enumerate(zip(batch, self.holdfast.ask_all(batch)))

@@ -12,7 +12,8 @@ from harness.marks import not_in, started_with
 
 # A low limit, so that the random commands reach it.
 VALUE_BYTES_MAX = 1 << 20
-# Shards execute a command with the same code as one cluster, so fewer commands suffice to test their routing.
+# With shards, the number of random commands is divided by this factor. Only the routing needs testing there, because a
+# shard executes commands with the same code as an unsharded cluster.
 FEWER_WITH_SHARDS = 10
 
 pytestmark = [pytest.mark.skipif("config.option.commands <= 0", reason="--commands is 0"),
@@ -67,7 +68,10 @@ def test_DatabaseHasAKey_InfoListsIt(shape):
 
 
 def test_ScriptWasEvaluated_ItExists(shape):
-    """When this passes with shards, delete the row for SCRIPT in differences.WITH_SHARDS."""
+    """Shows a known defect: SCRIPT EXISTS misses a script that ran at another shard.
+
+    Once that is fixed, delete the exception for SCRIPT in differences.WITH_SHARDS.
+    """
     client = shape.connect(db=shape.whole_db)
     with shape.at_rest():
         client.must("EVAL", "return 1", 1, "k")
@@ -80,7 +84,7 @@ def test_NewerServersAgree_HoldfastRepliesAlike(panel):
 
 
 def test_ServerDescribesItself_TypesAreThoseOfRedis(panel, protocol):
-    """A difference from Redis 8 or Valkey 9 counts only if these two servers agree with each other."""
+    """Fails on any difference from Debian's Redis, and on a difference that both Redis 8 and Valkey 9 show."""
     found = {name: shapes.compare((server, panel.holdfast), protocol) for name, server in panel.references.items()}
     lines = found[OLD] + [line for line in found.get(REDIS, []) if line in found.get(VALKEY, [])]
     assert not lines, "\n".join(lines)

@@ -1,4 +1,4 @@
-"""Compares INFO with that of the other servers in the same state: its fields, their sections and their types."""
+"""Brings Holdfast and Redis into the same state, such as loading, and compares INFO's fields, sections and types."""
 
 import os
 import re
@@ -11,7 +11,8 @@ from harness.marks import shapeless
 
 pytestmark = shapeless("it brings a cluster into several states")
 
-# Monitoring tools infer a server's state from the presence of these fields, so they must appear only in that state.
+# INFO fields that must be present only in a certain state, such as `loading_*` while loading. Monitoring tools infer
+# the state from their presence.
 OF_A_STATE = ["loading_*", "master_sync_*", "master_link_*", "slave[0-9]*"]
 
 
@@ -29,7 +30,7 @@ def kind_of(value):
 
 
 def await_state(server, port=None, **wanted):
-    """Returns the first plain INFO that has these values."""
+    """Polls INFO until its fields have the values in `wanted`, and returns its text."""
     def in_state():
         text = server.ask("INFO", port=port or server.port)
         return text if all(f"\n{name}:{value}\r" in text for name, value in wanted.items()) else None
@@ -113,12 +114,14 @@ def test_FieldsExpireAndScriptsAreEvicted_EachNodeCountsThem(holdfast):
 
     with Cluster(holdfast, 2) as cluster:
         leader, follower = cluster.leader_first()
-        follower.connect().must("SET", "k", "v")  # a node updates these counters only once its own session is open
+        # A node counts expirations and evictions only once it has opened its internal session for writes. This write
+        # ensures that the follower has done so.
+        follower.connect().must("SET", "k", "v")
         client = leader.connect()
         for key, fields in (("partly", ["a", "b"]), ("wholly", ["a", "b", "c"])):
             client.must("HSET", key, "a", 1, "b", 2, "c", 3)
             client.must("HPEXPIRE", key, 1, "FIELDS", len(fields), *fields)
-        client.must_all([["EVAL", f"return {number}", 0] for number in range(507)])  # the cache keeps 500
+        client.must_all([["EVAL", f"return {number}", 0] for number in range(507)])  # the script cache holds 500
         for node in (leader, follower):
             wait_until(f"{node} has counted all", lambda node=node: removals(node) == (5, 7))
         client.must("CONFIG", "RESETSTAT")
@@ -134,7 +137,7 @@ def test_ScriptRuns_CountsAsTimeOfTheEventLoop(holdfast):
             client.must("EVAL", "for i = 1, 100000 do end", 0)
         stats = node.info("stats")
         assert int(stats["eventloop_cycles"]) >= 100
-        # No machine runs these ten million instructions within a millisecond.
+        # The scripts ran ten million Lua instructions in total, which takes over 1000 microseconds on any machine.
         assert int(stats["eventloop_duration_sum"]) > 1000 and int(stats["eventloop_duration_cmd_sum"]) > 1000
 
 

@@ -1,4 +1,4 @@
-"""tests/docs pastes the shell blocks of README.md and docs/ into a shell, and compares what they print.
+"""Runs the shell examples of README.md and docs/, and compares their output with the output that the page shows.
 
 usage: tests/docs/run [BINARY] [PAGE…] [OPTION…]
 
@@ -13,10 +13,13 @@ from pathlib import Path
 def is_left_out(test):
     params = test.callspec.params if hasattr(test, "callspec") else {}
     if test.path == Path(__file__).with_name("examples_test.py") and not isinstance(params["page"], Path):
-        return True  # pytest creates a placeholder test if none of the chosen pages is a parameter of the function
+        return True  # drops the placeholder that pytest creates when a test function has no page to run
     return any(params.get("shape_name") in mark.args for mark in test.iter_markers("not_in"))
 
 
 def pytest_collection_modifyitems(items):
-    """Applies the `not_in` marks of individual pages. The harness handles only marks on whole test functions."""
+    """Drops the tests of a page in the shapes that the page excludes with a `not_in` mark.
+
+    The harness does not do this, because it sees only marks on test functions, and a page is a parameter.
+    """
     items[:] = [test for test in items if not is_left_out(test)]

@@ -53,12 +53,12 @@ def report(shell, problems):
 
 
 def with_steady_leaders(line):
-    """Gives the nodes of `holdfast local` timeouts under which a busy machine causes no election."""
+    """Adds long timeouts to any `holdfast local` in `line`, so that delays on a busy machine cause no election."""
     return re.sub(r"\bholdfast local [^>]*", rf"\g<0>-- {' '.join(STEADY)} ", line)
 
 
 def problems_of(shell, block, shape_name=None):
-    """Runs the block. Returns what is wrong with it or its output, as a list of at most one text."""
+    """Runs a code block of a page. Returns [] if it succeeds with the expected output, and otherwise [message]."""
     if shape_name in WITH_SHARDS:
         block = block.with_shards()
     lines = [with_steady_leaders(line) for line in block.commands()]

@@ -1,11 +1,12 @@
-"""Starts a topology of harness/shapes.py in place of `scripts/local`, in the network and directory of a page's test.
+"""Starts the servers for the examples of a page. It stands in for `scripts/local`, but can start any shape.
 
 usage: python3 -m docs.stage SHAPE
 
-With shards, the ports of the quick start lead to the three nodes of shard 2, and the keys are at shard 3. Shard 1 has
-the port 7010.
+It runs in the network and the directory of the page's test. With shards, the ports that the README's quick start uses
+belong to the three nodes of shard 2, and the keys are at shard 3. Shard 1 has the port 7010.
 
-The program reads lines from stdin. It echoes `move` once all slots have moved, and `rest` once they have stopped.
+The test controls slot moves with lines on stdin: `move` waits until all slots have moved, and `rest` pauses the moves.
+The program echoes each line when it has carried it out.
 """
 
 import contextlib

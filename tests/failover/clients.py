@@ -1,4 +1,4 @@
-"""A wrapper for Clerk, the exactly-once C++ client, and clients that append numbers in the background."""
+"""Clients for the failover tests: a wrapper for Clerk (the exactly-once C++ client), and background writers."""
 
 import contextlib
 import functools
@@ -83,7 +83,7 @@ class Appends(contextlib.ExitStack):
 
 
 class Appenders(Appends):
-    """Each client is a Clerk, which sends a request again until it has the reply."""
+    """Appends through Clerks, which retry each request until they get its reply."""
 
     def __init__(self, store, *nodes, count=4):
         super().__init__(store, [f"appender{number}" for number in range(count)])
@@ -96,7 +96,7 @@ class Appenders(Appends):
 
 
 class Pipeliners(Appends):
-    """Each client has several requests in flight at one of the nodes. An error or a lost connection fails the test."""
+    """Appends in pipelines over plain connections, without retries. An error or a lost connection fails the test."""
 
     def __init__(self, store, nodes, count, name="pipeliner"):
         super().__init__(store, [f"{name}.{number}" for number in range(count)])

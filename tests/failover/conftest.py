@@ -1,4 +1,4 @@
-"""Kills, stops and suspends nodes and transfers the leadership, while clients check what they are promised.
+"""Tests that the guarantees to clients hold while nodes are killed, stopped or suspended, or the leader changes.
 
 Needs holdfast-lab and tests/clerk_driver in the folder of the tested program.
 """

@@ -1,4 +1,4 @@
-"""Nodes are killed and restarted while Clerks append. No append is lost, and none is there twice."""
+"""Kills and restarts nodes while exactly-once clients (Clerks) append. No append may be lost or duplicated."""
 
 import os
 import statistics
@@ -27,7 +27,8 @@ class AgainAndAgain:
                 shape.cluster.leader().kill()
                 killed_at, before = time.monotonic(), len(appenders.times)
                 appenders.go_on(CLERKS + 21)
-                # Each Clerk may still receive one reply that the old leader had sent before the kill.
+                # Measure the time until the new leader's first reply. Skip CLERKS replies, because each Clerk may still
+                # receive one that the old leader sent before the kill.
                 pauses_ms.append(1000 * (appenders.times[before + CLERKS] - killed_at))
                 restart(shape)
         print(f"\n{KILLS} kills, {len(appenders.times)} appends acknowledged; the first append after a kill: "
@@ -44,7 +45,8 @@ class AgainAndAgain:
         await_equal_replicas(shape)
 
 
-@started_with(steady=False)  # use short timeouts, because after a full restart the first election waits for one
+# Use the short default timeouts, because after all nodes restart, an election timeout passes before there is a leader.
+@started_with(steady=False)
 def test_AllNodesAreKilledAtOnce_AllAcknowledgedWritesAreKept(shape):
     with Appenders(shape) as appenders:
         for _ in range(3):
@@ -64,7 +66,7 @@ def test_OnlyNodeIsKilled_ItHasTheAcknowledgedWrite(shape):
 
 @shapeless("it needs five nodes")
 def test_DeadNodeIsReplacedWhileAnotherIsDown_OneStepSuffices(holdfast, cleanup):
-    """The three remaining nodes are the smallest possible majority."""
+    """With two of five nodes down, the replacement must succeed with a bare majority of three."""
     cluster = cleanup.enter_context(Cluster(holdfast, 5))
     leader, dead, down, third, _ = cluster.leader_first()
     with Appenders(cluster, leader, third, count=2):
@@ -80,7 +82,7 @@ def test_DeadNodeIsReplacedWhileAnotherIsDown_OneStepSuffices(holdfast, cleanup)
         cluster.start()
         third.kill()
         down.kill()
-        with Clerk(cluster, added) as clerk:  # without the new node, there would be no majority
+        with Clerk(cluster, added) as clerk:  # this write reaches a majority only if the new node is a voter
             clerk.must("put", "k", "v")
         cluster.start()
     await_equal_digests(cluster)

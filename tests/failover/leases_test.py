@@ -1,4 +1,4 @@
-"""With --read-mode=lease, the leader's process is suspended and resumed.
+"""Tests that with --read-mode=lease, a leader serves no stale read after it was suspended and resumed.
 
 The sleeps only make it more likely that a bug shows. Correct code passes with any timing.
 """
@@ -62,7 +62,7 @@ def test_LeaderIsSuspendedUntilAnotherLeads_AnswersNoStaleRead(shape):
 
 
 def test_LeaderIsSuspendedForLessThanItsLease_AnswersNoStaleRead(shape):
-    """The old leader may still believe that it leads while the others elect a new one."""
+    """The old leader resumes while the others elect a new one, so it may still believe that it is the leader."""
     cluster, before = shape.cluster, "none"
     shape.connect().must("SET", "k", before)
     for pause_ms in range(0, 300, 50):

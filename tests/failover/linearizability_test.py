@@ -13,7 +13,7 @@ from harness import Error, repeating, wait_until
 
 
 def record(history, clerk, client, numbers):
-    """Makes one call on one of three keys. After an error, its outcome is unknown."""
+    """Makes one call on one of three keys, and adds it to `history`. An error is recorded as an unknown outcome."""
     number = next(numbers)
     call = {"op": ("put", "append", "get", "get")[(number + client) % 4], "key": f"k{number % 3}"}
     if call["op"] != "get":

@@ -1,4 +1,4 @@
-"""With read-mode local, every voter answers reads by a lease."""
+"""Tests `read-mode local`, in which each voter holds a lease that lets it answer reads without asking the leader."""
 
 import contextlib
 import functools
@@ -25,7 +25,10 @@ def local_reads(node):
 
 
 def reads_locally(node, *words):
-    """Tells whether the node answers this read under its own lease, which it may briefly lose on a busy machine."""
+    """Sends a read, and tells whether the node has answered it locally, under its own lease.
+
+    On a busy machine, even a healthy node may briefly lose its lease, so a single False proves nothing.
+    """
     before = local_reads(node)
     return not isinstance(node.ask(*words), Error) and local_reads(node) > before
 
@@ -116,7 +119,10 @@ def test_HolderKeepsStalling_LogGaugeAndDoctorShowTheLostLease(holdfast):
 
 
 def record(history, node, client, numbers, connections):
-    """Makes one call and adds it to `history`. Only clients up to 3 write. A failed write has an unknown outcome."""
+    """Makes one read or write, and adds it to `history`. A failed write is recorded as an unknown outcome.
+
+    `client` is the client's number. Clients with a number above 3 only read.
+    """
     number = next(numbers)
     writes = client <= 3 and number % 2 == 0
     call = {"op": "put" if writes else "get", "key": f"k{number % 3}"}

@@ -1,4 +1,4 @@
-"""A node without a majority gives no stale value, and acknowledges no write."""
+"""Tests that a node that can't reach a majority returns no stale value and acknowledges no write."""
 
 from admin.chores import await_equal_replicas
 from failover.clients import Clerk
@@ -61,7 +61,7 @@ def test_MajorityIsDead_RequestsAreRefused(shape):
 
 
 def test_MajorityHasJustDied_PingIsStillAnswered(shape):
-    """The answer becomes MASTERDOWN only after five election timeouts."""
+    """PING starts to fail with MASTERDOWN only when the majority has been gone for five election timeouts."""
     survivor = shape.cluster.followers()[0]
     for node in others(shape.cluster, survivor):
         node.kill()

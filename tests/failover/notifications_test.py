@@ -1,4 +1,4 @@
-"""With --announce-moves, a node tells its clients where to go when it stops or gives up the leadership."""
+"""Tests --announce-moves: a node that stops or gives up the leadership first tells its clients where to reconnect."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A program that was written against the C++ client of the first release still works."""
+"""Tests that a program written for the C++ client of the first release still works."""
 
 from failover.clients import Clerk
 from harness import Error

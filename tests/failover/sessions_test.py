@@ -1,4 +1,4 @@
-"""A request in a session is sent again after a kill, and is executed once."""
+"""Tests that a ONCE request is executed only once, even if the client resends it after a node was killed."""
 
 import time
 

@@ -1,4 +1,4 @@
-"""A node is killed while it writes a snapshot, or has no disk space for a snapshot that it receives.
+"""Tests a node that is killed while it writes a snapshot, and one that has no space for a snapshot it receives.
 
 The C++ tests CompactionCrash and SnapshotCrash cover a crash after each single step, on a virtual disk.
 """
@@ -15,7 +15,7 @@ pytestmark = started_with("--snapshot-log-bytes=1mb", "--segment-bytes=1mb")
 
 VALUE_BYTES = 400_000
 KEYS = 15  # 6 MB of data
-FILE_BYTES_MAX = 3 << 20  # less than a snapshot of the data takes
+FILE_BYTES_MAX = 3 << 20  # a file size limit that is too small for a snapshot of the data
 TAIL_BYTES = 16 << 20  # the amount of log that a node retains after a snapshot
 KILLS = 20
 
@@ -48,7 +48,7 @@ def test_NodeIsKilledWhileItMakesASnapshot_AcknowledgedWritesAreKept(shape):
         shape.start()
         client = shape.connect(binary=True)
         assert [key for key, value in acknowledged.items() if client.do("GET", key) != value] == []
-    # The next snapshot removes an unfinished one that a kill has left behind.
+    # A kill may have left an unfinished snapshot (.tmp) behind. Taking another snapshot must remove it.
     client.must("RAFT", "SNAPSHOT")
     wait_until("only the last two remain", lambda: (files(node, ".snap"), files(node, ".tmp")) == (2, 0))
 
@@ -71,7 +71,11 @@ def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
         return leader.log().count(f"node {small.id} did not get the snapshot")
 
     def drops_its_log_between_two_attempts():
-        """The leader keeps its log during a transfer. The retry delay doubles, so some pause will be long enough."""
+        """Takes a snapshot, and tells whether the leader has compacted its log before another transfer failed.
+
+        The leader can compact only between attempts to send its snapshot. The pause between attempts doubles each time,
+        so eventually a whole call of this function fits into one pause.
+        """
         before = failures()
         return log_bytes_after_a_snapshot(leader) < TAIL_BYTES + 2 * VALUE_BYTES and failures() == before
 
@@ -79,7 +83,8 @@ def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
     last_of_the_follower = leader.status()["commit_index"]
     wait_until("the follower needs a snapshot",
                lambda: log_bytes_after_a_snapshot(leader) and leader.status()["first_index"] > last_of_the_follower + 1)
-    small.wrapper = ["env", "--ignore-signal=XFSZ", "prlimit", f"--fsize={FILE_BYTES_MAX}"]  # so that the write fails
+    # Limit the file size, so that writing the snapshot fails. SIGXFSZ is ignored, because it would kill the node.
+    small.wrapper = ["env", "--ignore-signal=XFSZ", "prlimit", f"--fsize={FILE_BYTES_MAX}"]
     small.start()
     wait_until("the follower says so", lambda: small.status().get("snapshot_trouble"))
     wait_until("the leader says so", lambda: f"node {small.id}" in leader.status()["snapshot_trouble"] and failures())

@@ -1,4 +1,4 @@
-"""Steps and marks that the tests of failures share."""
+"""Helpers and pytest marks that the failover tests share."""
 
 import os
 
@@ -11,7 +11,7 @@ PATIENT_REQUESTS = "--request-timeout=1m"
 
 
 def built_beside(program, name):
-    """Returns another program of the same build."""
+    """Returns the program `name` from the build directory that contains `program`."""
     path = program.path.parent / name
     assert path.is_file(), f"there is no {path}; build the target {os.path.basename(name)}"
     return Program(path, **program.variables)

@@ -1,4 +1,4 @@
-"""Leadership transfers while clients write that never retry a request."""
+"""Tests leadership transfers during writes. The clients never retry, so no request may fail."""
 
 from admin.chores import await_equal_replicas, needs_others
 from failover.clients import Pipeliners
@@ -34,12 +34,13 @@ def test_TargetCannotLead_TheTransferIsRefusedAndTheLeaderStays(shape):
         assert leader.ask("RAFT", "TRANSFER", leader.id) == f"ERR node {leader.id} leads already"
         assert leader.ask("RAFT", "TRANSFER", learner.id) == f"ERR node {learner.id} is a learner, which can't lead"
         assert silent.ask("RAFT", "TRANSFER", follower.id).startswith("ERR this node is not the leader")
-        # The leader needs an election timeout to notice that the follower is silent. Until then it may accept a
-        # transfer, which it abandons after another election timeout.
+        # Poll for the refusal, because the leader needs an election timeout to notice that the follower is silent.
+        # Until then it may accept the transfer, and abandon it after another election timeout.
         silent.suspend()
         refusal = f"ERR node {silent.id} does not answer"
         wait_until("a refusal", lambda: leader.ask("RAFT", "TRANSFER", silent.id) == refusal)
         clients.go_on(100)
         assert leader.status()["role"] == "leader"
-        silent.resume()  # the node may still receive an abandoned transfer request, and become leader
+        # Resume the node only after that check: it may now receive an abandoned transfer request, and become leader.
+        silent.resume()
     await_equal_replicas(shape)

@@ -1,6 +1,7 @@
 """Starts servers and talks to them, for the tests and the benchmarks. CONTRIBUTING.md has an example.
 
-Only `marks` and `plugin` need pytest, and only tests of the protocol itself need `wire`.
+Three modules must be imported separately: `marks` and `plugin`, which depend on pytest, and `wire`, which is for tests
+that need the raw bytes of the protocol.
 """
 
 from .client import Client, Error, ask, encode

@@ -1,7 +1,7 @@
 """Keeps tests that run side by side from overloading the machine.
 
-Most tests wait for timers and disks, but some keep all cores busy. So one test for each core may always run, and a
-further one starts only while few threads wait for a core.
+Most tests mainly wait for timers and disks, but some keep all cores busy, so no fixed number of parallel tests fits.
+One test per core may always run. An additional test starts only while few threads are waiting for a core.
 """
 
 import contextlib
@@ -11,7 +11,9 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-RUNNABLE_FOR_EACH_CORE = 2  # includes one thread per core that scripts/test runs at the lowest priority
+# An additional test starts only while there are fewer runnable threads per core than this. The number allows for the
+# one thread per core that scripts/test runs at the lowest priority.
+RUNNABLE_FOR_EACH_CORE = 2
 SAMPLES = 5
 SAMPLE_PAUSE_S = 0.01
 
@@ -26,7 +28,10 @@ def has_room() -> bool:
 
 @contextlib.contextmanager
 def admitted(folder: Path) -> Iterator[None]:
-    """Waits until another test may start. Each worker keeps a file in the shared `folder` while it runs a test."""
+    """Waits until the caller's test may start, and counts it as running during the `with` block.
+
+    The pytest workers count running tests through `folder`, in which each running test has a file.
+    """
     own = folder / f"running-{os.getpid()}"
     with open(folder / "admission", "w") as queue:
         fcntl.flock(queue, fcntl.LOCK_EX)

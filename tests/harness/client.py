@@ -33,7 +33,10 @@ def encode(*words: object) -> bytes:
 
 
 class Client:
-    """Replies are text, or bytes with `binary`. A lost connection raises ConnectionError or TimeoutError."""
+    """One connection to a server. Strings in replies are decoded to text, unless `binary` is set.
+
+    A lost connection raises ConnectionError or TimeoutError.
+    """
 
     def __init__(self, port: int, *, host: str = HOST, db: int = 0, username: str | None = None,
                  password: str | None = None, binary: bool = False, timeout: float = PATIENCE_S, ssl: bool = False,
@@ -79,7 +82,7 @@ class Client:
             return bool(connection.can_read(seconds))
 
     def do(self, *words: object) -> Any:
-        """Returns the reply, which may be an Error."""
+        """Sends one command and returns its reply. An error reply is returned as an Error, not raised."""
         return self.do_all([words])[0]
 
     def do_all(self, commands: Sequence[Command]) -> list[Any]:
@@ -88,7 +91,7 @@ class Client:
         return [self.read() for _ in commands]
 
     def must(self, *words: object) -> Any:
-        """Returns the reply, which must not be an Error."""
+        """Sends one command, asserts that the reply is not an Error, and returns the reply."""
         return self.must_all([words])[0]
 
     def must_all(self, commands: Sequence[Command]) -> list[Any]:

@@ -10,8 +10,8 @@ from .node import Node
 from .program import Program
 from .waiting import wait_until
 
-# With these options, no delay on a busy machine causes an election or an error. A killed leader is still replaced at
-# once, but a suspended one only after the timeout.
+# Timeouts so long that delays on a busy machine cause no election and no failed request. A killed leader is still
+# replaced at once, because its connections close. A suspended leader is replaced only after the election timeout.
 STEADY = ("--election-timeout-min=5s", "--election-timeout-max=7500ms", "--request-timeout=30s")
 
 
@@ -30,14 +30,18 @@ class Servers(contextlib.ExitStack):
 
 
 class Cluster(Servers):
-    """`cluster[2]` is node 2. Before the start, a test may change each node, or fill its data folder."""
+    """The nodes of one Raft group, indexed by id: `cluster[2]` is node 2.
+
+    Before start(), a test may change a node's attributes or fill its data directory.
+    """
 
     def __init__(self, program: Program, size: int = 3, options: Iterable[str] = (), *, listeners: Iterable[str] = (),
                  password: str | None = None, certs: Path | None = None, parent: Path | str | None = None,
                  steady: bool = True) -> None:
-        """`certs` turns on TLS, and is a directory made by `holdfast certs`. The data is stored under `parent`.
+        """Creates `size` nodes without starting them. Their data is stored under the directory `parent`.
 
-        Without `steady`, the nodes have the default timeouts, so an election may begin at any time.
+        `certs` is a directory made by `holdfast certs`, and turns on TLS. `steady` selects the long timeouts of STEADY.
+        Without it, the nodes have the default timeouts, so a busy machine may cause an election at any time.
         """
         super().__init__()
         self.program = program.having(HOLDFAST_PASSWORD=password) if password else program
@@ -49,7 +53,8 @@ class Cluster(Servers):
         self.nodes: dict[int, Node] = {}
         for id in range(1, size + 1):
             self._new_node(id)
-        # A single node gets no --id, because with that flag it would wait two seconds for possible former peers.
+        # For a single node, "--id=" removes the flag --id. With that flag, the node would wait two seconds at its first
+        # start, in case members of an existing cluster connect to it.
         members = "--cluster=" + ",".join(f"{node.id}={node.peer_address}" for node in self)
         for node in self:
             node.options.insert(0, members if size > 1 else "--id=")
@@ -98,7 +103,7 @@ class Cluster(Servers):
         return self._new_node(max(self.nodes) + 1, f"--join={self.endpoints}", *options)
 
     def forget(self, node: Node) -> None:
-        """Kills a node for good. It stays a member until a command removes it."""
+        """Kills a node and drops it from this object, so that start() skips it. The Raft membership is unchanged."""
         self.nodes.pop(node.id).kill()
 
     def running(self) -> list[Node]:

@@ -1,4 +1,4 @@
-"""One server of Holdfast."""
+"""Runs one `holdfast server` process for a test."""
 
 import shutil
 from collections.abc import Iterable

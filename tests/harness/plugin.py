@@ -1,4 +1,4 @@
-"""The options and fixtures of pytest."""
+"""The pytest plugin that defines the command-line options and fixtures shared by all Python tests."""
 
 import argparse
 import contextlib
@@ -50,7 +50,10 @@ def pytest_report_header(config: pytest.Config) -> str:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """With --weight=light, skips files that have only heavy tests, because collecting costs each worker seconds."""
+    """With --weight=light, skips the files that have only heavy tests (see tests/heavy.txt).
+
+    None of their tests would run, and importing them would cost each pytest worker seconds.
+    """
     if config.option.weight == "light" and collection_path.name.endswith("_test.py"):
         return not weights.has_light_tests(str(collection_path.relative_to(config.rootpath))) or None
     return None
@@ -85,7 +88,8 @@ def pytest_runtest_setup(item: pytest.Function) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport() -> Generator[None, Any, None]:
     report = (yield).get_result()
-    # An xfail mark does not excuse a failed setup, because no known defect keeps the servers from starting.
+    # Report a failed setup as a failure even if the test is marked xfail. The mark stands for a known defect, and no
+    # known defect keeps the servers from starting.
     if report.when == "setup" and hasattr(report, "wasxfail"):
         del report.wasxfail
         report.outcome = "failed"

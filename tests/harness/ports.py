@@ -1,11 +1,11 @@
-"""Ports on the loopback interface that no other test gets."""
+"""Reserves ports on the loopback interface, so that parallel tests never get the same port."""
 
 import atexit
 import collections
 import socket
 
 HOST = "127.0.0.1"
-RESERVED_MAX = 400  # more ports than any program uses at one time
+RESERVED_MAX = 400  # beyond this many ports, the oldest is released; no program uses that many at once
 
 _reserved: collections.deque[socket.socket] = collections.deque()
 

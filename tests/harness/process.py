@@ -1,4 +1,4 @@
-"""A program in the background."""
+"""Runs a program in the background, and captures its output."""
 
 import os
 import re
@@ -19,7 +19,10 @@ launched: "weakref.WeakKeyDictionary[Process, None]" = weakref.WeakKeyDictionary
 
 
 class Process:
-    """A child process that is killed at the end of a `with` block. Its log collects the output of all launches."""
+    """A child process that is killed at the end of a `with` block.
+
+    It can be launched again after it has ended. log() returns the output of all its runs.
+    """
 
     popen: "subprocess.Popen[Any]"
     # If false, the test fails when the process exits without a call of wait(), finish() or stop().
@@ -56,7 +59,7 @@ class Process:
         return hasattr(self, "popen") and self.popen.poll() is None
 
     def wait(self, seconds: float = 300) -> int:
-        """Returns the exit code."""
+        """Waits until the process has ended, and returns its exit code."""
         self._is_end_expected = True
         return self.popen.wait(seconds)
 

@@ -1,4 +1,4 @@
-"""The program `holdfast`, and its commands."""
+"""Runs commands of the `holdfast` program with a controlled environment."""
 
 import os
 import subprocess
@@ -14,7 +14,10 @@ INHERITED = ("HOLDFAST_IO_THREADS", "HOLDFAST_TEST_PATIENCE")
 
 
 class Program:
-    """A binary with its environment variables. The user's HOLDFAST_* variables are dropped, except for INHERITED."""
+    """The path of a binary, and the environment variables with which to run it.
+
+    The binary inherits no HOLDFAST_* variables from the user, except for those listed in INHERITED.
+    """
 
     def __init__(self, path: str | os.PathLike[str], **variables: object) -> None:
         self.path = Path(path).absolute()

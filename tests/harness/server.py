@@ -1,4 +1,4 @@
-"""A process that speaks the protocol of Redis."""
+"""The base class for server processes that speak RESP, and its subclass for Redis and Valkey."""
 
 import contextlib
 import tempfile
@@ -57,7 +57,7 @@ class Server(Process):
             return client.info(*sections)
 
     def await_answer(self, *words: object, seconds: float = PATIENCE_S) -> None:
-        """Waits until this command gets no error."""
+        """Repeats the command `words` until the reply is not an error."""
         def answers() -> bool:
             assert self.is_running(), f"{self} has ended: {self.log()[-2000:]}"
             return not isinstance(self.ask(*words), Error)
@@ -69,7 +69,7 @@ class Server(Process):
 
 
 class Redis(Server):
-    """A server of Redis or Valkey, which `with` starts. Without options, it keeps its data only in memory."""
+    """A Redis or Valkey server that runs during a `with` block. By default, it keeps its data only in memory."""
 
     def __init__(self, *options: object, program: str = "redis-server") -> None:
         super().__init__()

@@ -38,7 +38,8 @@ class Shape(Servers):
         assert name in NAMES, f"there is no shape '{name}'"
         self.name = name
         self.has_shards = name in WITH_SHARDS
-        # A database that is not split by slot, for cross-slot requests. With shards, this is database 1, on shard 1.
+        # The number of a database in which one request may use keys of different slots. With shards, database 0 is
+        # split by slot, so this is database 1, which is entirely on shard 1.
         self.whole_db = int(self.has_shards)
         if self.has_shards:
             self.store = Store(program, sizes, options, **setup)
@@ -96,7 +97,7 @@ class Shape(Servers):
 
     @contextlib.contextmanager
     def at_rest(self) -> Iterator[None]:
-        """Within this block, `cluster` has all slots, and none of them moves."""
+        """Pauses the background slot moves during a `with` block, after moving all slots to `self.cluster`."""
         was_moving = self._stop_moving()
         if was_moving:
             self._gather_slots(*self.move_options)

@@ -1,4 +1,4 @@
-"""Tests that the shapes are what they claim to be."""
+"""Tests that each shape has the topology that shapes.py describes."""
 
 from types import SimpleNamespace
 

@@ -1,4 +1,4 @@
-"""A store with shards."""
+"""Starts a sharded store, which consists of one Cluster per shard."""
 
 import json
 from collections.abc import Iterable, Iterator
@@ -14,7 +14,7 @@ ALL_SLOTS = "0-16383"
 
 
 class Store(Servers):
-    """`store[2]` is the cluster of shard 2. The shards know nothing of each other until join()."""
+    """The clusters of a sharded store: `store[2]` is shard 2. They know nothing of each other until join()."""
 
     def __init__(self, program: Program, sizes: Iterable[int] = (1, 1, 1), options: Iterable[str] = (), *,
                  listeners: Iterable[str] = (), **setup: Any) -> None:
@@ -39,7 +39,7 @@ class Store(Servers):
 
     @property
     def tool(self) -> Program:
-        """The program with the endpoints of shard 1."""
+        """The `holdfast` program, configured with the endpoints of shard 1."""
         return self[1].tool
 
     def new_shard(self, number: int, size: int = 1, *options: str) -> Cluster:

@@ -1,4 +1,4 @@
-"""Tells which C++ and Python tests are heavy (left out of a plain scripts/test), according to tests/heavy.txt."""
+"""Reads tests/heavy.txt, which lists the "heavy" C++ and Python tests. scripts/test skips those by default."""
 
 import functools
 import re
@@ -19,6 +19,9 @@ def has_light_tests(file: str) -> bool:
 
 
 def is_heavy(name: str) -> bool:
-    """The name is FOLDER/SUITE.TEST in C++, and FOLDER/FILE::TEST in Python."""
+    """Tells whether tests/heavy.txt marks a test as heavy. The last matching line decides.
+
+    `name` is FOLDER/SUITE.TEST for a C++ test, and FOLDER/FILE::TEST for a Python test.
+    """
     matching = [line for line, pattern in patterns().items() if pattern.match(name)]
     return bool(matching) and not matching[-1].startswith("!")

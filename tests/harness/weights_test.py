@@ -1,4 +1,4 @@
-"""Tests tests/heavy.txt, and what the light tests cover."""
+"""Checks tests/heavy.txt, which divides the tests into light ones (run by default) and heavy ones."""
 
 import re
 
@@ -20,7 +20,7 @@ def test_FileIsListed_OnlyItsExceptionsAreLight():
 
 
 def test_EachLineForPython_NamesSomethingThatExists():
-    """Without this check, renaming a test could silently drop it from the set of light tests."""
+    """Finds stale names in tests/heavy.txt. A renamed test could otherwise silently drop out of the default run."""
     for line in (line for line in weights.patterns() if ".py" in line):
         file, *names = line.removeprefix("!").partition("[")[0].split("::")
         text = (TESTS / file).read_text()
@@ -31,4 +31,5 @@ def test_EachSuite_HasALightTest():
     files = [str(file.relative_to(TESTS)) for file in TESTS.glob("*/*_test.py")]
     without = {file.split("/")[0] for file in files} - {file.split("/")[0] for file in files
                                                         if weights.has_light_tests(file)}
-    assert without == {"kubernetes", "machines", "upgrade"}  # these need Helm, or an earlier release
+    # Only these suites may be missing from the default run, because they need Helm or an earlier release.
+    assert without == {"kubernetes", "machines", "upgrade"}

@@ -1,1 +1,1 @@
-"""Without this file, an installed library of the same name would hide the folder."""
+"""Without this file, `import kubernetes` would prefer an installed library of that name to this directory."""

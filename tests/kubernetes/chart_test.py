@@ -1,4 +1,4 @@
-"""What docs/kubernetes.md tells an operator to do. Each test has a control plane of its own."""
+"""Tests the procedures of docs/kubernetes.md. Each test has its own Kubernetes control plane."""
 
 import os
 import subprocess
@@ -25,7 +25,11 @@ def test_wait_of_helm_ends_although_the_job_ends_before_the_pods_are_ready(relea
 
 @in_namespaces
 def test_wait_of_helm_ends_before_the_first_backup(release):
-    """The fake kubelet binds a volume claim only when a pod uses it, like WaitForFirstConsumer."""
+    """`helm --wait` waits until the backup volume is bound, which must not take until the first scheduled backup.
+
+    Like a WaitForFirstConsumer storage class, the fake kubelet binds a volume only when a pod uses it. The chart runs
+    the job `holdfast-bind` for that purpose.
+    """
     release.helm("backup.schedule=0 0 29 2 *", options=[*WAIT, "--wait-for-jobs"])
     release.helm("backup.keepDays=30", options=WAIT)
     assert "holdfast-bind" not in release.kubectl("get", "jobs")
@@ -37,7 +41,8 @@ def test_scale_up_down_and_up_with_the_volumes_left_over(release):
     release.fill()
     release.helm("replicas=5")
     release.settle(5)
-    # One node learns of its removal while it runs, and the other one only when it returns.
+    # Scale down while holdfast-4 is dead, to cover both cases: holdfast-3 learns of its removal while it runs, and
+    # holdfast-4 only when it starts again.
     release.kubelet.sick.add("holdfast-4")
     release.helm("replicas=3")
     release.settle(3)
@@ -207,9 +212,10 @@ def test_full_disks_stay_in_the_service_and_deleting_helps(release):
     release.fill()
     for number in range(12):
         release.redis(0, "-x", "SET", f"large:{number}", stdin=os.urandom(500_000).hex())
-    assert release.holdfast("snapshot")[0] == 0  # so one node has a short log and a large snapshot
+    assert release.holdfast("snapshot")[0] == 0  # leaves one node with a short log and a large snapshot
 
-    def is_full_everywhere():  # imitates another program that keeps taking all free disk space
+    # Fills all volumes, as another program on the same disks might, and tells whether each node reports a full disk.
+    def is_full_everywhere():
         for volume in volumes:
             subprocess.run(f"cat /dev/zero >>{volume}/other", shell=True, stderr=subprocess.DEVNULL)
         return all(f"the disk of node {ordinal + 1} is full" in release.redis(ordinal, "SET", "key:0", "0")

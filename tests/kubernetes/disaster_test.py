@@ -1,4 +1,4 @@
-"""The steps of docs/kubernetes-recovery.md. None of them may delete or change the data of a remaining pod."""
+"""Tests the procedures of docs/kubernetes-recovery.md. None may delete or change the data of a surviving pod."""
 
 import json
 import re
@@ -80,7 +80,7 @@ def test_each_shard_loses_its_quorum_and_is_replaced(release):
         release.wait_for_keys()
         assert all(pod.rpartition("-")[0] == name for pod in release.kubelet.starts[starts:])
         assert (first_folder(release, f"{name}-2") / "identity").exists()
-        release.helm(options=WAIT_FOR_JOBS)  # the job may run again
+        release.helm(options=WAIT_FOR_JOBS)  # checks that running the chart's job again succeeds too
 
 
 @pytest.fixture

@@ -1,8 +1,8 @@
 """A stand-in for the scheduler, the kubelet, the volumes and the DNS of Kubernetes.
 
-It runs the command line of each pod as a process, with the pod's variables and volumes, and asks its probes. Each pod
-gets a new address of the loopback interface, which takes the place of 0.0.0.0 or [::] in its command line and
-variables. Users, images and limits are not imitated.
+It runs each pod's command as a local process, with the pod's environment variables and volumes, and polls the pod's
+probes. Each pod gets its own IP address on the loopback interface. That address replaces 0.0.0.0 and [::] in the pod's
+command and variables. User ids, container images and resource limits are not imitated.
 """
 
 import base64
@@ -61,7 +61,7 @@ class Kubelet:
         self.base = f"/api/v1/namespaces/{namespace}"
         self.addresses = (f"10.1.1.{number}" for number in itertools.count(1))
         self.pods = {}  # by their uid
-        self.sick = set()  # the names of the pods that are killed, and can't start
+        self.sick = set()  # a test adds a pod's name here to kill the pod and keep it from restarting
         self.starts = []  # the pod's name is appended each time a node starts
         self.fewest_nodes = 0  # the minimum number of running nodes since a test last set this field
         self.failure, self.is_stopping = None, False
@@ -170,7 +170,7 @@ class Kubelet:
             self.starts.append(pod.name)
 
     def execute(self, pod, command, api, **options):
-        """Starts a command as in the pod's container."""
+        """Starts `command` with the environment variables and volumes of the pod's container."""
         def fetch(kind, name):
             found = api.call("GET", f"{self.base}/{kind}/{name}")
             if not found:

@@ -1,4 +1,4 @@
-"""What the chart renders."""
+"""Tests the manifests that the Helm chart renders."""
 
 import json
 import re
@@ -176,7 +176,8 @@ def test_values_of_chart_0_5_0_give_the_same_objects(tmp_path):
     for values in ({"shards": 2, "backup": {"schedule": "@daily"}}, {"restore": {"file": "x"}}):
         earlier, present = (json.dumps(list(render(values, chart=one).values()), sort_keys=True)
                             for one in (chart, CHART))
-        assert re.sub(r'-[0-9a-f]{8}"', "", earlier) == re.sub(r'-[0-9a-f]{8}"', "", present)  # the jobs' names differ
+        # Ignore the hashes at the end of the job names, which differ between the two charts.
+        assert re.sub(r'-[0-9a-f]{8}"', "", earlier) == re.sub(r'-[0-9a-f]{8}"', "", present)
 
 
 @pytest.mark.parametrize("values, version, expected", [

@@ -27,7 +27,10 @@ def assert_both_shards_serve(release):
 
 
 def fail_to_grow(release, *options):
-    """Runs an upgrade that fails after the new shard has got its slots, as with a smoke test of the pipeline."""
+    """Runs a `helm upgrade` to two shards that fails after the new shard has received its slots.
+
+    An invalid post-upgrade hook causes the failure. It imitates a failed smoke test in a deployment pipeline.
+    """
     chart = shutil.copytree(CHART, release.folder / "failing")
     (chart / "templates/invalid.yaml").write_text(yaml.safe_dump({
         "apiVersion": "v1", "kind": "ConfigMap", "data": {"no valid key": ""},
@@ -73,7 +76,10 @@ def test_failed_upgrade_leaves_the_new_shard_running(release):
 
 @in_namespaces
 def test_deleted_shard_serves_until_the_upgrade_is_repeated(release):
-    """Helm's cleanup ignores all annotations, and so does `kubectl apply --prune`."""
+    """--cleanup-on-fail deletes the new shard although it has slots, so its pods must delay their termination.
+
+    The chart's annotations can't prevent the deletion: this option ignores them, as does `kubectl apply --prune`.
+    """
     release.helm(SHARD_PORT)
     release.fill()
     fail_to_grow(release, "--cleanup-on-fail")

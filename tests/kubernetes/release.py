@@ -1,4 +1,4 @@
-"""A release of the chart, and what an operator does with it."""
+"""Lets a test install the Helm chart, and operate it with helm, kubectl and holdfast."""
 
 import functools
 import json
@@ -77,7 +77,8 @@ class Release:
         """Like `kubectl exec holdfast-1 -- holdfast …`. Returns the exit code and the output."""
         pod = self.kubelet.nodes().get("holdfast-1") or self.kubelet.nodes()["holdfast-0"]
         host = f"[{pod.address}]" if ":" in pod.address else pod.address
-        endpoints = [] if self.tls else [f"--endpoints={host}:6379"]  # fake pods do not listen at 127.0.0.1
+        # Give the pod's own address, because unlike a real pod, a fake one is not reachable at the default 127.0.0.1.
+        endpoints = [] if self.tls else [f"--endpoints={host}:6379"]
         process = self.kubelet.execute(pod, ["holdfast", *words, *endpoints], self.api, stdout=subprocess.PIPE,
                                        stderr=subprocess.STDOUT, text=True)
         output = process.communicate()[0]
@@ -88,7 +89,7 @@ class Release:
         return pod is not None and pod.status == ("Running", True)
 
     def settle(self, replicas, keys=KEYS):
-        """Waits until all pods are up to date and are the voters, and checks that each has the data."""
+        """Waits until the rollout has finished and the `replicas` pods are the Raft voters. Then checks their data."""
         def is_rolled_out():
             nodes = self.get("statefulsets", "holdfast", "apis/apps/v1")
             pods = [pod.description["metadata"] for name, pod in self.kubelet.nodes().items()

@@ -1,4 +1,4 @@
-"""Runs the client libraries for Go that Debian has through failovers. Debian 12 has none for Java or Rust.
+"""Tests failovers with the Go client libraries that Debian packages. Debian 12 has no Redis client for Java or Rust.
 
 Needs the packages of `scripts/setup --libraries`.
 """

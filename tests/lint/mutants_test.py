@@ -1,4 +1,4 @@
-"""Tests scripts/mutants on a source tree with one bug."""
+"""Tests scripts/mutants, which plants bugs in the code, on a small source tree that defines one such bug."""
 
 import shutil
 import subprocess

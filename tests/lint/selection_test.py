@@ -13,7 +13,7 @@ SCRIPTS = ROOT / "scripts"
 
 
 class Selection:
-    """Each test has a repository without any history, with a copy of scripts/lint that Git ignores."""
+    """Each test gets a new Git repository without commits. It contains a git-ignored copy of scripts/."""
 
     @pytest.fixture(autouse=True)
     def repository(self, tmp_path):

@@ -1,4 +1,4 @@
-"""Follows docs/operating.md on several machines, each of which is a network namespace.
+"""Tests the procedures of docs/operating.md on several machines, each simulated by a network namespace.
 
-Needs root, and builds the earlier version of tests/upgrade.
+The tests need root. They build the earlier version of Holdfast that tests/upgrade/COMMIT names.
 """

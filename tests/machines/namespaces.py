@@ -20,9 +20,9 @@ def needs(*programs):
 
 
 def isolated(test, options=()):
-    """Replaces a test function by one that runs it, with its fixtures, in a further pytest within the namespaces.
+    """A decorator that runs a test and its fixtures in a child pytest process, inside new Linux namespaces.
 
-    `options` names the suite's own options that the test needs.
+    `options` names the suite's command-line options that must be passed on to the child.
     """
     def from_outside(request, holdfast, tmp_path):
         unshare = UNSHARE if os.geteuid() == 0 else [*UNSHARE, "--map-root-user"]

@@ -1,4 +1,4 @@
-"""One cluster goes through the procedures of docs/operating.md, and of the pages to which it leads.
+"""Runs the procedures of docs/operating.md and of the pages it links to, one after another on the same cluster.
 
 A client writes during upgrades and replacements. After each procedure, every node must have all
 acknowledged writes. As under a service manager, a server that ends is started again with the same

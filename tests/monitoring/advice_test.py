@@ -1,6 +1,6 @@
-"""An operator meets each disaster of docs/disasters.md, and runs the commands that the doctor names.
+"""Causes each disaster of docs/disasters.md, and tests that the commands suggested by `holdfast doctor` repair it.
 
-The advice for lost writes is followed in admin/lost_writes_test.py, and that for a restore in serving_test.py.
+Two suggestions are tested elsewhere: admin/lost_writes_test.py covers lost writes, and serving_test.py covers restores.
 """
 
 import re
@@ -25,7 +25,10 @@ class Advice:
         wait_until(f"the doctor says {words}", ask)
 
     def follow(self, tool, beginning, *options, **values):
-        """Runs the first suggested command that starts with `beginning`. `values` fill its uppercase placeholders."""
+        """Runs the first command in the doctor's output that starts with `holdfast BEGINNING`.
+
+        Uppercase words in that command are placeholders, and `values` maps each of them to its replacement.
+        """
         named = re.search(f"`holdfast ({beginning}[^`]*)`", self.text)
         assert named, self.text
         tool.must(*(values[word] if word.isupper() else word for word in named[1].split()), *options)
@@ -38,7 +41,7 @@ def store(holdfast, cleanup):
 
 @pytest.fixture
 def keys(store, tmp_path):
-    """A key of each shard, which is also in the backup."""
+    """Writes one key to each shard, and then takes a backup. Returns the keys by shard number."""
     made = {number: store.key_of(number) for number in store.shards}
     write(store, made, "saved")
     store.tool.must("backup", tmp_path / "backup")

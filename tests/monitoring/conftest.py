@@ -1,4 +1,4 @@
-"""Tests the HTTP port, the doctor, the logs, the alerts and the page on real servers.
+"""Tests the HTTP port, `holdfast doctor`, the logs, the Prometheus alerts and the status page on real servers.
 
 Needs redis-server, prometheus, openssl, nodejs and chromium.
 """

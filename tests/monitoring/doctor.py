@@ -31,7 +31,7 @@ def await_answer(what, ask, find):
 
 
 def await_problem(shape, check, *words, options=(), at=None):
-    """Waits until the doctor reports a problem for `check` whose text contains all `words`, and returns it."""
+    """Waits until the doctor's check named `check` reports a problem containing all `words`. Returns the problem."""
     return await_answer(f"{check} with {words}", lambda: problems(shape, *options, at=at), lambda seen: next(
         (one for one in seen if one["check"] == check and all(word in one["text"] for word in words)), None))
 
@@ -50,7 +50,10 @@ def is_only_slow(done):
 
 
 def keeper(shape):
-    """Returns the node that executes the requests for database 0 sent to `shape.entry`, while no slots move."""
+    """Returns the node that executes the requests that a client sends to `shape.entry` for database 0.
+
+    The result is valid only while no slots move.
+    """
     return shape.cluster.leader() if shape.has_shards else shape.entry
 
 

@@ -21,7 +21,7 @@ OFF = "maxmemory-policy = 'noeviction'"
 def configured(new_shape):
     """Returns a function that starts the nodes with `text` as their configuration files.
 
-    The texts in `first` replace `text` for the first nodes.
+    `first` gives some nodes a different file: the first node gets `first[0]`, the second `first[1]`, and so on.
     """
     def start(text, first=(), password=None):
         shape, texts = new_shape(), iter(first)
@@ -80,9 +80,10 @@ def await_writes(node):
 
 
 def setting(node, name="maxmemory-policy"):
-    """Returns the value of a setting, once the node's own configuration has been committed.
+    """Returns the value of a setting, after the settings from the node's configuration file have been committed.
 
-    The write serves as a barrier. It uses database 1, because that is at shard 1, which decides the settings.
+    To wait for that commit, it sends a write through the same node. The write uses database 1, which is stored at shard
+    1, because that shard's log also decides the settings.
     """
     wait_until("a write", lambda: node.ask("SET", "k", "v", db=1) == "OK")
     return node.ask("CONFIG", "GET", name)[1]
@@ -105,7 +106,10 @@ def admits(node, password):
 
 
 class Load(contextlib.ExitStack):
-    """Logs in and writes at each node in turn. Only the restart of a node may cause a failure."""
+    """Keeps logging in and writing at each node in the background, and counts the replies for check().
+
+    Connection errors are ignored, because the tests restart nodes.
+    """
 
     def __init__(self, shape):
         super().__init__()
@@ -122,7 +126,7 @@ class Load(contextlib.ExitStack):
                 self.replies["stranger: " + str(stranger.do("GET", "load")).split()[0]] += 1
 
     def await_more(self):
-        """Returns when no login with an earlier password is under way."""
+        """Waits for two more rounds of writes, so that no login with a previous password is still in flight."""
         count = self.replies["OK"] + 2 * len(self.nodes)
         wait_until("more writes", lambda: self.replies["OK"] >= count)
 
@@ -134,7 +138,7 @@ class Load(contextlib.ExitStack):
 
 class Eviction:
     @needs_peers
-    @started_with(sizes=(3, 1, 1))  # only the files of shard 1 count for the store
+    @started_with(sizes=(3, 1, 1))  # three nodes for shard 1, whose configuration files decide for all shards
     def test_LinesDiffer_NoRestartTurnsItOn(self, configured):
         shape = configured("", first=(OFF, "", LRU))
         first, second, third = shape.clusters[0]
@@ -229,7 +233,8 @@ class Password:
         for password in ("new", None):
             restart(shape, shape.nodes, secrets(password))
             log_in(shape, "new")
-            # Begin with the node that was the last to report its password to the cluster.
+            # Check the last restarted node first. It reports its password last, so once it accepts writes, the cluster
+            # knows the passwords of all nodes.
             for node in reversed(shape.nodes):
                 await_writes(node)
                 assert node.ask("GET", "k", password=None).startswith("NOAUTH")

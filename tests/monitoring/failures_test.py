@@ -62,7 +62,7 @@ class Failures:
         await_doctor(shape, "survives the loss of one node")
 
     def check_queries(self, shape, prometheus):
-        """Prometheus accepts the dashboard's queries. They and the alerts use only metrics that exist."""
+        """Checks that the dashboard's queries are valid, and that all metrics in the queries and alerts exist."""
         panels = json.loads((ROOT / "packaging/monitoring/dashboard.json").read_text())["panels"]
         queries = [target["expr"] for panel in panels for target in panel["targets"]]
         for query in queries:

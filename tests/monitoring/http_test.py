@@ -1,4 +1,4 @@
-"""The HTTP port of a node: its routes, its limits, and who may see keys."""
+"""Tests the HTTP port of a node: its routes, its limits, and which users may see key names."""
 
 import json
 import signal
@@ -109,7 +109,7 @@ class Starts:
 class Rights:
     @started_with(password="pä:ss")
     def test_SlowLog_NeedsAUserWhoMaySeeIt(self, shape, cleanup):
-        # Stop slot moves, because only the executing node has the slow log entry.
+        # Pause slot moves, so that the test knows which node executes the SET. Only that node's slow log records it.
         cleanup.enter_context(shape.at_rest())
         client, node = shape.connect(), keeper(shape)
         client.must_all(["ACL SETUSER app on >a ~* +@read", "ACL SETUSER ops on >oo +slowlog|get"])

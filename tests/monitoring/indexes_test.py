@@ -1,4 +1,4 @@
-"""Monitoring shows the search indexes, and the documents that are missing from them."""
+"""Tests that monitoring reports the search indexes, and any documents that are missing from an index."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The key statistics at the HTTP path /keys: their numbers, and what each user may see of them."""
+"""Tests the key statistics at the HTTP path /keys: that they are correct, and which of them each user may see."""
 
 import json
 
@@ -26,7 +26,10 @@ FILL = [*(f"SET user:{i:03}:name ab" for i in range(300)),
 
 @pytest.fixture
 def node(shape):
-    """A node that has the keys of database 0. /keys covers only its own shard, so slots stop after one move."""
+    """Fills the store, and yields a node that has the keys of database 0.
+
+    A node's /keys covers only its own shard. So in the shape `moving`, the slots move once and then stay at that shard.
+    """
     shape.connect().must_all(FILL)
     shape.await_move()
     with shape.at_rest():
@@ -111,7 +114,7 @@ class Changes:
             assert survey(node)["largest"] == []
             shape.connect().must_all([["SET", b"\xff\x00\x1b:" + b"k" * 1000, ""], ["SET", "", "x" * 100],
                                       *(["SET", f"{i}:k", ""] for i in range(600))])
-            # Wait for a survey that began after the writes.
+            # /keys may still show the result of an earlier scan of the keys, so poll until it includes the writes.
             report = survey(node, holds=lambda report: report["other_keys"] >= 592)
             assert names(report["largest"])[:2] == ["\\xff\\x00\\x1b:" + "k" * 196 + "…", ""]
             assert (len(report["prefixes"]), report["other_keys"]) == (10, 592)

@@ -1,4 +1,4 @@
-"""What the Helm chart relies on, without Kubernetes. tests/kubernetes has the chart itself."""
+"""Tests, without Kubernetes, the server behavior that the Helm chart relies on. tests/kubernetes tests the chart."""
 
 from harness import wait_until
 from monitoring.doctor import needs_peers

@@ -1,4 +1,4 @@
-"""Workers call an endless script. The cluster throttles the script, and reports which user runs it."""
+"""Tests that the cluster throttles an endless script that clients keep calling, and reports which user runs it."""
 
 import time
 
@@ -36,7 +36,9 @@ class Throttling:
     def test_ManyWorkers_AreThrottledAndNamed(self, shape, command, cleanup):
         cleanup.enter_context(shape.at_rest())  # stop slot moves, because each shard counts a script's runs separately
         sha, node, worker = prepare(shape), keeper(shape), shape.connect(**SHOP)
-        assert 3 <= full_runs(shape, command, sha) < 12  # on a busy machine, the throttling may expire between calls
+        # Of the 12 calls, 3 run before throttling begins. On a busy machine more may run, because the throttling can
+        # expire between calls.
+        assert 3 <= full_runs(shape, command, sha) < 12
         assert shape.ask(command, sha, 1, "k", "harmless", **SHOP) == 1
         name = f"the script '{sha}' of the user 'shop'"
         node.await_log(name + " was stopped")

@@ -1,4 +1,4 @@
-"""Whenever a store rejects or delays requests, every health report must show it."""
+"""Tests that every health report shows a problem whenever the store rejects or delays requests."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""An operator makes a mistake on a real cluster, and `holdfast doctor` names the cause, even from another shard."""
+"""Tests that `holdfast doctor` names an operator's mistake, even if it connects to an unaffected shard."""
 
 import shutil
 
@@ -83,7 +83,7 @@ class Settings:
         shape = new_shape(f"--cluster-secret-file={secret}", password="clients")
         shape.start()
         node = bystander(shape)
-        node.program = holdfast  # without the variable HOLDFAST_PASSWORD
+        node.program = holdfast  # drops HOLDFAST_PASSWORD, so that the node restarts without a password
         restart(node)
         await_problem(shape, "settings", "password differs", f"not set on node {node.id}", options=["--user=default"])
         other = written(tmp_path / "other", "another secret for nodes")
@@ -113,9 +113,10 @@ class Certificates:
         shape = new_shape(certs=certs)
         shape.start()
         node = bystander(shape)
-        restart(node, f"--advertise=127.1:{node.port}")  # another name of 127.0.0.1
+        restart(node, f"--advertise=127.1:{node.port}")  # reaches 127.0.0.1, but is not a name in the certificate
         await_problem(shape, "no_answer", f"Node {node.id}", "certificate")
-        # Give this node its own copy of the certificate files, which it shares with same-id nodes of other shards.
+        # Give this node a private copy of its certificate files, so that the test can change them for this node alone.
+        # The originals are shared with the nodes that have the same id in other shards.
         own, new, name = shutil.copytree(certs, tmp_path / "own"), tmp_path / "new", f"node-{node.id}"
         restart(node, f"--tls-cert-file={own}/{name}.crt", f"--tls-key-file={own}/{name}.key")
 
@@ -171,7 +172,7 @@ class Report:
     @started_with("--sentinel-password=canary2", "--slowlog-log-slower-than=0", password="canary1")
     def test_Report_HasEachMemberButNoKeyValueOrSecret(self, shape, tmp_path):
         client, path = shape.connect(), tmp_path / "report"
-        with shape.at_rest():  # the commands of moves would push the SET out of the slow log
+        with shape.at_rest():  # pauses slot moves, whose commands would push the SET out of the slow log
             client.must_all(["ACL SETUSER u >canary5", ["CONFIG", "SET", "caches", "prefix=canary7 budget=1mb"],
                              "SET canary3 canary4"])
             client.do("EVAL", "return {err='canary6'}", 0)

@@ -1,4 +1,4 @@
-"""All tools report the same health for a sharded store, whichever node they ask."""
+"""Tests that all tools report the same health for a sharded store, whichever node they ask."""
 
 import json
 import re
@@ -101,7 +101,8 @@ def test_AdvertisedAddressDoesNotWorkHere_DoctorDoesNotCallTheShardDown(new_stor
     restart(store[2][1], f"--advertise={HOST}:{free_port()}")
     for nodes in (store.nodes, store[1]):
         wait_until("a warning", lambda: checks(diagnosis(store, *nodes)) == {("no_answer", 2)})
-        # After the restart, shard 2 counts as down until shard 1 has its next report.
+        # Poll until only warnings remain (exit code 3). The restarted shard 2 counts as down until it has reported to
+        # shard 1 again.
         wait_until("nothing worse", lambda: store[1].tool_at(*nodes).run("doctor").returncode == 3)
 
 

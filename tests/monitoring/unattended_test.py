@@ -1,4 +1,4 @@
-"""Problems that must be detected automatically: backups that stop, and nodes that return after their removal."""
+"""Tests the detection of two easily missed problems: backups that have stopped, and removed nodes that come back."""
 
 import re
 import socket
@@ -56,7 +56,8 @@ class Backups:
 
 class Nodes:
     @needs_peers
-    @started_with(steady=False)  # use short election timeouts: a node needs several to notice its removal
+    # Use the short default election timeout, because it must expire several times before a node notices its removal.
+    @started_with(steady=False)
     def test_RemovedNodeKnowsOnlyAFollower_SaysSoAndEnds(self, shape):
         tool, removed = shape.cluster.tool_at(shape.cluster[1]), shape.cluster[3]
         removed.kill()

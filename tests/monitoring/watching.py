@@ -1,4 +1,4 @@
-"""The HTTP port of a node, and the programs that watch it: Prometheus and a browser."""
+"""Helpers that read a node's HTTP port: directly, through Prometheus, or in a browser."""
 
 import base64
 import http.client
@@ -61,7 +61,10 @@ def shorten_certificate(certs, node, days):
 
 
 class Prometheus(Process):
-    """Scrapes the nodes every second. Without `patience`, an alert fires as soon as its condition holds."""
+    """A Prometheus server that scrapes the nodes every second.
+
+    If `patience` is false, the `for:` delays are removed from the alerts, so each fires as soon as its condition holds.
+    """
 
     def __init__(self, nodes, folder, patience):
         rules = ALERTS.read_text()
@@ -92,7 +95,7 @@ class Prometheus(Process):
 
 
 class Browser:
-    """Has the functions of tests/pages/remote.mjs as methods."""
+    """Controls a Chromium browser. Each method call is forwarded to the function of that name in pages/remote.mjs."""
 
     def __enter__(self):
         self.process = subprocess.Popen(["node", ROOT / "tests/pages/remote.mjs"], stdin=subprocess.PIPE,

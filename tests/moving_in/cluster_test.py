@@ -1,4 +1,4 @@
-"""The tool finds the masters of a Redis Cluster, and notices when they change."""
+"""Tests that `holdfast import` finds the masters of a Redis Cluster, and notices when they change."""
 
 import subprocess
 
@@ -19,7 +19,7 @@ def target(one_node):
 
 
 def announce(source, ports):
-    """Lets the masters announce these ports, and waits until all of them know."""
+    """Makes each master announce its port from `ports`, and waits until every master lists all the new ports."""
     for master, port in zip(source.masters, ports):
         master.client.must("CONFIG", "SET", "cluster-announce-port", port)
     for master in source.masters:

@@ -1,4 +1,4 @@
-"""Files of commands are imported and exported, and the report counts and locates the commands."""
+"""Tests importing and exporting files of Redis commands, including the counts and file offsets that are reported."""
 
 import re
 
@@ -10,7 +10,7 @@ from moving_in.target import output_of
 
 
 def totals(output):
-    """Returns the numbers of answered commands and of errors. The report has a line for each shard."""
+    """Returns the numbers of answered commands and of errors in an import's output, summed over all shards."""
     lines = re.findall(r"(\d+) commands answered in .*, (\d+) errors", output)
     return sum(int(answered) for answered, _ in lines), sum(int(errors) for _, errors in lines)
 
@@ -48,7 +48,7 @@ class Imports:
         assert client.do("DBSIZE") == 1
 
     def test_LargeReplies_DoNotBlockSending(self, new_target):
-        """The replies are much larger than the commands, so the server stops reading until the tool reads replies."""
+        """The import must read replies while it sends, because the server stops reading when large replies pile up."""
         target = new_target()
         target.set("large", "x" * 200_000)
         assert totals(target.load(b"".join(b"GET large\nSET k%d v\n" % n for n in range(500)))) == (1000, 0)

@@ -1,6 +1,6 @@
 """Tests `holdfast import`, `export` and `compare` with real servers.
 
-WORD is the program of Redis or Valkey; the default is redis-server.
+A WORD on the command line names the Redis or Valkey server program to test with. The default is redis-server.
 """
 
 import subprocess
@@ -27,7 +27,10 @@ def source(program):
 
 @pytest.fixture(scope="session")
 def json_modules(tmp_path_factory):
-    """Builds json_module.c as a fake RedisJSON and valkey-json. Maps each module name to the options that load it."""
+    """Compiles json_module.c twice: as a fake of the module RedisJSON, and as a fake of valkey-json.
+
+    Returns a dict from each module's name to the server options that load it.
+    """
     folder = tmp_path_factory.mktemp("modules")
     for name, version in (("ReJSON", 20411), ("json", 10002)):
         subprocess.run(["cc", "-shared", "-fPIC", f'-DNAME="{name}"', f"-DVERSION={version}", "-o", folder / name,
@@ -37,7 +40,7 @@ def json_modules(tmp_path_factory):
 
 @pytest.fixture
 def new_source(source, cleanup):
-    """Starts a RedisCluster."""
+    """Returns a function that starts a RedisCluster."""
     if source.version < (7,):
         pytest.skip("this server can't choose the port of its cluster bus")
     return lambda *arguments, **setup: cleanup.enter_context(RedisCluster(source.program, *arguments, **setup))

@@ -1,4 +1,8 @@
-"""An import fetches the documents that JSON commands change, and `compare` sees them as their source does."""
+"""Tests how `holdfast import --follow` and `holdfast compare` handle JSON documents.
+
+A JSON command may have a different effect in Holdfast than at the source. So the import does not replay the command,
+but fetches the changed document from the source.
+"""
 
 import random
 
@@ -20,7 +24,10 @@ def source(program, json_modules):
 
 
 def giving(result, command):
-    """Returns a request that makes the fake JSON module store `result` and replicate `command`, split at spaces."""
+    """Returns a request that makes the fake JSON module act as if `command` had produced the document `result`.
+
+    The module stores `result`, and sends `command` to its replicas.
+    """
     return ["STANDIN.WRITE", result, *command.split()]
 
 
@@ -29,7 +36,7 @@ def setting(key, text):
 
 
 def random_writes(dice, tag, databases=3):
-    """Returns writes that turn a few keys into documents or lists, or delete them. Many fail at the source."""
+    """Returns random writes that create, rename and delete a few keys of mixed types. Many are expected to fail."""
     def one():
         key, other = (f"{{{tag}}}{name}" for name in dice.sample("abcd", 2))
         text, database = f'{{"n":{dice.randrange(10**6)}}}', dice.randrange(databases)
@@ -47,7 +54,10 @@ def random_writes(dice, tag, databases=3):
 
 
 def catch_up(source, target, follower):
-    """Writes a marker key and waits until it is imported. random_writes() never flushes or swaps its database."""
+    """Waits until the import has caught up, by writing a marker key at the source and polling for it at the target.
+
+    The marker is in database 3, which random_writes() never flushes or swaps.
+    """
     mark = str(random.getrandbits(60))
     source.client.must_all(["SELECT 3", ["SET", "mark", mark], "SELECT 0"])
     wait_until("the mark arrives", lambda: not follower.is_running() or target.shape.ask("GET", "mark", db=3) == mark)
@@ -129,7 +139,8 @@ def test_TimeToLiveArrivesLate_TheExpiryIsThatOfTheSource(source, one_node):
     source.client.must_all([setting("session", "1")])
     follower = one_node.start("import", source.url, "--follow")
     follower.await_log("following at offset")
-    # Replicate a relative EXPIRE, as Redis 6 does.
+    # Make the source replicate a relative EXPIRE, as Redis 6 does. The import must fetch the absolute expiry time from
+    # the source, and not compute it from that command.
     source.client.must_all([f"PEXPIREAT session {LATER}", giving("1", "EXPIRE session 100000")])
     catch_up(source, one_node, follower)
     assert abs(one_node.client.do("PEXPIRETIME", "session") - int(LATER)) < 2000

@@ -1,4 +1,4 @@
-"""The keys of a file arrive in the store."""
+"""Tests that `holdfast import FILE` brings all keys of the file into the store."""
 
 import glob
 import os
@@ -53,7 +53,8 @@ class Expiries:
     def test_PassedDeadlines_TakeEffectWhenTheInputHasEnded(self, target, client):
         past = int(time.time() * 1000) - 1000
         expiring_hash = b"\x18" + string(b"h") + struct.pack("<Q", past) + b"\2\1\1a\0011\1\1b\0011"
-        whole = f"SELECT {target.shape.whole_db}"  # with shards, no key can leave database 0
+        # COPY and MOVE below start from this database, because with shards they can't take a key out of database 0.
+        whole = f"SELECT {target.shape.whole_db}"
         commands = encoded(
             "PERSIST greeting", "HPERSIST h FIELDS 1 a", f"SET login in PXAT {past}", f"PEXPIREAT login {LATER} GT",
             whole, "INCR hits", f"EXPIREAT hits {past // 1000}", "INCR hits", "COPY hits kept DB 2", "RENAME hits gone",

@@ -1,4 +1,4 @@
-"""An import takes only some of the keys."""
+"""Tests the options that restrict an import to some of the source's keys."""
 
 import os
 import re
@@ -99,7 +99,7 @@ class TargetDatabase:
         assert [target.keys(0), target.keys(3)] == [[b"live"], [b"a", b"b"]]
         assert target.shape.ask("PEXPIRETIME", "b", db=3) == LATER
         source.client.must_all(["SET other 1", "SELECT 2", "MSET a 1 live 2"])
-        for number in (0, 4):  # by a snapshot, and then by SCAN
+        for number in (0, 4):  # the first import reads a snapshot; the second is denied PSYNC, and uses SCAN
             words = (source.url, "--source-database=2", f"--target-database={number}")
             assert "2 differences" in target.run("compare", *words, code=1)
             target.run("import", *words)

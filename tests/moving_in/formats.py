@@ -1,4 +1,4 @@
-"""Writes the files of Redis byte by byte."""
+"""Builds test input in the file formats of Redis, without using a Redis server."""
 
 import struct
 

@@ -103,7 +103,7 @@ def test_SourceRefusesCommands_ImportSaysWhatIsMissing(source, one_node):
 
 
 def valkey_index(name, *attributes, rest=()):
-    """Returns an FT.INFO reply of valkey-search. Each attribute lists a field name and the items after `type`."""
+    """Returns an FT.INFO reply in the format of valkey-search. Each attribute is [field name, type, options…]."""
     rows = [["identifier", "$." + field, "attribute", field, "user_indexed_memory", 8, "type", *options]
             for field, *options in attributes]
     return ["index_name", name, "index_definition", ["key_type", "JSON", "prefixes", [""], "default_score", "1"],

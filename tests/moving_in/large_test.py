@@ -1,4 +1,4 @@
-"""The tools read keys that are too large for one reply."""
+"""Tests that the tools can read keys whose values are too large for one reply."""
 
 import pytest
 
@@ -8,7 +8,8 @@ from moving_in.workload import LATER
 
 LIMIT = "--memory-limit=128mb"  # limits a reply to 4 MB
 ELEMENTS = [b"%02d" % number + b"x" * 100_000 for number in range(45)]
-# For each type: a function that builds the command to add an element, more setup commands, and a small modification.
+# Each type has a triple: a function that returns the command to add one element, further commands that set up the key,
+# and a command that makes a small change, which `holdfast compare` must detect.
 TYPES = {
     "list": (lambda n, text: ["RPUSH", "{k}", text], [], "LMOVE {k} {k} LEFT RIGHT"),
     "set": (lambda n, text: ["SADD", "{k}", text], [], "SPOP {k}"),

@@ -1,4 +1,4 @@
-"""Writes the values of RedisJSON and RedisBloom, independently of Holdfast's code."""
+"""Encodes values as RedisJSON and RedisBloom store them in RDB files, without using Holdfast's code."""
 
 import math
 import struct
@@ -32,7 +32,7 @@ def document(key, content, version=3):
 
 
 class Filter:
-    """A filter with one layer, which does not scale."""
+    """A non-scaling Bloom filter: it has a single bit array, and adds no further one when it is full."""
 
     def __init__(self, capacity, rate, items):
         self.capacity, self.rate, self.count = capacity, rate, 0

@@ -1,6 +1,6 @@
-"""The JSON commands of an append-only file are imported with the semantics of the server that wrote the file.
+"""Tests that JSON commands in an append-only file are imported with the semantics of the server that wrote it.
 
-The expected documents are those that RedisJSON 2.4.11 and valkey-json 1.0.2 have made of these commands.
+The expected documents come from running the same commands on RedisJSON 2.4.11 and valkey-json 1.0.2.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""Files in rare formats are understood, and damaged ones are refused."""
+"""Tests that `holdfast import` reads files in rare formats, and rejects damaged files."""
 
 import bz2
 import gzip

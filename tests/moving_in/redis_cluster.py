@@ -88,7 +88,10 @@ def tagged_writes(dice: random.Random, tag: str) -> list[Any]:
 
 @contextlib.contextmanager
 def writing_to_all(source: RedisCluster, tags: list[str]) -> Iterator[dict[str, int]]:
-    """Writes all the time, and counts the rounds in which all masters have acknowledged or refused all writes."""
+    """Keeps writing to all masters during the `with` block, one batch per master in each round.
+
+    Yields two counters: the rounds that every master acknowledged, and the rounds that every master refused.
+    """
     counts = {"acknowledged": 0, "refused": 0}
     dice = random.Random(2)
 

@@ -1,4 +1,4 @@
-"""A repeated import deletes no key without evidence that this is safe."""
+"""Tests that running an import again deletes keys in the target only if the tool can tell that this is safe."""
 
 import os
 import re
@@ -106,12 +106,16 @@ class Repeating:
 
     @pytest.fixture
     def stock_at_home(self, target):
-        """Moves the key `stock` to shard 1, because an import's batches arrive in order only within one shard."""
+        """Moves the slot of the key `stock` to shard 1, which also stores all databases other than 0.
+
+        cut_a_copy_short() needs `stock` to arrive before the keys of those databases, and an import keeps its batches
+        in order only within one shard.
+        """
         if target.shape.has_shards:
             target.shape.store.move(slot_of("stock"), 1)
 
     def cut_a_copy_short(self, target, source, command):
-        """Kills the import when the cluster has its first batch, with the key `stock`, but not the second batch."""
+        """Starts an import, and kills it midway: after the key `stock` has arrived, but before the key `last`."""
         source.client.must_all(["SET stock 6", "SELECT 1", *[["SET", key, os.urandom(10_000)] for key in range(140)],
                                 "SELECT 2", "SET last the-end", "SELECT 0"])
         is_over = threading.Event()

@@ -1,4 +1,4 @@
-"""A mock of Redis or Valkey with its search module, for which Debian and conda-forge have no package."""
+"""A mock of Redis or Valkey with a search module. Neither Debian nor conda-forge packages the real modules."""
 
 import contextlib
 import socketserver
@@ -52,8 +52,8 @@ class Session(socketserver.StreamRequestHandler):
 class SearchSource(socketserver.ThreadingTCPServer):
     """A fake server with search indexes and aliases, but no keys. replicate() sends commands to its replica.
 
-    `product` has the INFO lines that identify the server. Only Valkey keeps indexes per database, and the fake then
-    puts them all in `database`.
+    `product` has the INFO lines that identify the server as Redis or Valkey. `database` is the database that contains
+    all indexes. It matters only for Valkey, because Redis does not keep indexes per database.
     """
 
     daemon_threads = allow_reuse_address = True
@@ -64,7 +64,8 @@ class SearchSource(socketserver.ThreadingTCPServer):
         self.indexes = {index[1]: index for index in indexes}
         self.aliases = dict(aliases)
         self.product, self.database = product, database
-        self.record = None  # the fields that RediSearch puts into a snapshot; by default only some names
+        # A test may set the fields of the RediSearch record in the snapshot here. If None, the record has only names.
+        self.record = None
         self.settings, self.modules = {}, []
         self.refused = set()
         self.replica = None

@@ -1,4 +1,4 @@
-"""Each command of a file is executed once, whatever happens on its way."""
+"""Tests that an import executes each command of a file exactly once, even after failures such as a lost reply."""
 
 import contextlib
 import glob
@@ -47,7 +47,8 @@ class Sending:
             pipe.write(b"INCR n\n")
             target.await_value("n", b"1")
             move = target.start("shard", "move", slot_of("n"), "--to", 1)
-            with contextlib.suppress(subprocess.TimeoutExpired):  # the move may wait for the import
+            # Give the move time to finish. A timeout is fine, because the move may wait until the import has ended.
+            with contextlib.suppress(subprocess.TimeoutExpired):
                 move.wait(2)
             pipe.write(b"INCR n\n")
             pipe.close()
@@ -118,7 +119,8 @@ class Sending:
         with target.piped() as (tool, pipe):
             pipe.write(b"INCR n\n")
             wait_until("the command", lambda: client.do("GET", "n"))
-            ids = range(first + 32, client.do("SESSION", "OPEN"), 32)  # a session id modulo 32 identifies the shard
+            # The import's session id lies between `first` and a newly opened one. One shard's ids are 32 apart.
+            ids = range(first + 32, client.do("SESSION", "OPEN"), 32)
             assert b"OK" in client.do_all([["SESSION", "CLOSE", number] for number in ids])
             pipe.write(b"INCR n\n")
             pipe.close()
@@ -151,6 +153,8 @@ class Sending:
         small.run("import", stdin=encoded(*values[:10]))
         assert "evict" in small.run("import", stdin=encoded(*values), code=1)
         small.client.must("FLUSHALL")
-        for node in small.shape.nodes:  # a read makes each node catch up, so that it has counted all earlier evictions
+        # Make each node catch up with a read. A lagging node would count the earlier evictions during the next import,
+        # which would take them for new ones.
+        for node in small.shape.nodes:
             node.await_answer("DBSIZE")
         small.run("import", stdin=encoded(*values[:10]))

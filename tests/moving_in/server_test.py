@@ -1,4 +1,4 @@
-"""Copies, follows and compares a running server."""
+"""Tests `holdfast import`, `import --follow` and `compare` with a running Redis or Valkey as the source."""
 
 import re
 import subprocess
@@ -93,7 +93,8 @@ class Following:
     def test_CommandThatHoldfastLacks_StopsTheImportOrIsSkipped(self, target, client, source):
         with target.start("import", source.url, "--follow") as follower:
             follower.await_log("following at offset")
-            # On Redis 8.8, ARSET creates an unsupported array, so RENAME refers to a key that Holdfast lacks.
+            # Holdfast lacks PFDEBUG and ARSET. If the source has ARSET (Redis 8.8), the key `a` exists only there, so
+            # the import can't apply the RENAME either.
             source.client.do_all(["PFADD p a", "PFDEBUG TODENSE p", "ARSET a 0 x", "RENAME a b", "INCR n"])
             assert re.search("PFDEBUG.* --skip-unsupported", follower.finish(1))
         output = target.run("import", source.url, "--follow", "--switch-over", "--skip-unsupported")

@@ -9,7 +9,7 @@ from harness import HOST, Redis, free_port
 
 
 class Source(Redis):
-    """A server of Redis or Valkey with a client, whose replies are bytes."""
+    """A Redis or Valkey server to import from. `self.client` is connected to it, and returns replies as bytes."""
 
     def __init__(self, program: str, *options: object) -> None:
         super().__init__("--repl-diskless-sync-delay", 0, *options, program=program)
@@ -34,7 +34,7 @@ class Sentinel(Source):
 
 
 class Proxy:
-    """Forwards connections to a port. The first request with `word` waits until `action` has returned."""
+    """A TCP proxy for `port`. At the first request that contains `word`, it calls `action` before forwarding it."""
 
     def __init__(self, port: int, word: bytes = b"", action: Callable[[], Any] = lambda: None) -> None:
         self.port = free_port()

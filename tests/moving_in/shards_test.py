@@ -36,7 +36,7 @@ def phases_of(store):
 
 
 def strings_of(store):
-    """Asks each shard for its own keys."""
+    """Returns all keys and their string values, read from each shard directly. No key may be at two shards."""
     clients = [node.connect(port=node.ports["shard"]) for node in store.nodes]
     pairs = [(key, client.must("GET", key)) for client in clients for key in client.must("KEYS", "*")]
     assert len(dict(pairs)) == len(pairs), "two shards have the same key"
@@ -96,7 +96,8 @@ class FromRedisCluster:
         giver.client.must_all([["SET", key, 1]])
         with target.start("import", source.url, "--follow") as follower:
             follower.await_log("following 2 masters")
-            # This slot migration begins and ends within one pipeline, so only the replication stream reveals it.
+            # Begin and end a slot migration within one pipeline. That is too brief to see by polling the cluster's
+            # state, so the import has to detect it from the SET in the replication stream.
             importing = ["CLUSTER", "SETSLOT", slot, "IMPORTING", giver.client.do("CLUSTER", "MYID")]
             taker.client.must_all([importing, "ASKING", ["SET", key, 1], ["CLUSTER", "SETSLOT", slot, "STABLE"]])
             assert re.search(f"(?s)keys of slot {slot}.*--start-over", follower.finish(1))

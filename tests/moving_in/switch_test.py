@@ -1,4 +1,4 @@
-"""Whatever happens during a switch-over, the source and Holdfast never both accept writes."""
+"""Tests failures during `holdfast import --switch-over`. The source and Holdfast must never both accept writes."""
 
 import threading
 
@@ -110,7 +110,8 @@ class Switching:
 
         with Proxy(source.port, b"PAUSE", hang) as line, target.start("import", line.url, "--switch-over") as switch:
             switch.wait()
-            if "Nothing was switched" in switch.log():  # on a busy machine, the election may outlast the 10 s timeout
+            # Retry if the switch-over gave up. On a busy machine, the election may outlast its timeout of 10 s.
+            if "Nothing was switched" in switch.log():
                 target.run("import", line.url, "--switch-over")
         follower.finish()
         assert other.ask("GET", "n") == "1"

@@ -7,13 +7,13 @@ import subprocess
 from harness import wait_until
 from moving_in.contents import contents
 
-# With these limits, small values are split as large ones would be.
+# Low limits, so that the tests need no huge values to make an import split a value into several commands.
 VALUE_BYTES = 65536
 LIMITS = (f"--max-value-bytes={VALUE_BYTES}", "--max-key-bytes=1000")
 
 
 def output_of(tool, *words, code=0, stdin=b""):
-    """Checks the exit code of a command, and returns all that it has printed."""
+    """Runs a command, asserts that it exits with `code`, and returns its stdout and stderr as one text."""
     done = tool.run(*words, input=stdin, binary=True, stderr=subprocess.STDOUT)
     output = done.stdout.decode(errors="replace")
     assert done.returncode == code, f"{words}: exit code {done.returncode}: {output}"
@@ -21,7 +21,10 @@ def output_of(tool, *words, code=0, stdin=b""):
 
 
 def switch_over(tool, source):
-    """Runs the switch-over, with retries: it gives up if the last writes take ten seconds, as on a busy machine."""
+    """Runs `holdfast import --switch-over`, with up to five attempts.
+
+    The command gives up if the source's last writes take ten seconds to arrive, which can happen on a busy machine.
+    """
     for _ in range(5):
         with tool.start("import", source.url, "--switch-over") as switch:
             switch.wait()
@@ -33,8 +36,9 @@ def switch_over(tool, source):
 class Target(contextlib.ExitStack):
     """Starts the servers of `shape` as the target of imports.
 
-    Slots can't move while a store follows a source, so the background moves of the shape `moving` are paused. They
-    resume during each run() that is expected to succeed, or after the run if it needs the import mode.
+    Slots can't move while `import --follow` is active, so this class pauses the background moves of the shape `moving`.
+    To still cover moves, run() resumes them during each command that is expected to succeed. If --follow prevents that,
+    the slots move once after the command, provided that the import has ended.
     """
 
     def __init__(self, shape, folder):
@@ -61,7 +65,7 @@ class Target(contextlib.ExitStack):
         return self.home.leader().ask("IMPORT", "STATUS")
 
     def start(self, *words, via=None):
-        """Runs a command in the background. `via` is a Proxy."""
+        """Starts a `holdfast` command in the background. If the Proxy `via` is given, the command connects to it."""
         tool = self.shape.tool.having(HOLDFAST_ENDPOINTS=via.address) if via else self.shape.tool
         return self.enter_context(tool.start(*words))
 

@@ -1,4 +1,4 @@
-"""Users are imported from files, and their passwords appear in no message."""
+"""Tests importing ACL users from files. No message of the tool may reveal a password."""
 
 from harness.marks import shapeless
 from moving_in.servers import Source
@@ -18,7 +18,7 @@ class FileOfUsers:
         target.load(b"user default on nopass sanitize-payload ~* &* +@all\n")
         text = b"user default off\n" + USERS.encode()
         assert "not changed: 'default'" in target.load(text, code=1)
-        # AUTH comes first, because it makes a follower catch up. ACL USERS only shows the locally applied state.
+        # Send AUTH first, because it makes a follower catch up. ACL USERS does not, so it could miss the new users.
         assert target.shape.ask("AUTH", "shop", 'tulip"7') == "OK"
         assert target.shape.ask("ACL", "USERS") == ["default", "idle", "shop"]
         target.load(text, "--only-missing")

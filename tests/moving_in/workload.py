@@ -1,4 +1,7 @@
-"""Commands that give a Redis keys of all types and encodings, and make it log most forms of commands."""
+"""Workloads for the Redis that the tests import from.
+
+They create keys of all types and encodings, and put most forms of write commands into its AOF and replication stream.
+"""
 
 import contextlib
 import random
@@ -13,7 +16,7 @@ LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 en
 SCRIPT = """redis.call('INCR', KEYS[1]); redis.call('RPUSH', KEYS[2], ARGV[1]); redis.call('LTRIM', KEYS[2], -50, -1)
             redis.call('PEXPIRE', KEYS[2], 100000000)"""
 
-# A server rejects the commands in this list that it does not support, which does no harm.
+# Write commands in many forms, separated by `|`. Older servers reject some of them, and fill() ignores those errors.
 FORMS = """
 SET text hello | SET number -70000 | SET max 9223372036854775807 | SETEX soon 100000 v | PSETEX sooner 100000000 v
 SET px v PX 100000000 | SET px w KEEPTTL | GETEX px EX 200000 | EXPIRE px 300000 GT | INCRBYFLOAT float 1.5
@@ -39,7 +42,7 @@ MULTI | INCR first | SELECT 7 | INCR second | EXEC | INCR third | SELECT {db}
 
 
 def large_values(size: int) -> list[Any]:
-    """Returns commands for a value of each type that has about `size` elements of 20 bytes."""
+    """Returns commands that create one key of each type. Each key gets about `size` elements of 20 bytes."""
     dice = random.Random(1)
     members = [dice.randbytes(10).hex() for _ in range(size)]
     commands: list[Any] = [
@@ -55,7 +58,11 @@ def large_values(size: int) -> list[Any]:
 
 
 def fill(source: Source, size: int = 5000, db: int = 0, whole_db: int = 0) -> None:
-    """Fills the source, mostly in database `db`. Only keys of `whole_db` are copied or moved between databases."""
+    """Fills the source with keys, mostly in database `db`.
+
+    Commands that copy or move keys between databases use `whole_db`, because a sharded target rejects them in database
+    0.
+    """
     client = source.client
     client.must("SELECT", db)
     client.must_all(large_values(size))
@@ -87,7 +94,10 @@ def writes(dice: random.Random, count: int) -> list[Any]:
 
 @contextlib.contextmanager
 def writing(source: Source) -> Iterator[dict[str, int]]:
-    """Writes all the time, and counts the acknowledged increments of the key `acknowledged`."""
+    """Keeps writing to `source` during the `with` block. Yields the counts of acknowledged and refused batches.
+
+    Each batch ends by incrementing the key `acknowledged`, so a test can compare that key with the count.
+    """
     counts = {"acknowledged": 0, "refused": 0}
     dice = random.Random(2)
 

@@ -1,4 +1,4 @@
-"""Tests how scripts/check-release chooses and resumes its parts. Stand-ins replace the slow checks."""
+"""Tests how scripts/check-release selects its checks and resumes an interrupted run. Stubs replace the slow checks."""
 
 import os
 import re
@@ -13,7 +13,8 @@ from harness.marks import shapeless
 
 pytestmark = shapeless("no server runs")
 SCRIPT = ROOT / "scripts/check-release"
-# A stub script that records its call, and then runs the shell command in the environment variable named after it.
+# A stub script that records its call. A test sets its behavior through the environment: for example, the stub named
+# `fuzz` runs the shell command in $fuzz.
 STAND_IN = '#!/bin/bash\nname=${0##*/}\necho "$name" >>build/calls\neval "${!name:-}"\n'
 
 

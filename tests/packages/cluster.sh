@@ -23,7 +23,8 @@ wait_until() { # COMMAND…
   done
 }
 
-# Fills in the commented settings of the packaged file, as an operator would on three machines.
+# Writes /etc/holdfast/nodeID.toml from the package's configuration file. It uncomments and fills in the cluster
+# settings, as an operator would on each of three machines.
 configure_node() { # ID PACKAGED_FILE
   sed -E "s/^#id = 1/id = $1/; s/^#(cluster|password-file|cluster-secret-file) /\1 /
           s/127\.0\.0\.1:/$network.$1:/; s/10\.0\.0\./$network./g; s/:6379/:16001/; s/:16379/:16002/g; s/:26379/:16003/

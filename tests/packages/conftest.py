@@ -1,4 +1,4 @@
-"""BINARY is an installed program, or one in a build folder, which the tests install into a temporary folder.
+"""Tests an installed Holdfast. If BINARY is in a build directory, the tests first install it in a temporary one.
 
   --fetch URL BRANCH   FetchContent takes the client from there instead of this tree
 """

@@ -32,7 +32,8 @@ def prefix(holdfast):
         with open(build / "CMakeCache.txt") as cache:
             if re.search(r"(?m)^HOLDFAST_SANITIZE:\w+=.", cache.read()):
                 pytest.skip("other projects can't link a client with sanitizers")
-            fcntl.flock(cache, fcntl.LOCK_EX)  # an installation also writes into the build folder
+            # Let only one pytest worker install at a time, because `cmake --install` writes to the build directory too.
+            fcntl.flock(cache, fcntl.LOCK_EX)
             output("cmake", "--install", build, "--prefix", folder)
         yield pathlib.Path(folder)
 
@@ -117,7 +118,7 @@ class Installed:
             self.run_example(example, cluster, cluster)
 
     def build_example(self, project, *options, repository=None):
-        """Makes a project of the lines that docs/install.md shows."""
+        """Builds the example client in a CMake project that is made from the snippets in docs/install.md."""
         blocks = re.findall(r"```cmake\n(.*?)```", (ROOT / "docs/install.md").read_text(), re.DOTALL)
         text = blocks[0]
         if repository:

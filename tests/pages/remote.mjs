@@ -11,7 +11,8 @@ const functions = {
   async open(url, options) {
     await page?.close();
     page = await browser.open(new URL("about:blank"), options);
-    // The servers of a test have certificates of an authority that the test has made.
+    // Ignore certificate errors, because the tests sign certificates with their own CA, which the browser does not
+    // trust.
     await page.send("Security.setIgnoreCertificateErrors", {ignore: true});
     const loaded = page.event("Page.loadEventFired");
     await page.send("Page.navigate", {url});

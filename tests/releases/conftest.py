@@ -1,4 +1,4 @@
-"""Checks that this version opens what each release has stored, and offers what each has offered.
+"""Tests that this version reads the files of every earlier release, and still has its flags, commands and fields.
 
 BINARY needs holdfast-lab beside it. The folders in tests/releases were written by tests/releases/record.
 """

@@ -1,4 +1,7 @@
-"""Writes a C++ program that uses each public name in the headers that a release installs."""
+"""Generates a C++ program that uses every public name in a release's installed headers.
+
+Compiling it against the current headers shows whether they are still compatible.
+"""
 
 import json
 import re
@@ -34,7 +37,7 @@ def public_parts(scope: Declaration) -> Iterator[Declaration]:
 
 
 def calls(callee: str, function: Declaration) -> Iterator[str]:
-    """Yields C++ statements that call the function with all of its arguments, and with only the required ones."""
+    """Yields up to two C++ calls of the function: one with only the required arguments, and one with all arguments."""
     parameters = [part for part in function.get("inner", []) if part["kind"] == "ParmVarDecl"]
     for count in sorted({len(parameters), sum("init" not in parameter for parameter in parameters)}):
         arguments = ", ".join(f"any<{parameter['type']['qualType']}>()" for parameter in parameters[:count])

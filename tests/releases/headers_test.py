@@ -1,4 +1,4 @@
-"""A program that was written against the installed headers of a release still compiles."""
+"""Tests that a program written for the headers of an earlier release compiles with the current headers."""
 
 import subprocess
 

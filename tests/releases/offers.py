@@ -1,4 +1,4 @@
-"""Finds the names that a build of Holdfast offers to programs: flags, commands, settings and fields."""
+"""Lists the names in a Holdfast build that other programs may rely on: flags, commands, settings and reply fields."""
 
 import json
 import re
@@ -11,7 +11,10 @@ VARYING_FIELD = re.compile(r"cmdstat_|errorstat_|latency_percentiles_")
 
 
 def flags(program: Program, *path: str) -> Iterator[str]:
-    """Yields each command and flag in the help. The flags of `holdfast server` also cover the configuration file."""
+    """Yields each subcommand, flag and environment variable that --help lists.
+
+    The settings of the configuration file need no list of their own, because they match the flags of `holdfast server`.
+    """
     text = program.must(*path, "--help")
     name = " ".join(("holdfast", *path))
     yield name
@@ -61,7 +64,8 @@ def offered(program: Program) -> set[str]:
             names.update(commands(node.connect()), fields(node.connect(), role))
         for call in (["log", cluster[1].data], ["status"], ["member list"]):
             names.update(printed_fields(cluster.tool, *call))
-        cluster.tool.must("backup", cluster.folder / "backup")  # a backup compacts the log, so it must follow `log`
+        # Take the backup only after `holdfast log` has run, because a backup compacts the log that it prints.
+        cluster.tool.must("backup", cluster.folder / "backup")
         names.update(printed_fields(program, "verify", cluster.folder / "backup"))
     with Store(program, (1, 1)) as store:
         names.update(printed_fields(store.join().tool, "shard status"))

@@ -1,4 +1,4 @@
-"""What the program says about versions, and the commands that the first release had."""
+"""Tests how `holdfast` reports versions, and that the commands of the first release still work."""
 
 import re
 import shutil

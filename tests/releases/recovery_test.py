@@ -1,4 +1,4 @@
-"""Tests with the stores that have lost shards. tests/releases/record describes them."""
+"""Opens stores that an earlier release recorded after the loss of a shard. tests/releases/record describes them."""
 
 import json
 
@@ -30,7 +30,7 @@ def test_folders_after_a_replacement_open_whole_and_take_writes(stored):
 
 @pytest.mark.parametrize("source", ["backup", "archive"])
 def test_state_after_a_replacement_is_restored(stored, source):
-    """The revisions of change feeds are not compared, because a restore appends a `reset` event to each feed."""
+    """Checks all recorded replies except the revisions of change feeds, which a restore changes by adding an event."""
     changed = [["REVISION", f"{tag}changes"] for tag in TAGS]
     expect_answers(stored.restored_store(stored / "recovery" / source).nodes,
                    [answer for answer in stored.read("recovery/replaced") if answer[0] not in changed])

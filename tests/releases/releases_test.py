@@ -1,4 +1,7 @@
-"""Tests with the stored folders, backups, archives and names of the releases. tests/releases/record describes them."""
+"""Tests this version against the data directories, backups, archives and interface names of earlier releases.
+
+tests/releases/record describes the recorded files.
+"""
 
 import json
 import shutil
@@ -13,7 +16,7 @@ from releases.stored import (RELEASES, continue_archive, expect_answers, expect_
 
 # Names that the first release offered, but that were removed for good. CHANGELOG.md lists them for users.
 WITHDRAWN = {
-    # Some clients refuse a line with a field that Redis does not have.
+    # Removed because some clients reject a CLIENT INFO reply with a field that Redis does not have.
     "leader CLIENT INFO: pending", "follower CLIENT INFO: pending",
 }
 as_recorded = shapeless("the servers are arranged as those of the release were")
@@ -116,7 +119,7 @@ def expect_feed_and_import(cluster):
 @as_recorded
 @pytest.mark.parametrize("release", releases_with("archive"))
 class SinceThirdRelease:
-    """The third release added archives, feeds, caches and imports that follow a Redis."""
+    """Tests what the third release added: archives, change feeds, caches and `holdfast import --follow`."""
 
     @pytest.fixture
     def archive(self, stored, tmp_path):
@@ -153,7 +156,10 @@ class SinceThirdRelease:
 @as_recorded
 @pytest.mark.parametrize("release", releases_with("restored"))
 class SinceFourthRelease:
-    """The fourth release added fresh revisions after a restore, and stores the origin of imports and settings."""
+    """Tests what the fourth release added to the stored data.
+
+    A restored store never reuses a revision number, and a store records where its imports and settings came from.
+    """
 
     def test_restored_folder_keeps_its_numbers(self, stored):
         (node,) = stored.cluster("restored")
@@ -169,7 +175,11 @@ class SinceFourthRelease:
             assert len(fields(node.ask("IMPORT", "STATUS"))["earlier-sources"]) == 1
 
     def test_declared_setting_ends_when_no_node_has_its_flag(self, stored):
-        """The data must record that a flag set the value. Otherwise the value would persist as if CONFIG SET had."""
+        """The recorded nodes ran with --notify-keyspace-events. Without the flag, the default must apply again.
+
+        This works only if the stored data says that the value came from a flag, because a value from CONFIG SET
+        persists.
+        """
         cluster = stored.cluster("three")
         serve(*cluster)
         wait_until("the default", lambda: cluster[2].ask("CONFIG", "GET", "notify-keyspace-events")[1] == "")
@@ -178,7 +188,7 @@ class SinceFourthRelease:
 @as_recorded
 @pytest.mark.parametrize("release", releases_with("refilled"))
 class SinceFifthRelease:
-    """The fifth release added restores into a running store, reused log files, and imports into another database."""
+    """Tests what the fifth release added: restores into a running store, log file reuse, and --target-database."""
 
     def test_folder_of_a_restore_into_a_running_node_opens_whole(self, stored):
         (node,) = stored.cluster("refilled")

@@ -18,7 +18,7 @@ RELEASES = releases_with("offers.txt")
 
 
 class Stored:
-    """The files of one release. `stored / name` is a path."""
+    """The recorded files of one release. `stored / name` gives the path of the file `name` among them."""
 
     def __init__(self, release, program, cleanup):
         self.release, self.program, self.cleanup = release, program, cleanup
@@ -36,7 +36,7 @@ class Stored:
         return cluster
 
     def store(self, name=None):
-        """Returns two shards that are not started, with the data recorded under `name`, or empty if it is None."""
+        """Returns a two-shard store, not yet started. It has the data recorded under `name`, or none without `name`."""
         store = self.cleanup.push(Store(self.program, (1, 1)))
         for number in store.shards if name else ():
             self._copy(f"{name}/shard-{number}", store[number])
@@ -70,7 +70,10 @@ def serve(*nodes):
 
 
 def opened(store):
-    """Starts the store, and joins its shards again because their ports have changed. Planned moves are unaffected."""
+    """Starts the store, and runs `shard add` again, because the shards now have other ports than in the recording.
+
+    --no-rebalance keeps that command from changing any slot move that was planned in the recording.
+    """
     store.start()
     return store.join("--no-rebalance")
 
@@ -106,7 +109,10 @@ def expect_whole_archive(program, archive, shards=1):
 
 
 def continue_archive(tool, archive, writes):
-    """Resumes archiving. `writes` maps each key to set to the archive directory in which the write must appear."""
+    """Runs the archiver on an existing archive, and checks that new writes are added to it.
+
+    `writes` is a dict of {key: directory}. Each key is written, and must then appear in that directory of the archive.
+    """
     with tool.start("backup", "--follow", archive) as archiver:
         for key, folder in writes.items():
             tool.must("put", key, "v")

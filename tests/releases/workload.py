@@ -8,15 +8,20 @@ from harness import Client, Node, Store, wait_until, wire
 Command = list[str]  # each character stands for one byte
 
 YEAR_2100_MS = "4102444800000"
-# A string from DUMP of Valkey 9, with version 80. The first release refused it.
+# A DUMP payload from Valkey 9, which has RDB version 80. RESTORE in the first release rejected it.
 NEWER_DUMP = "\x00\x01vP\x00\x5e\x22\x07\x23\x87\x6a\xed\x3a"
 TAGS = ("{b}", "{a}")  # hash tags that belong to shards 1 and 2
-MOVING = range(4096)  # the slots that go from shard 1 to shard 2; they include the first tag
-PHASES = {"copying": ("start", "stage"), "released": ("release", "seal")}  # see move_entries()
+MOVING = range(4096)  # the slots that move from shard 1 to shard 2, including the slot of TAGS[0]
+# For each recorded phase of a slot move: the last move entry in the logs of shards 1 and 2, as move_entries() returns
+# it.
+PHASES = {"copying": ("start", "stage"), "released": ("release", "seal")}
 
 
 def move_entries(store: Store) -> tuple[str, ...]:
-    """Returns the name of the last `|move-*` entry in each shard's log, ignoring `freeze`, which may be rejected."""
+    """Returns how far a slot move has got at each shard, as the name of the last `|move-*` entry in its log.
+
+    `|move-freeze` is ignored: that entry may be rejected when it is applied, so it proves no progress.
+    """
     pattern = r"\|move-(start|release|abort|done|begin|stage|seal|activate|drop)"
     return tuple("".join(re.findall(pattern, store.program.must("log", node.data))[-1:]) for node in store.nodes)
 
@@ -41,7 +46,7 @@ def split(*lines: str) -> list[Command]:
 
 
 def write_strings(node: Client, part: int) -> None:
-    """Each part adds keys, and changes those of the parts before."""
+    """Writes batch number `part` of the string keys. Each batch adds keys, and changes some keys of earlier batches."""
     send(node, [["SET", f"key:{part}:{number}", f"value {number} " * 40] for number in range(8)])
     send(node, [["SET", f"binary:{part}\x00\xff", "\r\n\x00\xfe"], ["SET", f"empty:{part}", ""]])
     send(node, split(f"SET expiring:{part} v PXAT {YEAR_2100_MS}", f"SET expired:{part} v PXAT 1",
@@ -53,7 +58,7 @@ def write_strings(node: Client, part: int) -> None:
 
 
 def write_what_has_changed(node: Client) -> None:
-    """Commands that the first release executed in another way than any later one."""
+    """Sends commands whose behavior changed after the first release, to test that old logs still replay the old way."""
     node.do(*as_bytes(["RESTORE", "restored", "0", NEWER_DUMP]))
     send(node, split("SET taken v", "SETRANGE large 8000000 x", "MULTI", *["GET large"] * 9, "GETDEL taken"))
     node.do("EXEC")
@@ -72,7 +77,11 @@ def write_in_session(node: Client) -> list[Command]:
 
 
 def write_runaway(node: Client) -> list[Command]:
-    """Gets a script throttled, and returns the rejected request. Its session keeps the error after throttling ends."""
+    """Calls an endless script with ONCE until it is throttled, and returns the request that was rejected.
+
+    The session has recorded the error, so repeating that request gives the same reply even after the throttling has
+    ended.
+    """
     session = node.must("SESSION", "OPEN")
     send(node, [["CONFIG", "SET", "max-work-ms", "20"], ["EVAL", "for i = 1, 200000 do end", "1", "proven"]])
     requests = [["ONCE", str(session), str(number), "EVAL", "while true do end", "1", "runaway"]
@@ -115,7 +124,7 @@ def write_documents(node: Client) -> list[Command]:
 
 
 def write_tuned_index(node: Client) -> list[Command]:
-    """Writes an index with a language and other options, and edits a wide JSON object by a pattern.
+    """Creates an index with non-default options, and a JSON object from which a regex filter deletes some members.
 
     Returns the commands that verify them.
     """
@@ -137,7 +146,7 @@ def write_feed_and_cache(node: Client) -> list[Command]:
     send(node, [["CONFIG", "SET", "caches", "db=1 prefix=page: budget=2kb policy=lfu"],
                 *(["SET", page, "text " * 60] for page in pages)])
     wait_until("an eviction", lambda: node.must("EXISTS", *pages) < len(pages))
-    # With this budget, no version has a reason to evict the remaining pages.
+    # Raise the budget, so that no later version evicts the remaining pages when it opens the recorded data.
     send(node, [["CONFIG", "SET", "caches", "db=1 prefix=page: budget=1mb policy=lfu"], ["SELECT", "0"]])
     return split("CONFIG GET caches", "SELECT 1", "XRANGE changes 1 3", *(f"STRLEN {page}" for page in pages),
                  "XRANGE bounded 1 8", "SELECT 0")
@@ -156,7 +165,7 @@ def write_in_slot(node: Client, tag: str) -> list[Command]:
 
 
 def write_for_all_shards(node: Client) -> list[Command]:
-    """Writes an index and the settings that each shard copies. Returns the commands that verify them."""
+    """Creates an index and changes settings; both are copied to all shards. Returns commands that verify them."""
     send(node, split("CONFIG SET cross-slot-commands split", "CONFIG SET runaway-script-guard no",
                      "CONFIG SET read-mode local",
                      "FT.CREATE counts PREFIX 2 {a}count {b}count SCHEMA n NUMERIC", "FT.ALIASADD tally counts",
@@ -166,9 +175,9 @@ def write_for_all_shards(node: Client) -> list[Command]:
 
 
 def write_large_keys(node: Client, tag: str) -> list[Command]:
-    """Writes a key of each type, so large that a slot move sends its changes instead of the whole value again.
+    """Writes a large key of each type, and returns the commands that verify the keys.
 
-    Returns the commands that verify the keys.
+    If a key of this size changes during a slot move, the move sends only the change, and not the whole value again.
     """
     words = [f"{number:03}{'.' * 30}" for number in range(200)]
     pairs = [item for number, word in enumerate(words) for item in (str(number), word)]

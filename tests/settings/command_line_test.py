@@ -1,4 +1,4 @@
-"""The help, and mistakes in a command line or a configuration file."""
+"""Tests --help, and the error messages for mistakes in a command line or a configuration file."""
 
 import socket
 
@@ -109,7 +109,10 @@ class CommandLine:
         expect(holdfast.run("log", "--from=-1", folder), 2, "--from")
 
     def test_PeerPortForOtherMachines_NeedsAProof(self, holdfast, folder):
-        """The data directory can't be created, so the server exits even if it wrongly accepts the address."""
+        """The server must refuse a peer port on 0.0.0.0 if peers have no way to authenticate, such as a cluster secret.
+
+        The data directory can't be created, so that the server exits even if it wrongly accepts the address.
+        """
         data = write(folder / "file", "") / "data"
         done = holdfast.run("server", f"--listen={HOST}:0", "--peer-listen=0.0.0.0:0", "--data", data)
         expect(done, 2, "--cluster-secret-file FILE")

@@ -23,7 +23,7 @@ class Configured:
         self.configure()
 
     def configure(self, settings=None):
-        """Writes the file, with the node's flags and these settings. A setting whose value is None is left out."""
+        """Writes the node's usual flags and `settings` to its configuration file. A value of None omits a setting."""
         usual = dict(flag.removeprefix("--").split("=", 1) for flag in self.node.flags())
         self.file.write_text("".join(f"{name} = {json.dumps(value, default=str)}\n"
                                      for name, value in {**usual, **(settings or {})}.items() if value is not None))

@@ -1,4 +1,4 @@
-"""Tests settings on real servers: their sources, CONFIG, --check, the Unix socket, the tools and the package.
+"""Tests settings on real servers: flags and files, CONFIG, --check, the Unix socket, the tools and the .deb package.
 
 Needs redis-server and dpkg. With REDIS_SERVER=PROGRAM, CONFIG GET is compared with that server.
 """
@@ -14,7 +14,10 @@ from settings.configured import Configured, ConfiguredEntry
 
 @pytest.fixture
 def folder(cleanup):
-    """A temporary directory. Unlike `tmp_path`, it is short enough for a Unix socket and can be opened to others."""
+    """A temporary directory.
+
+    Unlike `tmp_path`, its path is short enough for a Unix socket, and a chmod makes it accessible to other users.
+    """
     return pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
 
 

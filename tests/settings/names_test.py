@@ -1,4 +1,7 @@
-"""A file, folder, key, value or other argument may have the name of a command. The names come from the help."""
+"""Tests that an argument is not mistaken for a subcommand of the same name, such as the key in `holdfast get status`.
+
+The names of the subcommands are read from --help.
+"""
 
 import functools
 import itertools
@@ -18,7 +21,7 @@ UNLISTED = ["help", "version"]
 
 @functools.cache
 def commands_of(program, *path):
-    """Returns the words of each command that has no subcommands, with the names of its positional arguments."""
+    """Maps each complete command, such as ("member", "add"), to the names of its positional arguments."""
     done = program.run(*path, "--help")
     if "needs the program holdfast-lab" in done.stderr:
         return {}
@@ -41,10 +44,11 @@ def cluster(holdfast):
 
 
 def differences(commands, outcome):
-    """Yields each command line whose outcome changes if a plain word takes the place of a command's name.
+    """Yields each command line that behaves differently when an argument is a command's name and not the word PLAIN.
 
-    Trying every name for every argument would need thousands of processes. So each argument is tried with its own
-    command's name and one more name, chosen round-robin. An extra argument is tried with a sibling command's name.
+    Trying every name for every argument would need thousands of processes. So each argument gets only two values: the
+    name of its own command, and one other name, chosen round-robin. Each command also gets one argument too many, which
+    is the name of a sibling command.
     """
     names = itertools.cycle(names_in(commands))
     for command, arguments in commands.items():
@@ -63,7 +67,10 @@ def differences(commands, outcome):
 
 
 def outcome_in_new_folder(program, words):
-    """Runs a command in an empty directory. Returns its exit code and output, without varying notices and numbers."""
+    """Runs a command in an empty directory, and returns its exit code and output as one text.
+
+    To make runs comparable, each number in the output becomes N, and stderr is ignored if the command succeeds.
+    """
     with tempfile.TemporaryDirectory() as folder:
         done = program.run(*words, cwd=folder)
     return f"exit code {done.returncode}: " + re.sub(r"\d+", "N", done.stderr if done.returncode else done.stdout)

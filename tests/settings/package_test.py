@@ -1,4 +1,7 @@
-"""dpkg runs the package's scripts in a temporary root. The packages have only the configuration file."""
+"""Tests the maintainer scripts of the Debian package, such as postinst, by running dpkg in a temporary root.
+
+The test packages contain the configuration file, but not the program.
+"""
 
 import os
 import pathlib
@@ -79,7 +82,10 @@ class Package:
                                **{f"DEBIAN/{path.name}": path for path in (ROOT / "packaging/deb").iterdir()}})
 
     def settings_in_force(self, lone):
-        """Starts a node with the installed file, at the test's own folder and ports."""
+        """Starts a node with the installed configuration file, and returns three of its settings from CONFIG GET.
+
+        The file's data directory and ports are replaced by those of the test.
+        """
         own = ("data", "listen", "peer-listen", "sentinel-listen", "replica-listen", "http-listen")
         lone.configure({name: value for name, value in tomllib.loads(self.installed.read_text()).items()
                         if name not in own})
@@ -95,11 +101,12 @@ class Package:
         limits = lone.node.redis().config_get("memory-limit", "maxmemory")
         return int(limits["memory-limit"]) / GIB, int(limits["maxmemory"]) / GIB
 
-    # The margin is smallest near 7 GiB of data, where the node's buffers reach their full size.
+    # 6.93 GiB is the hardest case for the sizing rule: at about that much data, the node's buffers reach their full
+    # size, and leave the least memory to spare.
     @pytest.mark.parametrize("data_gib", [0.1, 3.19, 6.93, 20, 200])
     def test_MachineOfTheManualsRule_HoldsTheDataAndASixthMore(self, lone, data_gib):
         times, plus = memory_rule()
-        reported = 0.95  # The firmware and the kernel keep the rest of a machine's memory.
+        reported = 0.95  # the share of the RAM that Linux reports; the firmware and the kernel keep the rest
         _, maxmemory = self.limits_on_a_machine_with((times * data_gib + plus) * GIB * reported, lone)
         assert maxmemory >= data_gib * 7 / 6
 

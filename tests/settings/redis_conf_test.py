@@ -1,4 +1,4 @@
-"""`holdfast settings --from-redis` translates a redis.conf."""
+"""Tests `holdfast settings --from-redis`, which translates a redis.conf into a Holdfast configuration file."""
 
 import re
 import tomllib
@@ -13,7 +13,10 @@ pytestmark = shapeless("the command reads only files")
 
 @pytest.fixture
 def translate(holdfast, tmp_path):
-    """Returns a function that translates a redis.conf to node.toml, and returns the settings and the messages."""
+    """Returns a function that translates the text of a redis.conf, and saves the result as node.toml.
+
+    That function returns the parsed settings and the tool's stderr.
+    """
     def run(text, code=0, encoding="utf-8"):
         (tmp_path / "redis.conf").write_bytes(text.encode(encoding))
         done = holdfast.run("settings", "--from-redis", tmp_path / "redis.conf")

@@ -1,4 +1,4 @@
-"""The listener on a Unix socket."""
+"""Tests a node that listens on a Unix socket."""
 
 import socket
 

@@ -1,4 +1,4 @@
-"""`server --check`, and starts that fail."""
+"""Tests `holdfast server --check`, and the errors of a server that can't start."""
 
 import os
 import pwd

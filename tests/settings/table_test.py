@@ -1,4 +1,4 @@
-"""Flags, the file, a reload, CONFIG and the documentation agree about every setting."""
+"""Tests that each setting is consistent across flags, the configuration file, reloads, CONFIG and the documentation."""
 
 import fnmatch
 import os

@@ -1,4 +1,4 @@
-"""Tools take a node's address, password and certificates from its file."""
+"""Tests that the tools read a node's address, password and certificates from the node's configuration file."""
 
 import subprocess
 

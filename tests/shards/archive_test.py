@@ -1,4 +1,4 @@
-"""One archive has the history of a store through flushes, growth, shrinking and replacement."""
+"""Tests that an archive keeps a store's history across FLUSHALL, and while shards are added, removed or replaced."""
 
 import json
 import re
@@ -97,7 +97,7 @@ def test_IndexIsDroppedWithItsDocuments_EachPrintedMomentHasThemAll(store, archi
     client = store[2][1].connect()
     client.must("SELECT", database)
     client.must("FT.CREATE", "docs", "PREFIX", 1, "doc:", "SCHEMA", "n", "NUMERIC")
-    documents = 1200  # several batches
+    documents = 1200  # so many that FT.DROPINDEX DD deletes them in several batches
     for n in range(documents):
         client.send("HSET", f"doc:{n}", "n", n)
     assert [client.read() for _ in range(documents)] == [1] * documents

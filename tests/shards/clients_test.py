@@ -1,4 +1,4 @@
-"""What applications see of a store with shards."""
+"""Tests how a sharded store behaves toward Redis clients."""
 
 import re
 import subprocess

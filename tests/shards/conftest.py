@@ -7,7 +7,10 @@ from harness import Store
 
 @pytest.fixture
 def new_store(holdfast, cleanup):
-    """Returns a function that starts unjoined shards. `restore` has arguments for `holdfast restore` to fill them."""
+    """Returns a function that starts the shards of a Store, without calling join().
+
+    If `restore` is given, each node is first filled by running `holdfast restore` with those arguments.
+    """
     def start(shards=3, nodes=1, options=(), restore=(), **setup):
         made = cleanup.push(Store(holdfast, [nodes] * shards, options, **setup))
         for number, shard in made.shards.items():
@@ -20,11 +23,11 @@ def new_store(holdfast, cleanup):
 
 @pytest.fixture
 def store(new_store):
-    """Three shards with one node and a third of the slots each."""
+    """A running store of three shards. Each shard has one node and a third of the slots."""
     return new_store(listeners=["http"]).join()
 
 
 @pytest.fixture
 def keys(store):
-    """A key of each shard."""
+    """A dict from each shard's number to the name of a key that the shard owns."""
     return {number: store.key_of(number) for number in store.shards}

@@ -1,4 +1,4 @@
-"""Shards that are lost, replaced, emptied or rolled back to an old disk, and failed changes to the set of shards."""
+"""Tests shards that are lost, replaced, emptied or restarted from an old disk, and failures to add or remove one."""
 
 import shutil
 
@@ -127,7 +127,9 @@ class Stopping:
         write(store, keys, "late")
         token = plain(store[lost]).execute_command("REVISION", keys[lost])
         wait_until("it is back", lambda: row_of(lost, store[other])["leader"])
-        plain(store[1]).execute_command("ACL", "SETUSER", "late")  # an ACL change makes both shards report their state
+        # An ACL change makes both shards report their state. The other shard thus learns how far this shard's log has
+        # got, and can later detect that it is back at an older state.
+        plain(store[1]).execute_command("ACL", "SETUSER", "late")
         lose(store, lost)
         shutil.rmtree(node.data)
         shutil.copytree(tmp_path / "early", node.data)

@@ -1,4 +1,4 @@
-"""The promises of one cluster hold for requests that a node forwards to another shard."""
+"""Tests that a request that is forwarded to another shard has the same guarantees as in an unsharded cluster."""
 
 import contextlib
 import functools
@@ -50,7 +50,9 @@ def test_ShardRestartsBeforeItsFirstSnapshot_StalledSubscriberMissesNoEvent(hold
     owner.ask("DEL", keys[0])
     assert subscriber.read()[2] == keys[0]
     node.suspend()
-    for key in keys[1:]:  # the first restart breaks the notification stream, and the second replays a logged DEL
+    # Restart the owner twice while the subscriber's node is suspended. The first restart breaks the stream of
+    # notifications between them. After the second, the owner has to recover the undelivered DEL event from its log.
+    for key in keys[1:]:
         owner.kill()
         owner.start()
         owner.await_answer("DEL", key)

@@ -1,4 +1,4 @@
-"""Search indexes and their aliases survive restores, and reach new and replaced shards."""
+"""Tests that search indexes and their aliases survive restores, and are copied to new and replacement shards."""
 
 import json
 

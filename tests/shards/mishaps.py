@@ -38,12 +38,16 @@ def await_stop(node, reason):
 
 
 def put_back(store, numbers, folder):
-    """Rolls back the disk of each of these shards so that it loses a write, and waits until it stops serving."""
+    """Restarts each shard in `numbers` from an older copy of its disk, so that it loses a write.
+
+    Waits until each of them has noticed the loss and stopped serving.
+    """
     for number in numbers:
         shutil.copytree(lose(store, number)[1].data, folder / f"early-{number}")
         store[number].start()
         wait_until("it is back", lambda: all(row_of(number, shard)["leader"] for shard in store))
-    plain(store[1]).execute_command("ACL", "SETUSER", "late")  # an ACL change makes all shards report their state
+    # An ACL change makes all shards report how far their logs have got. That later exposes the old disks as outdated.
+    plain(store[1]).execute_command("ACL", "SETUSER", "late")
     for number in numbers:
         node = lose(store, number)[1]
         shutil.rmtree(node.data)

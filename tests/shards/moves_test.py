@@ -1,4 +1,4 @@
-"""Slots that move with their keys."""
+"""Tests moving slots, and the keys in them, from one shard to another."""
 
 import re
 
@@ -89,7 +89,7 @@ class Belongings:
 
     @pytest.fixture
     def move(self, tag):
-        """The words of the command that moves the tag's slot to the target."""
+        """The arguments for `holdfast` that move the slot of the hash tag `tag` to shard 2."""
         return "shard", "move", key_slot(tag.encode()), "--to", 2
 
     def test_KeysOfAllTypes_ArriveWithExpiriesAndRevisions(self, store, tag, source, target, move):
@@ -171,7 +171,7 @@ class Belongings:
 
     def test_LargeKeyThatKeepsChanging_Moves(self, store, tag, source, target, move):
         hot = tag + "hot"
-        # Fields that expire keep changing the key, however slowly this test's own requests come.
+        # Let one field expire every 20 ms, so that the key keeps changing even if the test's own writes are slow.
         source.eval("for i = 1, 10000 do redis.call('hset', KEYS[1], i, ARGV[1]) end", 1, hot, "x" * 2000)
         source.eval("for i = 1, 9000 do redis.call('hpexpire', KEYS[1], 20 * i, 'FIELDS', 1, i) end", 1, hot)
         client, counts = plain(store[1]), []

@@ -1,4 +1,4 @@
-"""What clients without cluster mode see at --listen of a store with shards."""
+"""Tests that at its ordinary port (--listen), a sharded store looks like one Redis to clients without cluster mode."""
 
 import contextlib
 import re

@@ -1,4 +1,4 @@
-"""Slots move only on request, and a planned move is visible to all operators."""
+"""Tests that slots move only when an operator asks for it, and that other operators can see a planned move."""
 
 import json
 import re

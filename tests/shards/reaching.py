@@ -1,4 +1,4 @@
-"""The ways in which redis-py reaches a store."""
+"""Helpers that connect redis-py to a sharded store, with or without cluster mode."""
 
 import redis
 
@@ -6,12 +6,12 @@ from harness import HOST
 
 
 def plain(shard, **options):
-    """Returns a client without cluster mode, at --listen."""
+    """Returns a non-cluster client for a node's ordinary port (--listen), which serves the keys of all shards."""
     return shard.running()[0].redis(**options)
 
 
 def direct(shard, **options):
-    """Returns a client without cluster mode, at the leader's shard port."""
+    """Returns a non-cluster client for the leader's --shard-listen port, which serves only this shard's keys."""
     leader = shard.leader()
     return leader.redis(port=leader.ports["shard"], **options)
 

@@ -1,4 +1,4 @@
-"""A backup can be restored into any number of shards, and exported to a Redis Cluster."""
+"""Tests that a backup can be restored into any number of shards, and exported to a Redis Cluster."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The target shard of a slot move decides whether it has the capacity for the keys."""
+"""Tests how the target shard of a slot move checks that it has enough capacity for the keys."""
 
 import os
 import subprocess

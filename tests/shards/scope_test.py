@@ -1,4 +1,8 @@
-"""At --listen, a command covers the whole store or is refused. At a shard port, it covers that shard."""
+"""Tests which shards a keyless command, such as DBSIZE, applies to.
+
+At the ordinary port (--listen), it must apply to the whole store or be rejected. At the port of --shard-listen, it
+applies only to that shard.
+"""
 
 import pytest
 from redis.crc import key_slot
@@ -16,11 +20,12 @@ SWEEP = "local n = 0 for _, key in ipairs(redis.call('keys', ARGV[1])) do n = n 
 # The keyless commands that read or change data. SLOT is replaced by the slot of a key at another shard.
 ON_DATA = ["dbsize", "keys *", "scan 0 count 1000", "randomkey", "flushdb", "flushall", "swapdb 1 2", "feed|list",
            "cluster|countkeysinslot SLOT", "cluster|getkeysinslot SLOT 9"]
-# In the lists below, a name without `|` also covers all its subcommands that are not listed separately.
+# The lists below classify the other keyless commands. A name such as `cluster` stands for all its subcommands, except
+# for those that ON_DATA lists.
 SAME_AT_ALL_SHARDS = "acl command config function module"
 TESTED_SEPARATELY = """client import info script session wait waitaof publish spublish pubsub subscribe psubscribe
     ssubscribe unsubscribe punsubscribe sunsubscribe"""
-# See search_test.py, and clients/indexes_test.py in the shapes with shards.
+# These commands are tested with shards in search_test.py and clients/indexes_test.py.
 ON_INDEXES = """ft._aliasaddifnx ft._aliasdelifx ft._alterifnx ft._createifnx ft._definitions ft._dropindexifx
     ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor ft.dropindex ft.info
     ft.search ft.tagvals"""
@@ -57,7 +62,10 @@ def at_shard_port(shard):
 
 class TheCommandTable:
     def test_EachCommandWithoutKeys_HasAKnownScope(self, store):
-        """Checks only keyless commands, because tests/differential covers the forwarding of commands with keys."""
+        """Fails if a keyless command is in none of the lists at the top of this file.
+
+        Commands with keys need no entry, because tests/differential covers their forwarding.
+        """
         rows = [row for top in store[2][1].ask("COMMAND") for row in top[9] or [top]]
         keyless = {row[0] for row in rows if not row[3] and "movablekeys" not in row[2] and "|help" not in row[0]}
         others = " ".join([SAME_AT_ALL_SHARDS, TESTED_SEPARATELY, ON_INDEXES, OF_THE_CONNECTION, OF_THE_NODE]).split()

@@ -1,4 +1,4 @@
-"""A store with shards and --redis-mode standalone, which the package sets."""
+"""Tests a sharded store with `--redis-mode standalone`, the mode that the Debian package configures."""
 
 import pytest
 import redis

@@ -1,4 +1,4 @@
-"""A tool connects to a node that has not yet applied the log entry that makes its cluster a shard."""
+"""Tests a tool that connects to a restarted node before the node has learned from its log that it is in a shard."""
 
 from harness import STEADY
 from harness.marks import shapeless

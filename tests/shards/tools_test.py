@@ -1,4 +1,4 @@
-"""The tools on a store with shards."""
+"""Tests the `holdfast` command-line tools on a sharded store."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""A user who is locked out is locked out at all shards."""
+"""Tests that revoking a user's access takes effect at all shards."""
 
 import contextlib
 import re

@@ -1,4 +1,4 @@
-"""Like a single cluster, a sharded store can be reached over TLS and through a sentinel."""
+"""Tests that clients can reach a sharded store over TLS and through a sentinel port."""
 
 import os
 
@@ -15,7 +15,7 @@ DATA = {f"key{n}": str(n) for n in range(200)}
 
 
 def write_all(client):
-    """Returns False after an error, such as UNKNOWN while a leader is replaced."""
+    """Writes all keys of DATA, and tells whether that succeeded. A write may fail while a leader is being replaced."""
     try:
         return all(client.set(key, value) for key, value in DATA.items())
     except redis.RedisError:
@@ -24,7 +24,7 @@ def write_all(client):
 
 class WaysIn:
     def test_Tls_CarriesToolsMovesAndBothKindsOfClients(self, new_store, holdfast, tmp_path):
-        # The nodes have no secret, so peers are known by their certificates alone.
+        # No cluster secret is set, so the nodes authenticate each other only by their certificates.
         certs = tmp_path
         holdfast.must("certs", certs)
         store = new_store(2, nodes=3, certs=certs)

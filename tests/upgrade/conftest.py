@@ -15,7 +15,7 @@ def pytest_addoption(parser):
 
 
 def pytest_ignore_collect(collection_path, config):
-    """Skips the files *_release_test.py without --all, because each needs a release that only --all builds."""
+    """Skips the files *_release_test.py unless --all is given. They need old releases that only --all builds."""
     return True if collection_path.name.endswith("_release_test.py") and not config.option.all else None
 
 

@@ -1,4 +1,7 @@
-"""The first release speaks another peer protocol and has older formats, so all nodes are upgraded at once."""
+"""Tests upgrading from the first release, which has older file formats.
+
+Its peer protocol is incompatible with the current one, so all nodes are upgraded at once.
+"""
 
 import random
 
@@ -66,7 +69,11 @@ def test_kill_under_load_with_unequal_logs_and_snapshots_loses_no_write(first, h
 
 
 def test_random_commands_are_executed_again_as_the_first_release_did(first, holdfast):
-    """After the upgrade, node 1 loads the commands' results and replies from a snapshot, and node 2 replays them."""
+    """Runs random commands on the first release, and checks that this version replays them with the same results.
+
+    After the upgrade, node 1 loads the old results from a snapshot, while node 2 replays the log. Their states must
+    match.
+    """
     dice = random.Random(1)
     with Cluster(first, 2, ["--max-value-bytes=1048576", "--snapshot-log-bytes=1gb"]) as cluster:
         with wire.Connection(cluster[1].port) as connection:
@@ -76,13 +83,15 @@ def test_random_commands_are_executed_again_as_the_first_release_did(first, hold
             session = client.must("SESSION", "OPEN")
             batch = [commands.random_command(dice, names) for _ in range(100)]
             client.do_all(list(corpus.transactions(session, 1, batch)))
-            # The first release logged and refused commands that it did not know.
+            # Also send commands that the first release does not know. It logs and then rejects them, so this version
+            # must reject them too when it replays the log.
             unknown = [commands.random_command(dice, sorted(commands.GENERATORS)) for _ in range(10)]
             client.do_all([["ONCE", session, number, *words] for number, words in enumerate(unknown, 101)])
         assert cluster[1].ask("RAFT", "SNAPSHOT") == "OK"
         assert cluster[2].status()["snapshot_index"] == 0, "the first release has made a snapshot by itself"
         upgrade(cluster, holdfast)
-        # With only two voters, node 2 has every committed entry, so it needs no snapshot from node 1.
+        # Check that node 2 has started from its log alone. Node 1 need not send it a snapshot either, because with only
+        # two voters, both have every committed entry.
         assert "log entries after entry 0, a snapshot up to entry 0," in cluster[2].log()
         expect_one_state(cluster)
 

@@ -37,15 +37,15 @@ class Roaming(contextlib.ExitStack):
 
 
 class Application:
-    """Has a producer, a reader, a worker and a subscriber, whose keys and channels have one hash tag."""
+    """A job queue with a producer, a reader, a worker and a subscriber. All its keys and channels share one slot."""
 
     def __init__(self, key):
         self.jobs, self.done, self.newest, self.news = (f"{{{key}}}{name}" for name in ("jobs", "done", "last", "news"))
         self.numbers = itertools.count(1)
         self.acknowledged = []
         self.taken = []
-        self.reads = []  # pairs of the highest number acknowledged before a read, and the number read
-        self.heard = {}  # the numbers received, by connection and then by kind of message
+        self.reads = []  # for each read: (the highest job number acknowledged before it, the number it returned)
+        self.heard = {}  # heard[connection]["message" or "smessage"] lists the job numbers received
         self.errors = []
 
     def succeeds(self, replies):

@@ -1,4 +1,8 @@
-"""The shards of 0.4.0 forward through relays, so they can't run together with this version."""
+"""Tests upgrading a sharded store from 0.4.0.
+
+That release forwards requests between shards by a different mechanism, so its shards can't run together with shards of
+this version.
+"""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Nodes that run different versions."""
+"""Helpers that build earlier versions of Holdfast, and switch a node from one version to another."""
 
 import pytest
 
