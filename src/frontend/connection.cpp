@@ -21,12 +21,6 @@ using Event = resp::RequestParser::Event;
 using LocalKind = LocalCommand::Kind;
 using Path = ReplyQueue::Path;
 
-// A malicious web page can make a browser send HTTP requests to this port. Like Redis, close such a
-// connection without a reply.
-bool is_http(std::string_view name) {
-  return same_word(name, "post") || same_word(name, "host:");
-}
-
 // A node executes its clients' writes in order. So once a write was executed, each earlier one was
 // executed as well, or never will be.
 void note_outcome(ClientState& client, Path path, const kv::Reply& reply,
@@ -102,14 +96,14 @@ bool Connection::should_leave(Instant now, bool has_failed) const {
     return has_failed || now - client.connected_at >= kIdleTime;
   }
   if (client.is_operator || client.is_monitor || client.is_kept) return false;
-  const bool is_idle = c_.out.replies.empty() && c_.hold == Hold::kNone &&
-                       now - client.last_received_at >= kIdleTime;
+  const bool is_idle =
+      c_.out.replies.empty() && !c_.is_held() && now - client.last_received_at >= kIdleTime;
   return (has_failed && !c_.has_pipelined) || (is_idle && client.max_stale == Duration());
 }
 
 bool Connection::is_at_rest() const {
   const Transaction& transaction = c_.client.transaction;
-  return c_.out.replies.empty() && c_.hold == Hold::kNone && c_.parser.buffered_bytes() == 0 &&
+  return c_.out.replies.empty() && !c_.is_held() && c_.parser.buffered_bytes() == 0 &&
          c_.backlog_bytes == 0 && !transaction.is_open() && transaction.watches().empty();
 }
 
@@ -119,7 +113,7 @@ void Connection::receive(Instant now, std::string_view bytes) {
   if (c_.client.closing) return;
   follow_shards();
   login_.input_arrived();
-  order_.input_arrived();
+  if (!c_.is_held()) order_.restart_timeout();
   c_.parser.feed(bytes);
   process_input();
 }
@@ -198,7 +192,7 @@ void Connection::deliver(replica::Completion& completion, ReplyQueue::Purpose& p
   ReplyQueue& replies = c_.out.replies;
   const auto* subscribe = std::get_if<ReplyQueue::Subscribe>(&purpose.kind);
   const auto* exec = std::get_if<ReplyQueue::Exec>(&purpose.kind);
-  if (subscribe != nullptr || exec != nullptr) c_.changes_context = false;
+  if (subscribe != nullptr || exec != nullptr) c_.earlier.changes_context = false;
   if (auto* items = exec != nullptr ? std::get_if<kv::Reply::Array>(&reply.value) : nullptr) {
     c_.client.database = exec->database;
     run_reports(c_, *exec, *items);
@@ -220,56 +214,6 @@ void Connection::deliver(replica::Completion& completion, ReplyQueue::Purpose& p
   }
 }
 
-bool Connection::send_monitor_line(std::string_view line) {
-  if (!c_.client.is_monitor || c_.client.closing || c_.out.overflowed) return false;
-  std::string message;
-  resp::ReplyWriter(message, c_.client.protocol).status(line);
-  c_.out.replies.put_message(message, c_.out.bytes.text());
-  return true;
-}
-
-// The message is that of Redis Enterprise: ["MOVING", number, seconds, "host:port" or null].
-bool Connection::announce_move(const Address& address, std::int64_t seconds, std::int64_t number) {
-  // A client keeps the address in the message, and never returns to its DNS name or load balancer.
-  const bool can_be_told = c_.client.wants_moves && c_.client.protocol == resp::Protocol::kResp3 &&
-                           (c_.client.wants_no_address || c_.settings.announces_moves);
-  if (!can_be_told || c_.client.closing || c_.out.overflowed) return false;
-  std::string message;
-  resp::ReplyWriter writer(message, c_.client.protocol);
-  writer.push(4);
-  writer.bulk("MOVING");
-  writer.integer(number);
-  writer.integer(seconds);
-  c_.client.wants_no_address ? writer.null() : writer.bulk(address.to_string());
-  c_.out.replies.put_message(message, c_.out.bytes.text());
-  return true;
-}
-
-void Connection::push(Instant now, Push& message, ShardId from) {
-  c_.now = now;
-  if (c_.client.closing || c_.out.overflowed) return;
-  // A later reply could show the change of which this message would have told.
-  if (!c_.executor->admits_message(from)) return drop_output();
-  c_.out.put(message, c_.client.protocol);
-  close_if_slow();
-}
-
-void Connection::invalidate(Instant now, kv::Args keys, bool is_redirected, bool is_also_early) {
-  c_.now = now;
-  subscriber_.invalidate(keys, is_redirected, is_also_early);
-  if (!c_.client.closing) close_if_slow();
-}
-
-void Connection::leave_shard_channel(Instant now, std::string_view channel) {
-  c_.now = now;
-  subscriber_.leave_shard_channel(channel);
-}
-
-void Connection::redirect_broke(Instant now) {
-  c_.now = now;
-  subscriber_.redirect_broke();
-}
-
 void Connection::users_changed(Instant now) {
   c_.now = now;
   if (login_.users_changed()) return;
@@ -281,6 +225,10 @@ void Connection::end_of_input() {
   blocked_.client_is_gone();
   order_.forget_dropped();
   if (c_.client.closing) order_.end_input();
+}
+
+void Connection::note_close(const std::list<std::string>& backlog) {
+  if (!c_.services.is_sentinel()) order_.note_close({c_.is_held(), c_.parser, backlog});
 }
 
 void Connection::disconnect() {
@@ -310,26 +258,6 @@ bool Connection::end_wait(Instant now, kv::Reply reply) {
   return true;
 }
 
-void Connection::end_pause(Instant now) {
-  c_.now = now;
-  if (c_.hold == Hold::kUntilPauseEnds) process_input();
-}
-
-void Connection::link_changed(Instant now) {
-  c_.now = now;
-  if (c_.hold == Hold::kUntilElectionEnds) process_input();
-}
-
-void Connection::end_login_delay(Instant now) {
-  c_.now = now;
-  if (c_.hold == Hold::kUntilLoginMayBeTried) process_input();
-}
-
-void Connection::follow_abandoned_writes(Instant now) {
-  c_.now = now;
-  if (c_.hold == Hold::kUntilAbandonedEnd) process_input();
-}
-
 void Connection::resume(Instant now) {
   c_.now = now;
   c_.out.note_sent();
@@ -341,10 +269,8 @@ void Connection::end_turn(Instant now) {
   c_.now = now;
   producer_.end_turn();
   follow_shards();
-  if (c_.hold == Hold::kUntilWaitersTry) process_input();
-  const bool is_delayed =
-      c_.hold == Hold::kUntilPauseEnds || c_.hold == Hold::kUntilLoginMayBeTried;
-  if (is_delayed && order_.is_input_awaited()) drop_input();
+  wake<Producer>(now);
+  if (c_.is_held() && c_.hold->is_deliberate() && order_.is_input_awaited()) drop_input();
   c_.executor->end_turn();
   if (c_.out.sending_bytes == 0) return;
   if (c_.client.is_monitor) close_if_slow();
@@ -361,7 +287,7 @@ SplicedText Connection::take_output() {
 // that the client is gone.
 bool Connection::wants_read() const {
   constexpr std::size_t kReadAheadMax = 64 << 10;
-  return !input_ended_ && c_.hold == Hold::kNone && may_parse() &&
+  return !input_ended_ && !c_.is_held() && may_parse() &&
          (!c_.is_blocked || c_.parser.unread_bytes() < kReadAheadMax);
 }
 
@@ -377,17 +303,24 @@ void Connection::allow_more_output(Instant now, std::size_t bytes) {
 }
 
 bool Connection::should_close() const {
-  const bool ends = c_.client.closing || (input_ended_ && c_.hold == Hold::kNone);
+  const bool ends = c_.client.closing || (input_ended_ && !c_.is_held());
   return c_.out.overflowed || (ends && c_.out.replies.empty() && c_.out.untaken() == 0);
 }
 
-std::string Connection::describe(Instant now) const {
-  return frontend::describe(c_.client, c_.load(), now);
+ConnectionMemory Connection::memory() const {
+  const std::size_t unread = c_.out.unread();
+  const bool awaits_input = wants_read() && !c_.is_blocked;
+  return {.total = c_.backlog_bytes + c_.parser.buffered_bytes() + unread + c_.client.memory() +
+                   blocked_.memory() + c_.services.shared.subscriptions.bytes_of(c_.client.id),
+          .unread = unread,
+          .common = c_.out.common_bytes + c_.out.common_sending,
+          .upload = awaits_input ? c_.parser.buffered_bytes() + c_.client.transaction.bytes() : 0,
+          .spare = c_.parser.spare_bytes()};
 }
 
-std::size_t Connection::memory() const {
-  return c_.backlog_bytes + c_.parser.buffered_bytes() + c_.out.unread() + c_.client.memory() +
-         blocked_.memory() + c_.services.shared.subscriptions.bytes_of(c_.client.id);
+std::size_t Connection::release_spare() {
+  c_.parser.release_spare();
+  return c_.parser.spare_bytes();
 }
 
 void Connection::process_input() {
@@ -402,9 +335,10 @@ void Connection::process_input() {
 
 // Returns false if no further command can run now.
 bool Connection::run_next_command() {
-  const bool has_nothing = c_.hold == Hold::kNone && c_.parser.buffered_bytes() == 0;
-  if (!has_nothing && (!may_parse() || c_.is_blocked || !is_released())) return false;
-  const bool is_new = std::exchange(c_.hold, Hold::kNone) == Hold::kNone;
+  const bool has_nothing = !c_.is_held() && c_.parser.buffered_bytes() == 0;
+  if (!has_nothing && (!may_parse() || c_.is_blocked)) return false;
+  if (c_.is_held() && !c_.hold->is_released()) return false;
+  const bool is_new = std::exchange(c_.hold, nullptr) == nullptr;
   const Event event = has_nothing ? Event::kNeedMore : is_new ? c_.parser.next() : Event::kCommand;
   switch (event) {
     case Event::kNeedMore:
@@ -426,9 +360,9 @@ bool Connection::run_next_command() {
     c_.client.sees_true_role = false;
   ClientCall call = c_.parsed_call();
   if (is_new && !c_.services.shared.statistics.monitors.empty()) tell_monitors(c_, call);
-  c_.hold = run_command(call);
+  c_.hold = run_command(call).reason();
   if (!is_connected_) blocked_.client_is_gone();
-  if (c_.hold != Hold::kNone) return false;
+  if (c_.is_held()) return false;
   // CLIENT CACHING is about the next command or transaction only.
   if (!c_.is_caching_announced && !c_.client.transaction.is_open())
     c_.client.tracking.caching_given = false;
@@ -441,101 +375,31 @@ bool Connection::may_parse() const {
          !is_output_full();
 }
 
-bool Connection::is_released() {
-  switch (c_.hold) {
-    case Hold::kNone:
-    case Hold::kUntilAbandonedEnd:
-      return true;
-    case Hold::kUntilReadsAnswered:
-      return c_.out.replies.waiting(Path::kRead) == 0;
-    case Hold::kUntilAllAnswered:
-      return c_.out.replies.empty();
-    case Hold::kUntilAdmitted:
-      return c_.executor->is_released();
-    case Hold::kUntilWaitersTry:
-      return !producer_.has_opaque_write();
-    case Hold::kUntilPauseEnds:
-      return !is_paused(c_, c_.parsed_call());
-    case Hold::kUntilLoginMayBeTried:
-      return login_.may_try_login();
-    case Hold::kUntilElectionEnds:
-      return c_.services.cluster.link() != Link::kElecting;
-  }
-  return true;
-}
-
-Hold Connection::run_command(ClientCall& call) {
+Verdict Connection::run_command(ClientCall& call) {
   leave_cluster_mode(c_);
-  // The command must wait for the replies to SELECT and SUBSCRIBE. The first one chooses the
-  // database for it, and the second one may forbid it.
-  if (c_.changes_context) return Hold::kUntilAllAnswered;
-  // A request for other shards does not keep its place in this shard's log.
-  const bool is_for_shards = involves_other_shards(c_, call) && !c_.client.transaction.is_open();
-  if ((is_for_shards || c_.runs_alone) && !c_.out.replies.empty()) return Hold::kUntilAllAnswered;
-  c_.runs_alone = is_for_shards;
-  subscriber_.forget_changes();
-  if (is_for_operator_ && (call.is_on_data() || call.is(LocalKind::kSubscribe))) {
-    return c_.fail(resp::error_text(resp::ErrorCode::kTooManyClients)), Hold::kNone;
-  }
-  if (is_paused(c_, call)) {
-    c_.services.shared.pause->clients.insert(c_.client.id);
-    return Hold::kUntilPauseEnds;
-  }
-  if (c_.client.authenticated && c_.client.is_unconfirmed && !credentials_in(call.words)) {
-    const LoginGuard::Verdict verdict = login_.confirm(call);
-    if (verdict == LoginGuard::Verdict::kIsBeingConfirmed) return Hold::kUntilAllAnswered;
-    if (verdict == LoginGuard::Verdict::kRefused) return Hold::kNone;
-  }
-  if (must_queue(c_, call)) return queue(c_, call), Hold::kNone;
-  if (!call.is_on_data()) return run_local(call);
-  if (!call.is_exec_in_once()) return order_.run(call, [&] { return run_data(call); });
-  auto refusal = refuse_access(c_, call);
-  if (!refusal) refusal = refuse_access(c_, call.local->spec, call.args);
-  if (!refusal) return run_transaction(call);
-  c_.client.transaction.mark_failed();
-  return c_.reject(call.outer()->name, std::move(*refusal)), Hold::kNone;
-}
-
-Hold Connection::run_data(ClientCall& call) {
-  if (call.is_valid() && kv::is_of_indexes(*call.row)) {
-    if (const auto hold = indexes_.prepare(call)) return *hold;
-  }
-  return indexed_writes_.run(call,
-                             [&] { return producer_.run(call, [&] { return data_.run(call); }); });
-}
-
-Hold Connection::run_transaction(const ClientCall& call) {
-  const auto execute = [&] {
-    const bool is_read = only_reads(c_, call) && data_.may_bypass_log();
-    return run_exec(c_, call, is_read ? Path::kRead : Path::kLog);
-  };
-  const auto submit = [&] { return producer_.run(call, execute); };
-  return order_.run(call, [&] { return indexed_writes_.run(call, submit); });
-}
-
-Hold Connection::run_local(const ClientCall& call) {
-  if (is_http(call.args[0])) {
-    c_.client.closing = true;
-    return Hold::kNone;
-  }
-  if (auto refusal = refuse_local(c_, call)) {
-    if (call.is(LocalKind::kExec)) return abort_exec(c_, *refusal);
-    c_.client.transaction.mark_failed();
-    return c_.reject({}, std::move(*refusal)), Hold::kNone;
-  }
-  const LocalCommand& command = *call.local;
-  if (command.needs_earlier_replies() && !c_.out.replies.empty()) return Hold::kUntilAllAnswered;
-  if (!call.is(LocalKind::kExec) && !c_.executor->admits(call)) return Hold::kUntilAdmitted;
-  if (call.is(LocalKind::kBeforeAuth)) {
-    if (const Hold hold = login_.hold_for_login(call.args); hold != Hold::kNone) return hold;
-  }
-  if (call.is(LocalKind::kAfterElection) && c_.services.cluster.link() == Link::kElecting) {
-    return Hold::kUntilElectionEnds;
-  }
-  const bool is_alone = call.is(LocalKind::kAsksPeers) && peers_to_ask(c_.services).empty();
-  if (call.is(LocalKind::kExec)) return run_transaction(call);
+  if (must_queue(c_, call)) return gates_.run<calls::kQueued>(call, [&] { return enqueue(call); });
+  if (call.is_on_data() && !call.is_exec_in_once())
+    return gates_.run<calls::kData>(call, [&] { return data_.run(call); });
+  if (call.is(LocalKind::kExec) || call.is_exec_in_once())
+    return gates_.run<calls::kExec>(call, [&] { return run_transaction(call); });
   if (call.is(LocalKind::kWatch))
-    return order_.run(call, [&] { return data_.run_watch(call.args); });
+    return gates_.run<calls::kWatch>(call, [&] { return data_.run_watch(call.args); });
+  return gates_.run<calls::kLocal>(call, [&] { return run_local(call); });
+}
+
+Verdict Connection::enqueue(const ClientCall& call) {
+  queue(c_, call);
+  return Verdict::done();
+}
+
+Verdict Connection::run_transaction(const ClientCall& call) {
+  const bool is_read = only_reads(c_.services.machine, c_.client, call) && data_.may_bypass_log();
+  return run_exec(c_, call, is_read ? Path::kRead : Path::kLog);
+}
+
+Verdict Connection::run_local(const ClientCall& call) {
+  const LocalCommand& command = *call.local;
+  const bool is_alone = call.is(LocalKind::kAsksPeers) && peers_to_ask(c_.services).empty();
   if (call.is(LocalKind::kWait)) {
     blocked_.begin(command, call.args);
   } else if (call.is(LocalKind::kSubscribe)) {
@@ -546,20 +410,11 @@ Hold Connection::run_local(const ClientCall& call) {
     c_.add_reply(c_.execute_local(command, call.args));
     if (call.is(LocalKind::kMonitor)) c_.out.replies.let_messages_follow_last();
   }
-  return Hold::kNone;
+  return Verdict::done();
 }
 
 void Connection::close_if_slow() {
-  if (c_.out.overflowed) return;
-  const bool subscribes = c_.services.shared.subscriptions.has_client(c_.client.id);
-  const bool monitor_lags =
-      c_.client.is_monitor && c_.out.left_over > c_.settings.monitor_bytes_max;
-  if (!monitor_lags && !c_.out.exceeds(c_.now, c_.settings.output_limits, subscribes)) return;
-  c_.services.audit.report_closed_client(
-      c_.client.address,
-      "it did not read " + std::to_string(c_.out.unread()) + " bytes that were sent to it");
-  ++c_.services.shared.statistics.counts.slow_readers;
-  drop_output();
+  if (report_if_slow_reader(c_)) drop_output();
 }
 
 void Connection::drop_output() {

@@ -1,21 +1,31 @@
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <list>
 #include <string>
 #include <string_view>
 
-#include "frontend/replies/push.hpp"
+#include "frontend/connection_gates.hpp"
 #include "frontend/requests/blocked_command.hpp"
-#include "frontend/requests/close_order.hpp"
 #include "frontend/requests/data_requests.hpp"
-#include "frontend/requests/index_requests.hpp"
-#include "frontend/requests/indexed_writes.hpp"
-#include "frontend/requests/login_guard.hpp"
-#include "frontend/requests/producer.hpp"
-#include "frontend/requests/subscriber.hpp"
+#include "frontend/requests/messenger.hpp"
 
 namespace holdfast::frontend {
+
+// The memory that a client takes, in bytes.
+struct ConnectionMemory {
+  // The total covers the input, the output, and the names that the client watches or subscribes to.
+  std::size_t total = 0;
+  // This part of `total` is output that the client has not read yet.
+  std::size_t unread = 0;
+  // This part of `unread` is shared with other clients; see Push::Share.
+  std::size_t common = 0;
+  // This part of `total` belongs to a request or transaction whose end has not arrived.
+  std::size_t upload = 0;
+  // Spare memory is kept for the client's next input, and is not part of `total`.
+  std::size_t spare = 0;
+};
 
 // The protocol logic of one client connection. It parses the client's bytes, submits requests to
 // NodeServices, and produces the bytes of the replies. It does no I/O and has no clock and no
@@ -31,6 +41,8 @@ namespace holdfast::frontend {
 // Order: replies are sent in the order of the requests, and a pipeline gives the same results as
 // one command at a time; see DataRequests and LocalCommand::AtOnce. A connection outlives its
 // socket while it has_abandoned_writes(); see CloseOrder.
+//
+// Waiting: each command passes the gates of make_gates(), any of which may hold it.
 //
 // Memory: Settings limits the pending requests, their bytes and the replies. At a limit, parsing
 // stops and wants_read() is false. A connection may also hold the unparsed input of one receive().
@@ -50,7 +62,7 @@ class Connection {
   void serve_at_shard_port() { c_.client.is_at_shard_port = c_.client.cluster_aware = true; }
   // The client got a place that is kept free for operators. They need no data, so the client is
   // refused with resp::ErrorCode::kTooManyClients when it wants any.
-  void serve_operator_only() { is_for_operator_ = true; }
+  void serve_operator_only() { gates_.get<OperatorGate>().reserve(); }
   // Whether protected mode refuses the client; see Settings::protected_mode.
   bool is_denied() const;
   const ClientState& state() const { return c_.client; }
@@ -60,7 +72,7 @@ class Connection {
   // But a client that waits in a command such as BLPOP is probably gone, so it gets nothing more.
   void end_of_input();
   // The client has closed its side. The owner still holds this input, and may pass it on later.
-  void note_close(const std::list<std::string>& backlog) { order_.note_close(backlog); }
+  void note_close(const std::list<std::string>& backlog);
   // The socket is gone. The input is still executed, but all output is dropped.
   void disconnect();
   // Ignores the input that has not begun to execute.
@@ -81,44 +93,23 @@ class Connection {
     if (shard_events_ != nullptr) report(*shard_events_);
     take_replies();
   }
-  // Sends a line of MONITOR's output to the client. Returns false if the client did not send
-  // MONITOR, or if the connection is closing.
-  bool send_monitor_line(std::string_view line);
-  // Tells the client to connect to `address` within `seconds`. `number` identifies the message.
-  // Returns false if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS), or if
-  // it wants an address and Settings::announces_moves is off.
-  bool announce_move(const Address& address, std::int64_t seconds, std::int64_t number);
-  // `from` is the shard whose log has the message; zero for that of this node.
-  void push(Instant now, Push& message, ShardId from = {});
-  // How the transaction that was answered last has changed the client's subscriptions. Null if it
-  // has not, or if the client has sent another command since.
-  const SubscriptionChanges* subscription_changes() const { return subscriber_.changes(); }
-  // Tells the client that these keys may have changed; none: that any key may have. The message is
-  // meant for the cache of this client, or of one that has chosen it by CLIENT TRACKING REDIRECT.
-  void invalidate(Instant now, kv::Args keys, bool is_redirected, bool is_also_early = false);
-  bool note_invalidation(ShardId from) { return c_.executor->note_invalidation(from); }
-  // The slot of this channel has moved, so the client must subscribe at another shard.
-  void leave_shard_channel(Instant now, std::string_view channel);
+  Messenger& messenger() { return messenger_; }
   // Users were created, changed or deleted. Closes the connection if its own user was deleted, or
   // has lost the right to MONITOR or to a channel from which the client gets messages.
   void users_changed(Instant now);
-  // The client to which this one's invalidations are redirected has disconnected.
-  void redirect_broke(Instant now);
-  const TrackingMode& tracking() const { return c_.client.tracking; }
   // Tries the command for which the client waits again, because its keys have changed. Returns
   // whether the client got a reply during this call.
   bool try_again(Instant now);
   // Ends the client's waiting: its timeout has passed, or CLIENT UNBLOCK was sent. It gets this
   // reply, unless a try is on its way that finds something. Returns false if it does not wait.
   bool end_wait(Instant now, kv::Reply reply);
-  // CLIENT PAUSE is over.
-  void end_pause(Instant now);
-  // Cluster::link() has changed.
-  void link_changed(Instant now);
-  // The client's login has waited as long as LoginDelays demands.
-  void end_login_delay(Instant now);
-  // AbandonedWrites::take_woken() has named this client.
-  void follow_abandoned_writes(Instant now);
+  // Reports that the event for which this gate waits may have happened. A command that is held for
+  // another reason is left alone, so that unrelated events don't change the order of the clients.
+  template <std::derived_from<HoldReason> Gate>
+  void wake(Instant now) {
+    c_.now = now;
+    if (c_.hold == &gates_.get<Gate>()) process_input();
+  }
   // Must be called when the output of take_output() was sent. Continues with the remaining input.
   void resume(Instant now);
   // Must be called before take_output() in each turn that has had an event for this connection.
@@ -135,13 +126,12 @@ class Connection {
            !c_.out.replies.empty();
   }
   // Whether it has received requests that it has not begun to execute.
-  bool has_input() const { return c_.parser.unread_bytes() > 0 || c_.hold != Hold::kNone; }
+  bool has_input() const { return c_.parser.unread_bytes() > 0 || c_.is_held(); }
   bool wants_read() const;
-  // Three reasons why wants_read() may stay false for ever: the client does not read its replies,
-  // it waits in a command such as BLPOP or for the end of CLIENT PAUSE, or its input is ignored.
+  // Besides ClientState::closing, wants_read() may stay false for ever for two reasons: the client
+  // does not read its replies, or it waits in a command such as BLPOP or during CLIENT PAUSE.
   bool is_output_full() const { return c_.out.bytes.size() >= c_.output_bytes_max(); }
-  bool waits_for_others() const { return c_.is_blocked || c_.hold == Hold::kUntilPauseEnds; }
-  bool is_closing() const { return c_.client.closing; }
+  bool waits_for_others() const { return c_.waits_for_others(); }
   // Whether the client waits in a command that has found nothing.
   bool is_blocked() const {
     return blocked_.exists() ? blocked_.has_found_nothing() : c_.is_blocked;
@@ -156,8 +146,6 @@ class Connection {
   bool overflowed() const { return c_.out.overflowed; }
 
   std::uint64_t id() const { return c_.client.id; }
-  const std::string& address() const { return c_.client.address; }
-  bool is_authenticated() const { return c_.client.authenticated; }
   // When the connection must be closed if nothing arrives; Instant::max() if never. See
   // Settings::idle_time_max.
   Instant idle_until() const;
@@ -166,27 +154,13 @@ class Connection {
   bool should_leave(Instant now, bool has_failed) const;
   // Whether the client has no request under way, no open transaction and no WATCH.
   bool is_at_rest() const;
-  bool matches(const ClientFilter& filter) const { return filter.matches(c_.client, c_.load()); }
-  // The memory that the client takes, in bytes: for what it has sent and not read yet, and for the
-  // names that it watches or has subscribed to.
-  std::size_t memory() const;
-  std::size_t unread_bytes() const { return c_.out.unread(); }  // a part of memory()
-  // The part of unread_bytes() that is shared with other clients; see Push::Share.
-  std::size_t common_bytes() const { return c_.out.common_bytes + c_.out.common_sending; }
-  // The part of memory() that belongs to a request or transaction whose end has not arrived.
-  std::size_t upload_bytes() const {
-    const bool awaits_input = wants_read() && !c_.is_blocked;
-    return awaits_input ? c_.parser.buffered_bytes() + c_.client.transaction.bytes() : 0;
-  }
-  // The memory that is kept for the client's next input, and is no part of memory().
-  std::size_t spare_bytes() const { return c_.parser.spare_bytes(); }
-  void release_spare() { c_.parser.release_spare(); }
+  ConnectionMemory memory() const;
+  // Equals memory().unread, and is cheap enough to call after each reply.
+  std::size_t unread_bytes() const { return c_.out.unread(); }
+  // Frees spare memory, and returns the new value of memory().spare.
+  std::size_t release_spare();
   // Frees the output, drops the input, and makes overflowed() true.
   void drop_output();
-  // CLIENT NO-EVICT: the client is not disconnected because all clients take too much memory.
-  bool is_kept() const { return c_.client.is_kept; }
-  // Returns the client's line for CLIENT LIST, without a line break.
-  std::string describe(Instant now) const;
 
  private:
   // Appends the replies that are due to the output, and runs commands from the input, until a limit
@@ -195,11 +169,10 @@ class Connection {
   bool run_next_command();
   void follow_shards();
   bool may_parse() const;
-  bool is_released();
-  Hold run_command(ClientCall& call);
-  Hold run_data(ClientCall& call);
-  Hold run_local(const ClientCall& call);
-  Hold run_transaction(const ClientCall& call);
+  Verdict run_command(ClientCall& call);
+  Verdict enqueue(const ClientCall& call);
+  Verdict run_local(const ClientCall& call);
+  Verdict run_transaction(const ClientCall& call);
   void take_replies();
   bool keeps_waiting(replica::Completion& completion) {
     return blocked_.exists() && blocked_.request() == completion.key.request &&
@@ -213,17 +186,21 @@ class Connection {
   ConnectionContext c_;
   LoginGuard login_{c_};
   BlockedCommand blocked_{c_};
-  Producer producer_{c_};
+  Producer producer_{c_.services.shared.waiters, c_.services.clients, c_.client.transaction,
+                     c_.out.replies, c_.now};
   DataRequests data_{c_, blocked_, producer_};
-  CloseOrder order_{c_};
+  CloseOrder order_ =
+      CloseOrder(c_.services.shared.abandoned_writes, c_.settings, c_.services.machine, c_.client,
+                 c_.out.replies, c_.earlier, Refusals(c_), c_.now);
   Subscriber subscriber_{c_};
+  Messenger messenger_{c_, subscriber_, [this] { drop_output(); }};
   IndexSteps index_steps_{c_};
   IndexRequests indexes_{c_, index_steps_};
-  IndexedWrites indexed_writes_{c_, index_steps_};
+  ConnectionGates gates_ =
+      make_gates({c_, subscriber_, login_, indexes_, index_steps_, order_, producer_});
   ShardEvents* shard_events_ = nullptr;  // is set once the store has had several shards
   bool input_ended_ = false;
   bool is_connected_ = true;
-  bool is_for_operator_ = false;  // see serve_operator_only()
 };
 
 }  // namespace holdfast::frontend

@@ -189,7 +189,7 @@ void Node::follow_presence(Instant now) {
   if (sentinel_) {
     sentinel_->publish_changes(now);
     if (node_.link != before)
-      sentinel_->clients().tell_all(now, &frontend::Connection::link_changed);
+      sentinel_->clients().tell_all(now, &frontend::Connection::wake<frontend::ElectionGate>);
   }
   if (node_.link != frontend::Link::kCutOff) return;
   clients_.dismiss(now);

@@ -97,7 +97,7 @@ void Sentinel::announce_what_is_due(Instant now) {
 void Sentinel::end_turn(Instant now) {
   announce_what_is_due(now);
   for (const std::uint64_t client : shared_.login_delays.take_ready(now)) {
-    clients_.tell(now, client, &frontend::Connection::end_login_delay);
+    clients_.tell(now, client, &frontend::Connection::wake<frontend::LoginDelayGate>);
   }
   clients_.flush(now);
   shared_.subscriptions.take_changes();  // discarded: no other node counts these subscribers

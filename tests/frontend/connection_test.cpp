@@ -126,7 +126,7 @@ TEST(Connection, LargeValue_IsSentFromWhereItIs) {
   const kv::Value::Shared stored = std::make_shared<kv::LongString>(std::string(100'000, 'v'));
   client.connection->complete(Instant(), {.key = {5, client.node.submitted[0].request},
                                           .reply = {Reply::Bulk{kv::Value(stored)}}});
-  EXPECT_GT(client.connection->memory(), stored->size());
+  EXPECT_GT(client.connection->memory().total, stored->size());
   SplicedText output = client.connection->take_output();
   EXPECT_EQ(static_cast<const void*>(output.parts_from(0).at(1).data()), stored->data());
   EXPECT_EQ(stored.use_count(), 2) << "so the store does not change it in place";
@@ -238,7 +238,7 @@ TEST(Select, LaterCommands_AreExecutedInThatDatabase) {
   client.send("SET a 1\r\nSELECT 3\r\nSET a 3\r\nMONITOR\r\n");
   EXPECT_THAT(client.node.submitted[0].args, ElementsAre("SET", "a", "1"));
   EXPECT_THAT(client.node.submitted[1].args, ElementsAre("|db", "3", "SET", "a", "3"));
-  EXPECT_THAT(client.connection->describe(Instant()), HasSubstr(" db=3 "));
+  EXPECT_THAT(client.describe(Instant()), HasSubstr(" db=3 "));
   client.complete(kv::kOk);
   client.complete(kv::kOk);
   client.send("GET a\r\n");
@@ -265,7 +265,7 @@ TEST(Connection, Description_ShowsNameAgeAndLastCommand) {
   Client client;
   client.call({"CLIENT", "SETNAME", "worker"});
   client.call({"SET", "a", "1"});
-  const std::string line = client.connection->describe(Instant() + std::chrono::seconds(7));
+  const std::string line = client.describe(Instant() + std::chrono::seconds(7));
   EXPECT_THAT(line, StartsWith("id=5 addr=client:9 "));
   EXPECT_THAT(line, HasSubstr(" name=worker "));
   EXPECT_THAT(line, HasSubstr(" age=7 "));
@@ -278,7 +278,7 @@ TEST(Connection, Description_HasOnlyFieldsOfRedis) {
       " id addr laddr fd name age idle flags db sub psub ssub multi watch qbuf qbuf-free argv-mem "
       "multi-mem rbs rbp obl oll omem tot-mem events cmd user redir resp lib-name lib-ver ";
   Client client;
-  std::istringstream line(client.connection->describe(Instant()));
+  std::istringstream line(client.describe(Instant()));
   for (std::string field; line >> field;) {
     const std::string name = field.substr(0, field.find('='));
     EXPECT_TRUE(kFields.contains(" " + name + " ")) << field;
@@ -324,14 +324,14 @@ TEST(LongRead, Reply_IsSentInPartsAndMessagesFollowIt) {
                               {.key = {5, client.node.submitted[0].request}, .encoded = encoded});
   const std::string first = client.connection->take_output().joined();
   EXPECT_EQ(first.size(), settings.output_bytes_pause);
-  EXPECT_GT(client.connection->memory(), 1'000'000u);
+  EXPECT_GT(client.connection->memory().total, 1'000'000u);
   const std::vector<std::string_view> parts{"news"};
   Push news(parts);
-  client.connection->push(Instant(), news);
+  client.connection->messenger().push(Instant(), news);
   client.connection->resume(Instant());
   EXPECT_TRUE(first + client.receive() ==
               "~1000\r\n" + times(1000, "$1000\r\n" + member + "\r\n") + ">1\r\n$4\r\nnews\r\n");
-  EXPECT_LT(client.connection->memory(), 100u);
+  EXPECT_LT(client.connection->memory().total, 100u);
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ constexpr Instant kNow = Instant(std::chrono::seconds(100));
 void push(Client& client, std::string_view text, Instant now = kNow) {
   const std::array<std::string_view, 3> parts{"message", "news", text};
   Push message(parts);
-  client.connection->push(now, message);
+  client.connection->messenger().push(now, message);
 }
 
 std::string message(const std::string& text, char type = '*') {
@@ -42,7 +42,7 @@ TEST(Subscribe, IsConfirmedForEachName) {
   EXPECT_EQ(subscribe(client, {"PSUBSCRIBE", "a*"}),
             "*3\r\n$10\r\npsubscribe\r\n$2\r\na*\r\n:3\r\n");
   EXPECT_EQ(subscribe(client, {"SSUBSCRIBE", "a"}), "*3\r\n$10\r\nssubscribe\r\n$1\r\na\r\n:1\r\n");
-  EXPECT_THAT(client.connection->describe(kNow), HasSubstr(" flags=P db=0 sub=2 psub=1 ssub=1 "));
+  EXPECT_THAT(client.describe(kNow), HasSubstr(" flags=P db=0 sub=2 psub=1 ssub=1 "));
   EXPECT_EQ(client.call({"UNSUBSCRIBE"}),
             "*3\r\n$11\r\nunsubscribe\r\n$1\r\na\r\n:2\r\n"
             "*3\r\n$11\r\nunsubscribe\r\n$1\r\nb\r\n:1\r\n");
@@ -206,10 +206,11 @@ TEST_F(TrackingClient, Invalidation_ComesAfterTheRepliesThatAreComplete) {
     client_.node.submitted.pop_front();
     client_.connection->complete(kNow, request, Reply::bulk(value));
   }
-  client_.connection->invalidate(kNow, std::array<std::string_view, 2>{"a", "b"}, false);
+  client_.connection->messenger().invalidate(kNow, std::array<std::string_view, 2>{"a", "b"},
+                                             false);
   EXPECT_EQ(client_.receive(),
             "$1\r\n1\r\n$1\r\n2\r\n>2\r\n$10\r\ninvalidate\r\n*2\r\n$1\r\na\r\n$1\r\nb\r\n");
-  client_.connection->invalidate(kNow, {}, false);
+  client_.connection->messenger().invalidate(kNow, {}, false);
   EXPECT_EQ(client_.receive(), ">2\r\n$10\r\ninvalidate\r\n_\r\n");
 }
 
@@ -245,10 +246,10 @@ TEST_F(TrackingClient, OptionsThatDoNotFit_AreRefused) {
 TEST(Redirected, ToAResp2Subscriber_InvalidationsAreMessages) {
   Client client;
   const std::array<std::string_view, 1> keys{"k"};
-  client.connection->invalidate(kNow, keys, true);
+  client.connection->messenger().invalidate(kNow, keys, true);
   EXPECT_EQ(client.receive(), "") << "it could not tell the message from a reply";
   subscribe(client, {"SUBSCRIBE", "__redis__:invalidate"});
-  client.connection->invalidate(kNow, keys, true);
+  client.connection->messenger().invalidate(kNow, keys, true);
   EXPECT_EQ(client.receive(),
             "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n*1\r\n$1\r\nk\r\n");
 }

@@ -229,6 +229,10 @@ class Client {
     connection->complete(Instant(), node.changes.back().request, std::move(reply));
     return receive();
   }
+  // Returns the client's line of CLIENT LIST.
+  std::string describe(Instant now) const {
+    return frontend::describe(connection->state(), connection->load(), now);
+  }
 
   Settings settings;
   FakeNode node;

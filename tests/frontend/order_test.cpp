@@ -31,7 +31,7 @@ struct AfterClose : testing::Test {
   Requests wake(Instant now = {}) {
     for (const std::uint64_t id : node.shared.abandoned_writes.take_woken(now)) {
       Connection& woken = id == closed.id() ? closed : *later.connection;
-      woken.follow_abandoned_writes(now);
+      woken.wake<CloseOrder>(now);
       woken.end_turn(now);
     }
     return submitted();

@@ -40,8 +40,8 @@ TEST_F(ConnectionParts, WrongPassword_IsHeldOnceForTheNewestUsers) {
   node.fake_status.leader = NodeId(1);
   const std::vector<std::string_view> words{"AUTH", "nobody", "wrong"};
   LoginGuard guard(c);
-  EXPECT_EQ(guard.hold_for_login(words), Hold::kUntilAllAnswered);
-  EXPECT_EQ(guard.hold_for_login(words), Hold::kNone);
+  EXPECT_EQ(guard.hold_for_login(words), c.earlier.hold_for_all());
+  EXPECT_EQ(guard.hold_for_login(words), Verdict::pass());
   EXPECT_EQ(c.out.replies.waiting(ReplyQueue::Path::kRead), 1u);
 }
 
@@ -50,7 +50,7 @@ TEST_F(ConnectionParts, UnknownCommandIsQueued_ExecIsRefused) {
   queue(c, resolve(std::vector<std::string_view>{"NOSUCH"}));
   EXPECT_TRUE(output().starts_with("-ERR unknown command"));
   EXPECT_EQ(run_exec(c, resolve(std::vector<std::string_view>{"EXEC"}), ReplyQueue::Path::kLog),
-            Hold::kNone);
+            Verdict::done());
   EXPECT_TRUE(output().starts_with("-EXECABORT"));
 }
 

@@ -60,7 +60,7 @@ TEST(SentinelPort, DuringAnElection_TheAnswerWaitsForItsResult) {
   EXPECT_EQ(client.send("SENTINEL get-master-addr-by-name mymaster\r\nPING\r\n"), "");
   client.node.fake_link = Link::kUp;
   client.node.fake_status.leader = NodeId(2);
-  client.connection->link_changed(Instant());
+  client.connection->wake<ElectionGate>(Instant());
   EXPECT_EQ(client.receive(), "*2\r\n$3\r\ntwo\r\n$4\r\n7002\r\n+PONG\r\n");
 }
 

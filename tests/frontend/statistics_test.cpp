@@ -257,10 +257,10 @@ TEST(Monitor, ReceivesEveryCommandExceptPasswords) {
   client.call({"ECHO", std::string("a\"\n\x01", 4)});
   EXPECT_THAT(client.node.monitored,
               ElementsAre("1700000000.000042 [0 client:9] \"ECHO\" \"a\\\"\\n\\x01\""));
-  EXPECT_TRUE(client.connection->send_monitor_line("a line"));
+  EXPECT_TRUE(client.connection->messenger().send_monitor_line("a line"));
   EXPECT_EQ(client.receive(), "+a line\r\n");
   client.call({"RESET"});
-  EXPECT_FALSE(client.connection->send_monitor_line("a line"));
+  EXPECT_FALSE(client.connection->messenger().send_monitor_line("a line"));
   EXPECT_EQ(client.node.shared.statistics.monitors.size(), 0u);
 }
 
@@ -278,12 +278,12 @@ TEST(Monitor, ClientThatDoesNotReadItsLines_IsClosed) {
   settings.monitor_bytes_max = 1000;
   Client client(settings);
   client.call({"MONITOR"});
-  client.connection->send_monitor_line("this one fills the socket");
+  client.connection->messenger().send_monitor_line("this one fills the socket");
   EXPECT_FALSE(client.connection->take_output().empty());
-  client.connection->send_monitor_line(std::string(2000, 'x'));
+  client.connection->messenger().send_monitor_line(std::string(2000, 'x'));
   client.connection->end_turn(Instant());
   EXPECT_FALSE(client.connection->overflowed()) << "one line may be longer";
-  client.connection->send_monitor_line("a line");
+  client.connection->messenger().send_monitor_line("a line");
   client.connection->end_turn(Instant());
   EXPECT_TRUE(client.connection->overflowed());
 }

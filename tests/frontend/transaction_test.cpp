@@ -34,9 +34,9 @@ TEST(Multi, LocalCommand_RunsAtExecAndKeepsItsPosition) {
   Client client;
   client.send("MULTI\r\n");
   EXPECT_EQ(client.send("PING\r\nCLIENT SETNAME n\r\n"), "+QUEUED\r\n+QUEUED\r\n");
-  EXPECT_THAT(client.connection->describe(Instant()), HasSubstr(" name= "));
+  EXPECT_THAT(client.describe(Instant()), HasSubstr(" name= "));
   client.send("INCR n\r\nEXEC\r\n");
-  EXPECT_THAT(client.connection->describe(Instant()), HasSubstr(" name=n "));
+  EXPECT_THAT(client.describe(Instant()), HasSubstr(" name=n "));
   std::vector<std::string_view> args(client.node.submitted[0].args.begin(),
                                      client.node.submitted[0].args.end());
   const auto transaction = kv::parse_transaction(args);

@@ -35,7 +35,7 @@ class WaitingClient : public testing::Test {
 };
 
 TEST_F(WaitingClient, TriesAgainUntilItFindsSomething) {
-  EXPECT_THAT(client_.connection->describe(kBegin), HasSubstr(" flags=b "));
+  EXPECT_THAT(client_.describe(kBegin), HasSubstr(" flags=b "));
   client_.node.machine.run({"RPUSH", "q", "job"});
   for (int i = 0; i < 2; ++i) {
     client_.connection->try_again(kBegin);
@@ -185,7 +185,7 @@ TEST(ClientPause, ForWrites_LetsReadsThrough) {
   EXPECT_EQ(client.send("GET a\r\nPING\r\nSET a 1\r\nPING\r\n"), "");
   EXPECT_EQ(client.complete(Reply::null()), "$-1\r\n+PONG\r\n");
   EXPECT_THAT(client.node.submitted, IsEmpty());
-  client.connection->end_pause(Instant() + std::chrono::milliseconds(1000));
+  client.connection->wake<PauseGate>(Instant() + std::chrono::milliseconds(1000));
   EXPECT_EQ(client.receive(), "");
   EXPECT_EQ(client.complete(Reply::ok()), "+OK\r\n+PONG\r\n");
 }
@@ -222,7 +222,7 @@ TEST(ClientPause, ForAllCommands_EndsWithUnpause) {
   EXPECT_EQ(client.call({"PING"}), "+PONG\r\n");
   client.call({"CLIENT", "PAUSE", "1000"});
   EXPECT_EQ(client.call({"CLIENT", "PAUSE", "1", "WRITE"}), "");
-  EXPECT_THAT(client.connection->describe(Instant()), HasSubstr(" flags=b "));
+  EXPECT_THAT(client.describe(Instant()), HasSubstr(" flags=b "));
 }
 
 }  // namespace

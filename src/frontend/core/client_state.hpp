@@ -83,7 +83,7 @@ struct ClientState {
   Transaction transaction;
   TrackingMode tracking;
   bool is_monitor = false;   // MONITOR: gets a line for every command of every client
-  bool is_kept = false;      // CLIENT NO-EVICT; see Connection::is_kept()
+  bool is_kept = false;      // CLIENT NO-EVICT: maxmemory-clients does not disconnect it
   bool is_no_touch = false;  // CLIENT NO-TOUCH; see kv::ReadContext
 
   bool closing = false;  // ignores further input, and closes when all replies are sent

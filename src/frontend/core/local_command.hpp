@@ -93,6 +93,9 @@ struct ClientCall : kv::Call {
 ClientCall resolve(kv::Args words);
 // The same for the sentinel port, whose calls are never on data.
 ClientCall resolve_at_sentinel(kv::Args words);
+inline ClientCall resolve_at(const NodeServices& services, kv::Args words) {
+  return services.is_sentinel() ? resolve_at_sentinel(words) : resolve(words);
+}
 
 // The other members that are up and understand AskPeers, and the nodes of other shards that are up.
 std::vector<NodeId> peers_to_ask(const NodeServices& services, bool in_all_shards = true);

@@ -28,7 +28,7 @@ CloseOrder::~CloseOrder() {
   if (close_ == 0) return;
   end_input();
   for (const Pending& write : pending_) {
-    if (!write.is_answered) abandoned().remove({Stage::kSubmitted, write.slot, close_});
+    if (!write.is_answered) abandoned_.remove({Stage::kSubmitted, write.slot, close_});
   }
 }
 
@@ -41,9 +41,8 @@ void CloseOrder::add_slots_of_command(const kv::Call& call, Uses uses,
   kv::for_each_key(row.keys, call.args,
                    [&](std::size_t at) { slots_.push_back(key_slot(call.args[at])); });
   const bool has_keys = slots_.size() > before;
-  const bool script_is_free =
-      row.has(kv::flag::kRunsScript) &&
-      !(has_keys && database == 0U && c_.services.machine.shards().has_several());
+  const bool script_is_free = row.has(kv::flag::kRunsScript) &&
+                              !(has_keys && database == 0U && machine_.shards().has_several());
   const bool finds_its_keys =
       row.reach == kv::Reach::kAllKeys || row.reach == kv::Reach::kNamedSlot ||
       (row.has(kv::flag::kKeyPatterns | kv::flag::kReadsPrefix) && uses == Uses::kAll) ||
@@ -58,13 +57,13 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
   }
   if (!executes_transaction(call)) return add_slots_of_command(call, uses, database);
   std::vector<std::string_view> words;
-  for (const Transaction::Queued& queued : c_.client.transaction.commands()) {
+  for (const Transaction::Queued& queued : client_.transaction.commands()) {
     if (queued.local != nullptr && queued.local->spec.name == "select") database.reset();
     words.assign(queued.words.begin(), queued.words.end());
     add_slots_of_command({.words = words, .row = queued.row, .args = words}, uses, database);
   }
   if (uses == Uses::kWrites) return;
-  for (const auto& [watched, version] : c_.client.transaction.watches())
+  for (const auto& [watched, version] : client_.transaction.watches())
     slots_.push_back(key_slot(watched.key));
 }
 
@@ -72,56 +71,55 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
 // got UNKNOWN is ended before the next. With shards, a refused write is sent again later. A
 // blocking command may begin with a read.
 bool CloseOrder::is_ordered_by_log(const ClientCall& call) const {
-  if (c_.settings.shard_listen || is_of_shards(c_)) return false;
-  if (executes_transaction(call)) return !only_reads(c_, call);
-  return call.is_on_data() && may_write(c_, call) && !BlockedCommand::may_wait(call);
+  if (settings_.shard_listen || is_of_shards(settings_, machine_)) return false;
+  if (executes_transaction(call)) return !only_reads(machine_, client_, call);
+  return call.is_on_data() && may_write(machine_, call) && !BlockedCommand::may_wait(call);
 }
 
-std::optional<Hold> CloseOrder::follow_abandoned(const ClientCall& call) {
+Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
   const bool is_stale_read = call.is_on_data() && !executes_transaction(call) &&
-                             c_.max_stale() > Duration() && !may_write(c_, call);
-  if (is_stale_read || !c_.client.authenticated) return std::nullopt;
-  if (!follows_) follows_ = abandoned().last_close();
+                             earlier_.max_stale(client_) > Duration() && !may_write(machine_, call);
+  if (is_stale_read || !client_.authenticated) return Verdict::pass();
+  if (!follows_) follows_ = abandoned_.last_close();
   const std::uint64_t until = close_ == 0 ? *follows_ : std::min(*follows_, close_ - 1);
   slots_.clear();
-  add_slots(call, Uses::kAll, c_.client.database);
+  add_slots(call, Uses::kAll, client_.database);
 
   // A sender that takes no replies would not learn of a refusal, so it waits while its line moves.
-  Instant since = waits_since_.value_or(c_.now);
-  if (close_ != 0) since = std::max(since, abandoned().progress_at());
-  const Instant deadline = since + c_.settings.replica.request_timeout;
+  Instant since = waits_since_.value_or(now_);
+  if (close_ != 0) since = std::max(since, abandoned_.progress_at());
+  const Instant deadline = since + settings_.replica.request_timeout;
   const auto waits_for = [&](Stage stage) {
-    return abandoned().wait(c_.client.id, stage, slots_, until);
+    return abandoned_.wait(client_.id, stage, slots_, until);
   };
   if (!waits_for(Stage::kInInput) && (is_ordered_by_log(call) || !waits_for(Stage::kSubmitted))) {
     waits_since_.reset();
-    return std::nullopt;
+    return Verdict::pass();
   }
   waits_since_ = since;
-  if (c_.now >= deadline) return give_up(call);
-  abandoned().wake_at(c_.client.id, deadline);
-  return Hold::kUntilAbandonedEnd;
+  if (now_ >= deadline) return give_up(call);
+  abandoned_.wake_at(client_.id, deadline);
+  return Verdict::hold(*this);
 }
 
-Hold CloseOrder::give_up(const ClientCall& call) {
+Verdict CloseOrder::give_up(const ClientCall& call) {
   // The reply to a pending WATCH would otherwise count for the next transaction.
-  if (c_.pending_watches > 0) return Hold::kUntilAllAnswered;
+  if (earlier_.watches > 0) return earlier_.hold_for_all();
   follows_ = {};
-  if (call.is(LocalCommand::Kind::kWatch)) c_.client.transaction.fail_watch();
-  if (executes_transaction(call)) c_.client.transaction = {};
-  c_.note_command(*call.spec());
-  c_.reject(call.spec()->name,
-            kv::Reply::error(resp::ErrorCode::kClusterDown,
-                             {"an earlier write to this slot, whose client has disconnected, has "
-                              "not ended in time; the command was not executed"}));
-  return Hold::kNone;
+  if (call.is(LocalCommand::Kind::kWatch)) client_.transaction.fail_watch();
+  if (executes_transaction(call)) client_.transaction = {};
+  return refusals_.reject(
+      *call.spec(),
+      kv::Reply::error(resp::ErrorCode::kClusterDown,
+                       {"an earlier write to this slot, whose client has disconnected, has "
+                        "not ended in time; the command was not executed"}));
 }
 
 void CloseOrder::note_submitted(std::uint64_t request) {
   remove_repeated_slots(slots_);
   for (const std::uint16_t slot : slots_) {
     pending_.push_back({request, slot});
-    if (close_ != 0) abandoned().add({Stage::kSubmitted, slot, close_}, c_.client.id);
+    if (close_ != 0) abandoned_.add({Stage::kSubmitted, slot, close_}, client_.id);
   }
 }
 
@@ -139,10 +137,10 @@ void CloseOrder::note_answer(const replica::Completion& completion) {
     if (close_ == 0) {
       if (is_unknown) doubtful_.insert(write->slot);
     } else if (is_unknown) {
-      abandoned().remove_after_doubt(entered);
+      abandoned_.remove_after_doubt(entered);
     } else {
-      abandoned().remove(entered);
-      if (!completion.reply.is_error()) abandoned().note_progress(c_.now);
+      abandoned_.remove(entered);
+      if (!completion.reply.is_error()) abandoned_.note_progress(now_);
     }
   }
   while (!pending_.empty() && pending_.front().is_answered) pending_.pop_front();
@@ -150,27 +148,27 @@ void CloseOrder::note_answer(const replica::Completion& completion) {
 
 // Only a blocking command is dropped, and that is the last request.
 void CloseOrder::forget_dropped() {
-  while (!pending_.empty() && pending_.back().request >= c_.out.replies.next_number()) {
-    if (close_ != 0) abandoned().remove({Stage::kSubmitted, pending_.back().slot, close_});
+  while (!pending_.empty() && pending_.back().request >= replies_.next_number()) {
+    if (close_ != 0) abandoned_.remove({Stage::kSubmitted, pending_.back().slot, close_});
     pending_.pop_back();
   }
 }
 
 // Reads the input with a copy of the parser. A login among the commands may lift its limits.
-void CloseOrder::add_slots_of_input(const std::list<std::string>& backlog) {
+void CloseOrder::add_slots_of_input(const Input& input) {
   constexpr std::size_t kExaminedBytesMax = 16 << 20;
-  if (c_.hold == Hold::kNone && backlog.empty() && c_.parser.unread_bytes() == 0) return;
-  std::size_t bytes = c_.parser.buffered_bytes();
-  for (const std::string& chunk : backlog) bytes += chunk.size();
+  if (!input.has_held_command && input.backlog.empty() && input.parser.unread_bytes() == 0) return;
+  std::size_t bytes = input.parser.buffered_bytes();
+  for (const std::string& chunk : input.backlog) bytes += chunk.size();
   if (bytes > kExaminedBytesMax) return slots_.push_back(kAnySlot);
 
-  resp::RequestParser parser = c_.parser;
+  resp::RequestParser parser = input.parser;
   parser.set_limits({});
-  for (const std::string& chunk : backlog) parser.feed(chunk);
-  std::optional<std::uint32_t> database = c_.client.database;
+  for (const std::string& chunk : input.backlog) parser.feed(chunk);
+  std::optional<std::uint32_t> database = client_.database;
   bool has_seen_exec = false;
   using enum resp::RequestParser::Event;
-  auto event = c_.hold != Hold::kNone ? kCommand : parser.next();
+  auto event = input.has_held_command ? kCommand : parser.next();
   for (; event == kCommand || event == kTooLarge; event = parser.next()) {
     if (event == kTooLarge) continue;
     const ClientCall call = resolve(parser.args());
@@ -181,27 +179,27 @@ void CloseOrder::add_slots_of_input(const std::list<std::string>& backlog) {
   }
 }
 
-void CloseOrder::note_close(const std::list<std::string>& backlog) {
-  if (close_ != 0 || c_.services.is_sentinel()) return;
-  close_ = abandoned().note_close();
+void CloseOrder::note_close(const Input& input) {
+  if (close_ != 0) return;
+  close_ = abandoned_.note_close();
   for (const Pending& write : pending_) {
-    if (!write.is_answered) abandoned().add({Stage::kSubmitted, write.slot, close_}, c_.client.id);
+    if (!write.is_answered) abandoned_.add({Stage::kSubmitted, write.slot, close_}, client_.id);
   }
   for (const std::uint16_t slot : std::exchange(doubtful_, {})) {
-    abandoned().add({Stage::kSubmitted, slot, close_}, c_.client.id);
-    abandoned().remove_after_doubt({Stage::kSubmitted, slot, close_});
+    abandoned_.add({Stage::kSubmitted, slot, close_}, client_.id);
+    abandoned_.remove_after_doubt({Stage::kSubmitted, slot, close_});
   }
-  if (c_.client.closing) return;
+  if (client_.closing) return;
   slots_.clear();
-  add_slots_of_input(backlog);
+  add_slots_of_input(input);
   remove_repeated_slots(slots_);
   input_ = slots_;
   for (const std::uint16_t slot : input_)
-    abandoned().add({Stage::kInInput, slot, close_}, c_.client.id);
+    abandoned_.add({Stage::kInInput, slot, close_}, client_.id);
 }
 
 void CloseOrder::end_input() {
-  for (const std::uint16_t slot : input_) abandoned().remove({Stage::kInInput, slot, close_});
+  for (const std::uint16_t slot : input_) abandoned_.remove({Stage::kInInput, slot, close_});
   input_.clear();
 }
 

@@ -8,7 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "frontend/requests/connection_context.hpp"
+#include "frontend/requests/earlier_requests.hpp"
+#include "frontend/requests/gate_chain.hpp"
+#include "frontend/requests/refusals.hpp"
+#include "resp/request_parser.hpp"
 
 namespace holdfast::frontend {
 
@@ -17,37 +20,56 @@ namespace holdfast::frontend {
 //   - When it is closed, it enters the slots of its unfinished writes in the node's
 //     AbandonedWrites, and removes them as these writes end.
 //   - Its own requests are held while an earlier close has left a write for one of their slots.
-class CloseOrder {
+class CloseOrder final : public HoldReason {
  public:
-  explicit CloseOrder(ConnectionContext& context) : c_(context) {}
-  ~CloseOrder();
+  static constexpr CallKinds kGuards = calls::kData | calls::kExec | calls::kWatch;
+
+  CloseOrder(AbandonedWrites& abandoned, const Settings& settings, const kv::StateMachine& machine,
+             ClientState& client, const ReplyQueue& replies, const EarlierRequests& earlier,
+             Refusals refusals, const Instant& now)
+      : abandoned_(abandoned),
+        settings_(settings),
+        machine_(machine),
+        client_(client),
+        replies_(replies),
+        earlier_(earlier),
+        refusals_(refusals),
+        now_(now) {}
+  ~CloseOrder() override;
   CloseOrder(const CloseOrder&) = delete;
   CloseOrder& operator=(const CloseOrder&) = delete;
 
-  // Calls submit(), which runs a command on data, WATCH or EXEC, unless the command must be held or
-  // has waited too long.
-  template <class Submit>
-  Hold run(const ClientCall& call, const Submit& submit) {
-    if (!abandoned().empty()) {
-      if (const std::optional<Hold> hold = follow_abandoned(call)) return *hold;
+  // Holds a command that must follow an abandoned write, and refuses it after the request timeout.
+  Verdict admit(const ClientCall& call) {
+    if (!abandoned_.empty()) {
+      if (const Verdict verdict = follow_abandoned(call); !verdict.passes()) return verdict;
     }
     slots_.clear();
-    add_slots(call, Uses::kWrites, c_.client.database);
-    const std::uint64_t request = c_.out.replies.next_number();
-    const std::size_t in_log = c_.out.replies.waiting(ReplyQueue::Path::kLog);
-    const Hold hold = submit();
-    if (c_.out.replies.waiting(ReplyQueue::Path::kLog) > in_log) note_submitted(request);
-    if (hold == Hold::kNone) follows_ = {};
-    return hold;
+    add_slots(call, Uses::kWrites, client_.database);
+    admitted_ = {replies_.next_number(), replies_.waiting(ReplyQueue::Path::kLog)};
+    return Verdict::pass();
   }
+  void note_outcome(const ClientCall& /*call*/, Verdict outcome) {
+    if (replies_.waiting(ReplyQueue::Path::kLog) > admitted_.in_log)
+      note_submitted(admitted_.request);
+    if (outcome.is_done()) follows_ = {};
+  }
+  // Only admit() can tell whether the command must still wait. The node wakes the connections that
+  // AbandonedWrites::take_woken() names.
+  bool is_released() const override { return true; }
+
   void note_answer(const replica::Completion& completion);
   // One wait that is too long refuses a whole pipeline. The next commands get another attempt.
-  void input_arrived() {
-    if (c_.hold == Hold::kNone) waits_since_.reset();
-  }
+  void restart_timeout() { waits_since_.reset(); }
 
-  // The client sends nothing after the parser's input and this backlog. Only the first call counts.
-  void note_close(const std::list<std::string>& backlog);
+  // The input that a connection has received and not executed, in this order.
+  struct Input {
+    bool has_held_command;  // the parser's current command is held
+    const resp::RequestParser& parser;
+    const std::list<std::string>& backlog;
+  };
+  // The client sends nothing after this input. Only the first call has an effect.
+  void note_close(const Input& input);
   // The connection has come to all of its input, or will ignore the rest.
   void end_input();
   // Must be called when a request may have been dropped without a reply.
@@ -55,7 +77,7 @@ class CloseOrder {
   bool has_abandoned_writes() const {
     return close_ != 0 && (!pending_.empty() || !input_.empty());
   }
-  bool is_input_awaited() const { return abandoned().is_input_awaited(close_); }
+  bool is_input_awaited() const { return abandoned_.is_input_awaited(close_); }
 
  private:
   using Stage = AbandonedWrites::Stage;
@@ -65,19 +87,31 @@ class CloseOrder {
     std::uint16_t slot = 0;
     bool is_answered = false;
   };
+  // The state of the reply queue when admit() passed a command.
+  struct Admitted {
+    std::uint64_t request = 0;  // the number of the next request
+    std::size_t in_log = 0;     // the count of pending requests that go through the log
+  };
 
-  AbandonedWrites& abandoned() const { return c_.services.shared.abandoned_writes; }
-  // Returns nullopt if the command may run, and Hold::kNone if it was refused.
-  std::optional<Hold> follow_abandoned(const ClientCall& call);
+  Verdict follow_abandoned(const ClientCall& call);
   bool is_ordered_by_log(const ClientCall& call) const;
-  Hold give_up(const ClientCall& call);
+  Verdict give_up(const ClientCall& call);
   // These append to slots_. A database of nullopt may be any.
   void add_slots(const ClientCall& call, Uses uses, std::optional<std::uint32_t> database);
   void add_slots_of_command(const kv::Call& call, Uses uses, std::optional<std::uint32_t> database);
-  void add_slots_of_input(const std::list<std::string>& backlog);
+  void add_slots_of_input(const Input& input);
   void note_submitted(std::uint64_t request);
 
-  ConnectionContext& c_;
+  AbandonedWrites& abandoned_;
+  const Settings& settings_;
+  const kv::StateMachine& machine_;
+  ClientState& client_;
+  const ReplyQueue& replies_;
+  const EarlierRequests& earlier_;
+  Refusals refusals_;
+  const Instant& now_;
+
+  Admitted admitted_;
   std::vector<std::uint16_t> slots_;  // is reused
   std::deque<Pending> pending_;       // submitted writes, by request; the first is not answered
   std::set<std::uint16_t> doubtful_;  // slots of the writes that have got UNKNOWN before the close

@@ -49,10 +49,10 @@ void ConnectionContext::read_anything(std::uint64_t request) {
 }
 
 // A write must not overtake earlier reads.
-Hold ConnectionContext::hold_for_log() {
-  if (out.replies.waiting(Path::kRead) > 0) return Hold::kUntilReadsAnswered;
+Verdict ConnectionContext::hold_for_log() {
+  if (out.replies.waiting(Path::kRead) > 0) return earlier.hold_for_reads();
   if (out.replies.waiting(Path::kLog) == 0) log_work.clear();
-  return log_work.is_full() ? Hold::kUntilAllAnswered : Hold::kNone;
+  return log_work.is_full() ? earlier.hold_for_all() : Verdict::pass();
 }
 
 void ConnectionContext::note_read_keys(std::uint64_t request, const kv::Call& call) {
@@ -110,7 +110,7 @@ kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args
 // The command may change users or settings, by which the node checks the next one.
 void ConnectionContext::submit_local(const LocalCommand& command, kv::Args args) {
   report_change(*this, command.spec, args);
-  runs_alone |= command.needs_earlier_replies() && !command.lets_later_pass;
+  earlier.runs_alone |= command.needs_earlier_replies() && !command.lets_later_pass;
   const ConnectionLoad current_load = load();
   LocalCall call{args, client, current_load, settings, services, now};
   const auto request = expect(Path::kLog, next_form(), command.spec, args);
@@ -131,8 +131,7 @@ void ConnectionContext::apply_limits() {
 
 ConnectionLoad ConnectionContext::load() const {
   return {backlog_bytes + parser.buffered_bytes(), out.unread(),
-          services.shared.subscriptions.counts_of(client.id),
-          is_blocked || hold == Hold::kUntilPauseEnds};
+          services.shared.subscriptions.counts_of(client.id), waits_for_others()};
 }
 
 }  // namespace holdfast::frontend

@@ -8,33 +8,19 @@
 #include "frontend/core/local_command.hpp"
 #include "frontend/core/log_work.hpp"
 #include "frontend/replies/output.hpp"
+#include "frontend/requests/earlier_requests.hpp"
 #include "frontend/requests/executor.hpp"
 #include "resp/request_parser.hpp"
 
 namespace holdfast::frontend {
 
-// The event that a parsed command must wait for before it may run.
-enum class Hold : std::uint8_t {
-  kNone,
-  kUntilReadsAnswered,
-  kUntilAllAnswered,
-  kUntilAdmitted,      // see Executor
-  kUntilWaitersTry,    // see Producer
-  kUntilAbandonedEnd,  // see CloseOrder
-  kUntilPauseEnds,
-  kUntilLoginMayBeTried,
-  kUntilElectionEnds,
-};
-
 // The state of a connection that all of its parts use, and the steps that most commands share. A
-// function that returns a Hold other than kNone has done nothing, and is called again later.
+// function that returns Verdict::hold() has not executed its command, and is called again later.
 struct ConnectionContext {
   using Path = ReplyQueue::Path;
 
   // The command that the parser has found last.
-  ClientCall parsed_call() {
-    return services.is_sentinel() ? resolve_at_sentinel(parser.args()) : resolve(parser.args());
-  }
+  ClientCall parsed_call() { return resolve_at(services, parser.args()); }
   // Appends the reply to a command that is complete.
   void add_reply(kv::Reply reply) { out.replies.put(std::move(reply), next_form()); }
   // Counts the command as rejected and appends the reply.
@@ -59,13 +45,15 @@ struct ConnectionContext {
   }
   // Sends a read whose reply only tells that this node has applied all acknowledged writes.
   void read_anything(std::uint64_t request);
-  Hold hold_for_log();
+  // Passes if the next request may enter the log now.
+  Verdict hold_for_log();
   void note_work(const kv::Call& call) { log_work.add(services.machine, call); }
   // Notes the keys that a client with its own cache reads; see CLIENT TRACKING.
   void note_read_keys(std::uint64_t request, const kv::Call& call);
   replica::ReplyEncoder long_read_encoder() const;
-  // A read that follows a pending WATCH must not return older data than the version WATCH records.
-  Duration max_stale() const { return pending_watches == 0 ? client.max_stale : Duration(); }
+  Duration max_stale() const { return earlier.max_stale(client); }
+  bool is_held() const { return hold != nullptr; }
+  bool waits_for_others() const { return is_blocked || (is_held() && hold->blocks_client()); }
 
   kv::Reply run_now(const LocalCommand& command, kv::Args args);
   // Like run_now(), and tells the statistics and the logs.
@@ -80,16 +68,14 @@ struct ConnectionContext {
   ClientState client = {};
   resp::RequestParser parser = resp::RequestParser();
   Output out = {};
-  Hold hold = Hold::kNone;
-  std::size_t backlog_bytes = 0;  // see Connection::set_backlog()
+  EarlierRequests earlier = EarlierRequests(out.replies);
+  const HoldReason* hold = nullptr;  // why the parsed command waits; null if none does
+  std::size_t backlog_bytes = 0;     // see Connection::set_backlog()
   LogWork log_work = {};
-  std::size_t pending_watches = 0;
   std::unique_ptr<Executor> executor = {};
   FarTries* far_tries = nullptr;      // is set while the store has several shards
   bool is_blocked = false;            // see BlockedCommand
   bool has_pipelined = false;         // several requests were pending at once
-  bool changes_context = false;       // a pending request may change the client's settings
-  bool runs_alone = false;            // the next command must wait for the last request
   bool is_caching_announced = false;  // the last command was CLIENT CACHING
 };
 

@@ -37,18 +37,18 @@ NodeId CursorRequests::own_node() const {
   return far_node(c_.services.machine.shards().own, c_.services.replica.status().id);
 }
 
-Hold CursorRequests::open(const ClientCall& call, const search::CursorOptions& options) {
+Verdict CursorRequests::open(const ClientCall& call, const search::CursorOptions& options) {
   if (IndexSteps::Step* step = steps_.last()) {
     if (step->stage != kOpening) return go_on(call, *step);
     return keep_rows(call, options, std::move(step->reply));
   }
-  if (const auto hold = steps_.begin(call)) return *hold;
+  if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
   const std::string paging = search::Paging{.kind = search::Paging::Kind::kOpenCursor}.encode();
   return steps_.send(call.words, kOpening, {.paging = paging});
 }
 
-Hold CursorRequests::keep_rows(const ClientCall& call, const search::CursorOptions& options,
-                               kv::Reply rows) {
+Verdict CursorRequests::keep_rows(const ClientCall& call, const search::CursorOptions& options,
+                                  kv::Reply rows) {
   Cursors& cursors = c_.services.shared.cursors;
   std::uint64_t id = 0;
   for (std::uint64_t seed = c_.services.process.unix_time_us(); id == 0 || cursors.has(id);
@@ -68,9 +68,9 @@ Hold CursorRequests::keep_rows(const ClientCall& call, const search::CursorOptio
   return ask(call, kPeeking, "peek", {"0"});
 }
 
-Hold CursorRequests::read(const ClientCall& call, bool is_in_force) {
+Verdict CursorRequests::read(const ClientCall& call, bool is_in_force) {
   if (IndexSteps::Step* step = steps_.last()) return go_on(call, *step);
-  if (const auto hold = steps_.begin(call)) return *hold;
+  if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
   const kv::Args args = call.args;
   if (!is_in_force) return steps_.finish(call, kv::not_in_force(args[0]));
   const auto id = parse_unsigned<std::uint64_t>(args[3]);
@@ -84,7 +84,7 @@ Hold CursorRequests::read(const ClientCall& call, bool is_in_force) {
   return ask(call, kPeeking, "peek", {has_count ? args[5] : "0"});
 }
 
-Hold CursorRequests::go_on(const ClientCall& call, IndexSteps::Step& step) {
+Verdict CursorRequests::go_on(const ClientCall& call, IndexSteps::Step& step) {
   if (step.reply.is_null()) {
     const std::string text = "Cursor not found, id: " + std::to_string(page_->cursor);
     return steps_.finish(call,
@@ -111,8 +111,8 @@ Hold CursorRequests::go_on(const ClientCall& call, IndexSteps::Step& step) {
   return steps_.finish(call, kv::Reply::array_of(std::move(page->rows), kv::Reply::integer(next)));
 }
 
-Hold CursorRequests::ask(const ClientCall& call, Stage stage, std::string_view verb,
-                         std::initializer_list<std::string_view> arguments) {
+Verdict CursorRequests::ask(const ClientCall& call, Stage stage, std::string_view verb,
+                            std::initializer_list<std::string_view> arguments) {
   const std::string id = std::to_string(page_->cursor);
   const std::string user = owner();
   std::vector<std::string_view> words{Cursors::kRequest, verb, id, user};

@@ -22,8 +22,8 @@ class CursorRequests {
   CursorRequests(ConnectionContext& context, IndexSteps& steps) : c_(context), steps_(steps) {}
 
   // Both are called again after each step that has not failed.
-  Hold open(const ClientCall& call, const search::CursorOptions& options);
-  Hold read(const ClientCall& call, bool is_in_force);
+  Verdict open(const ClientCall& call, const search::CursorOptions& options);
+  Verdict read(const ClientCall& call, bool is_in_force);
 
  private:
   enum Stage : std::uint8_t { kOpening, kPeeking, kLoading, kPassing, kClosing };
@@ -34,10 +34,10 @@ class CursorRequests {
     kv::Reply rows = {};
   };
 
-  Hold keep_rows(const ClientCall& call, const search::CursorOptions& options, kv::Reply rows);
-  Hold go_on(const ClientCall& call, IndexSteps::Step& step);
-  Hold ask(const ClientCall& call, Stage stage, std::string_view verb,
-           std::initializer_list<std::string_view> arguments);
+  Verdict keep_rows(const ClientCall& call, const search::CursorOptions& options, kv::Reply rows);
+  Verdict go_on(const ClientCall& call, IndexSteps::Step& step);
+  Verdict ask(const ClientCall& call, Stage stage, std::string_view verb,
+              std::initializer_list<std::string_view> arguments);
   std::string owner() const;
   NodeId own_node() const;  // with its shard
 

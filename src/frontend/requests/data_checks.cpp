@@ -78,17 +78,6 @@ std::optional<Reply> refuse_any(const ConnectionContext& c, const kv::Call& call
                       "in this context");
 }
 
-// Whether the command must wait for the end of CLIENT PAUSE WRITE. As in Redis, PFCOUNT counts as a
-// write, and the commands that load or remove scripts don't.
-bool is_paused_write(const ConnectionContext& c, const kv::Call& call) {
-  const kv::Command* spec = call.outer();
-  if (spec == nullptr || !spec->accepts(call.words.size()) || spec->has(kv::flag::kOnlyCaches)) {
-    return false;
-  }
-  return spec->is_write() ? !c.services.machine.has_no_writes_flag(call)
-                          : spec->keys.use == kv::Use::kReadAndCache;
-}
-
 }  // namespace
 
 std::optional<Reply> refuse_access(const ConnectionContext& c, const kv::Call& call) {
@@ -195,22 +184,6 @@ std::optional<Reply> refuse_for_memory(const kv::Call& call, const Settings& set
   if (kv::has(services.machine.rules(), kv::feature::kMemoryBudget) && call.row->takes_out())
     return std::nullopt;
   return kv::out_of_memory();
-}
-
-// An operator can always log in, ask the doctor and send CLIENT UNPAUSE. In Redis, nobody can end a
-// pause of all commands.
-bool is_paused(const ConnectionContext& c, const ClientCall& call) {
-  const auto& pause = c.services.shared.pause;
-  if (!pause || pause->until <= c.now) return false;
-  if (!pause->only_writes) {
-    const bool is_for_login = call.local != nullptr && call.local->spec.has(kv::flag::kNoAuth);
-    return !is_for_login && !call.is(LocalCommand::Kind::kNeverPaused);
-  }
-  if (!call.is(LocalCommand::Kind::kExec)) return is_paused_write(c, call);
-  return std::ranges::any_of(c.client.transaction.commands(), [&](const auto& queued) {
-    const auto words = views(queued.words);
-    return is_paused_write(c, {.words = words, .row = queued.row, .args = words});
-  });
 }
 
 kv::ScriptLimits script_limits(const ConnectionContext& c) {

@@ -37,9 +37,6 @@ std::size_t loan_for_subscriptions(const Settings& settings, const NodeServices&
 // The limit for Subscriptions::has_room_for().
 std::size_t subscription_bytes_max(const ConnectionContext& c);
 
-// Whether the command must wait for the end of CLIENT PAUSE.
-bool is_paused(const ConnectionContext& c, const ClientCall& call);
-
 // Returns what limits the scripts that the client sends now. It has a view of the user's name.
 kv::ScriptLimits script_limits(const ConnectionContext& c);
 // Some other commands need these limits too, because they say whether the client has chosen a

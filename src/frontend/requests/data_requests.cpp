@@ -16,10 +16,9 @@ bool fits_log(const ConnectionContext& c, const kv::Call& read, const LogWork& b
 
 }  // namespace
 
-bool may_write(const ConnectionContext& c, const kv::Call& call) {
+bool may_write(const kv::StateMachine& machine, const kv::Call& call) {
   const kv::Command& spec = *call.outer();
-  return spec.has(kv::flag::kRunsScript) ? !c.services.machine.is_read(call)
-                                         : spec.writes(call.words);
+  return spec.has(kv::flag::kRunsScript) ? !machine.is_read(call) : spec.writes(call.words);
 }
 
 std::optional<DataRequests::Path> DataRequests::choose_path(const kv::Call& call,
@@ -72,24 +71,24 @@ bool DataRequests::try_answer_at_once(kv::Call& call) {
   return true;
 }
 
-Hold DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
+Verdict DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
   const kv::Command& spec = *call.outer();
   call.database = c_.client.database;
   call.is_no_touch = c_.client.is_no_touch;
-  const bool writes = may_write(c_, call);
+  const bool writes = may_write(c_.services.machine, call);
   std::optional<Path> path = choose_path(call, writes);
-  if (!path) return Hold::kUntilAllAnswered;
+  if (!path) return c_.earlier.hold_for_all();
   if (path == Path::kLog) {
-    if (const Hold hold = c_.hold_for_log(); hold != Hold::kNone) return hold;
+    if (const Verdict verdict = c_.hold_for_log(); !verdict.passes()) return verdict;
   }
-  if (!c_.executor->admits(call)) return Hold::kUntilAdmitted;
+  if (!c_.executor->admits(call)) return Verdict::hold(*c_.executor);
   if (auto refusal = c_.executor->refuse(call)) {
     c_.note_command(spec);
     if (watch != nullptr) c_.client.transaction.fail_watch();
     c_.reject(spec.name, std::move(*refusal));
-    return Hold::kNone;
+    return Verdict::done();
   }
-  if (path == Path::kRead && watch == nullptr && try_answer_at_once(call)) return Hold::kNone;
+  if (path == Path::kRead && watch == nullptr && try_answer_at_once(call)) return Verdict::done();
   if (path == Path::kRead && precedes_write() && fits_log(c_, call, {})) {
     c_.log_work.clear();
     path = Path::kLog;
@@ -99,14 +98,14 @@ Hold DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
   if (call.is_valid() && needs_script_limits(*call.row)) call.limits = script_limits(c_);
   if (watch != nullptr) {
     c_.out.replies.purpose_of(request).kind = std::move(*watch);
-    ++c_.pending_watches;
+    ++c_.earlier.watches;
   } else if (c_.client.tracking.remembers_keys()) {
     c_.note_read_keys(request, call);
   }
   // Another shard may execute the command, and a blocking one may be sent later.
   if (!c_.executor->take(request, call, writes) && !blocked_.begin(request, call))
     submit(request, call, *path);
-  return Hold::kNone;
+  return Verdict::done();
 }
 
 void DataRequests::submit(std::uint64_t request, kv::Call& call, Path path) {
@@ -120,15 +119,15 @@ void DataRequests::submit(std::uint64_t request, kv::Call& call, Path path) {
       key, Request(std::in_place_type<Read>, call, c_.max_stale(), c_.long_read_encoder(), c_.now));
 }
 
-Hold DataRequests::run_watch(kv::Args args) {
+Verdict DataRequests::run_watch(kv::Args args) {
   const Transaction& transaction = c_.client.transaction;
   if (transaction.is_open()) {
     c_.add_reply(kv::Reply::error("ERR WATCH inside MULTI is not allowed"));
-    return Hold::kNone;
+    return Verdict::done();
   }
   if (transaction.bytes() + Transaction::bytes_of(args) > c_.settings.transaction_bytes_max) {
     c_.add_reply(transaction_too_large(c_.settings));
-    return Hold::kNone;
+    return Verdict::done();
   }
   ReplyQueue::WatchRead watch;
   for (const auto key : args.subspan(1))

@@ -7,7 +7,7 @@ namespace holdfast::frontend {
 
 // Whether the request may change something. A script in ONCE always counts as a write.
 // REQUIRES: call.is_on_data().
-bool may_write(const ConnectionContext& c, const kv::Call& call);
+bool may_write(const kv::StateMachine& machine, const kv::Call& call);
 
 // Submits a connection's commands on data. A pipeline gives the same results as one command at a
 // time, because all requests that are pending together use the same path:
@@ -19,8 +19,8 @@ class DataRequests {
   DataRequests(ConnectionContext& context, BlockedCommand& blocked, const Producer& producer)
       : c_(context), blocked_(blocked), producer_(producer) {}
 
-  Hold run(ClientCall& call) { return run(call, nullptr); }
-  Hold run_watch(kv::Args args);
+  Verdict run(ClientCall& call) { return run(call, nullptr); }
+  Verdict run_watch(kv::Args args);
   // Whether a transaction that only reads would keep its order without the log.
   bool may_bypass_log() const;
 
@@ -28,7 +28,7 @@ class DataRequests {
   using Path = ReplyQueue::Path;
 
   // `watch` is set for the read that WATCH makes.
-  Hold run(ClientCall& call, ReplyQueue::WatchRead* watch);
+  Verdict run(ClientCall& call, ReplyQueue::WatchRead* watch);
   // Returns nullopt if the request must wait until all earlier ones are answered.
   std::optional<Path> choose_path(const kv::Call& call, bool writes) const;
   bool precedes_write() const;

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "frontend/core/local_command.hpp"
+#include "frontend/requests/verdict.hpp"
 
 namespace holdfast::frontend {
 
@@ -10,10 +11,9 @@ struct ConnectionContext;
 
 // Decides where the checked requests of a connection are executed. This class itself leaves them
 // all to the node's replica, as a store without shards does; see ShardedExecutor for the others.
-class Executor {
+class Executor : public HoldReason {
  public:
   explicit Executor(ConnectionContext& context) : c_(context) {}
-  virtual ~Executor() = default;
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
@@ -21,7 +21,7 @@ class Executor {
   virtual bool reads_through_log() const { return false; }
   // If this returns false, the command is held until is_released(), and is then offered again.
   virtual bool admits(const ClientCall& /*call*/) { return true; }
-  virtual bool is_released() const { return true; }
+  bool is_released() const override { return true; }
   virtual std::optional<kv::Reply> refuse(const ClientCall& call) const;  // a command on data
   // Returns false if the caller must submit the call, which may have changed, to the replica.
   virtual bool take(std::uint64_t /*request*/, kv::Call& /*call*/, bool /*may_write*/) {

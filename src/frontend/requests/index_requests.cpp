@@ -12,8 +12,8 @@
 
 namespace holdfast::frontend {
 
-std::optional<Hold> IndexRequests::prepare(ClientCall& call) {
-  if (call.once) return std::nullopt;
+Verdict IndexRequests::prepare(ClientCall& call) {
+  if (call.once) return Verdict::pass();
   IndexSteps::Step* step = steps_.last();
   if (step != nullptr && step->reply.is_error()) return steps_.finish(call, std::move(step->reply));
   if (call.row->name == "ft.create") return prepare_creation(call);
@@ -27,26 +27,26 @@ std::optional<Hold> IndexRequests::prepare(ClientCall& call) {
   return prepare_search(call);
 }
 
-std::optional<Hold> IndexRequests::prepare_creation(const ClientCall& call) {
+Verdict IndexRequests::prepare_creation(const ClientCall& call) {
   if (const IndexSteps::Step* step = steps_.last()) {
-    if (step->reply != kv::Reply::integer(1)) return std::nullopt;
+    if (step->reply != kv::Reply::integer(1)) return Verdict::pass();
     return steps_.finish(call, kv::index_exists());
   }
   const kv::IndexDefinitions& known = c_.services.machine.index_definitions();
-  if (known.find(c_.client.database, call.args[1]) == nullptr) return std::nullopt;
-  if (const auto hold = steps_.begin(call)) return hold;
+  if (known.find(c_.client.database, call.args[1]) == nullptr) return Verdict::pass();
+  if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
   return steps_.send(std::array{kv::kIndexExists, call.args[1]});
 }
 
-std::optional<Hold> IndexRequests::delete_documents(ClientCall& call) {
+Verdict IndexRequests::delete_documents(ClientCall& call) {
   constexpr int kLastBatch = 1;
   const IndexSteps::Step* step = steps_.last();
   const auto* keys = step != nullptr ? std::get_if<kv::Reply::Array>(&step->reply.value) : nullptr;
   if ((step != nullptr && step->stage == kLastBatch) || (keys != nullptr && keys->empty())) {
     call.words = call.args = call.args.first(2);
-    return std::nullopt;
+    return Verdict::pass();
   }
-  if (const auto hold = steps_.begin(call)) return hold;
+  if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
   if (keys == nullptr) return steps_.send(std::array{kv::kIndexedKeys, call.args[1]});
   std::vector<std::string_view> words{kv::kDeleteIndexed, call.args[1]};
   std::size_t bytes = 0;
@@ -55,22 +55,23 @@ std::optional<Hold> IndexRequests::delete_documents(ClientCall& call) {
   return steps_.send(words, kv::is_full_batch(keys->size(), bytes) ? 0 : kLastBatch);
 }
 
-std::optional<Hold> IndexRequests::prepare_search(const ClientCall& call) {
+Verdict IndexRequests::prepare_search(const ClientCall& call) {
   // For fewer documents, a second run of the query would cost more than it saves.
   constexpr std::uint64_t kSkippedDocumentsMax = 64;
   const bool is_in_force = kv::has(c_.services.machine.rules(), kv::feature::kSearchSteps);
   if (call.row->name == "ft.cursor") return cursors_.read(call, is_in_force);
   const auto verb = kv::verb_of(*call.row);
   const bool is_split = is_routed(c_, call) && covers_all_shards(call, call.database);
-  if (!is_in_force || !verb || (verb != search::Verb::kAggregate && !is_split)) return std::nullopt;
+  if (!is_in_force || !verb || (verb != search::Verb::kAggregate && !is_split))
+    return Verdict::pass();
   const search::Plan plan = search::plan_of(*verb, call.args.subspan(1));
   if (plan.cursor) return cursors_.open(call, *plan.cursor);
   const bool is_late = is_split && plan.skipped_documents > kSkippedDocumentsMax;
-  if (!is_late && steps_.last() == nullptr) return std::nullopt;
+  if (!is_late && steps_.last() == nullptr) return Verdict::pass();
   return load_late_page(call);
 }
 
-Hold IndexRequests::load_late_page(const ClientCall& call) {
+Verdict IndexRequests::load_late_page(const ClientCall& call) {
   kv::SearchForm form = call.search_form;
   const std::string first = search::Paging{.kind = search::Paging::Kind::kLatePage}.encode();
   form.paging = first;
@@ -79,7 +80,7 @@ Hold IndexRequests::load_late_page(const ClientCall& call) {
     if (next == nullptr) return steps_.finish(call, std::move(step->reply));
     form.paging = next->bytes.view();
   }
-  if (const auto hold = steps_.begin(call)) return *hold;
+  if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
   return steps_.send(call.words, 0, form);
 }
 

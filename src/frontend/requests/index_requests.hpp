@@ -1,7 +1,5 @@
 #pragma once
 
-#include <optional>
-
 #include "frontend/requests/cursor_requests.hpp"
 
 namespace holdfast::frontend {
@@ -16,15 +14,15 @@ class IndexRequests {
   IndexRequests(ConnectionContext& context, IndexSteps& steps)
       : c_(context), steps_(steps), cursors_(context, steps) {}
 
-  // Returns nullopt if the call, which may have changed, must now run like any other. With
-  // Hold::kNone it has got its reply. REQUIRES: the call is valid, and kv::is_of_indexes().
-  std::optional<Hold> prepare(ClientCall& call);
+  // Passes if the call, which may have changed, must now run like any other command on data.
+  // REQUIRES: the call is valid, and kv::is_of_indexes().
+  Verdict prepare(ClientCall& call);
 
  private:
-  std::optional<Hold> prepare_creation(const ClientCall& call);
-  std::optional<Hold> delete_documents(ClientCall& call);
-  std::optional<Hold> prepare_search(const ClientCall& call);
-  Hold load_late_page(const ClientCall& call);
+  Verdict prepare_creation(const ClientCall& call);
+  Verdict delete_documents(ClientCall& call);
+  Verdict prepare_search(const ClientCall& call);
+  Verdict load_late_page(const ClientCall& call);
 
   ConnectionContext& c_;
   IndexSteps& steps_;

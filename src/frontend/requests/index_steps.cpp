@@ -13,22 +13,22 @@ IndexSteps::Step* IndexSteps::last() {
   return step_.get();
 }
 
-std::optional<Hold> IndexSteps::begin(const ClientCall& held) {
-  if (!c_.out.replies.empty()) return Hold::kUntilAllAnswered;
+Verdict IndexSteps::begin(const ClientCall& held) {
+  if (!c_.out.replies.empty()) return c_.earlier.hold_for_all();
   auto refusal = refuse_data(c_, held, true);
-  if (!refusal) return std::nullopt;
+  if (!refusal) return Verdict::pass();
   step_.reset();
   c_.note_command(*held.row);
   c_.reject(held.row->name, std::move(*refusal));
-  return Hold::kNone;
+  return Verdict::done();
 }
 
-Hold IndexSteps::send(kv::Args words, int stage, kv::SearchForm form) {
-  if (!c_.out.replies.empty()) return Hold::kUntilAllAnswered;
+Verdict IndexSteps::send(kv::Args words, int stage, kv::SearchForm form) {
+  if (!c_.out.replies.empty()) return c_.earlier.hold_for_all();
   ClientCall call{kv::parse_logged_call(words)};
   call.database = c_.client.database;
   call.search_form = form;
-  if (!c_.executor->admits(call)) return Hold::kUntilAdmitted;
+  if (!c_.executor->admits(call)) return Verdict::hold(*c_.executor);
 
   const bool writes = call.row->is_write();
   const std::uint64_t request =
@@ -40,7 +40,7 @@ Hold IndexSteps::send(kv::Args words, int stage, kv::SearchForm form) {
   return note_sent(request, stage);
 }
 
-Hold IndexSteps::ask(const AskPeers& question, const kv::Command& row, int stage) {
+Verdict IndexSteps::ask(const AskPeers& question, const kv::Command& row, int stage) {
   const std::uint64_t request = expect(ReplyQueue::Path::kRead, row);
   c_.services.replica.submit({c_.client.id, request}, question);
   return note_sent(request, stage);
@@ -53,10 +53,10 @@ std::uint64_t IndexSteps::expect(ReplyQueue::Path path, const kv::Command& row) 
   return request;
 }
 
-Hold IndexSteps::note_sent(std::uint64_t request, int stage) {
+Verdict IndexSteps::note_sent(std::uint64_t request, int stage) {
   replica::Timings first = step_ ? std::move(step_->timings) : replica::Timings();
   step_ = std::make_unique<Step>(request, stage, kv::Reply(), std::move(first));
-  return Hold::kUntilAllAnswered;
+  return c_.earlier.hold_for_all();
 }
 
 void IndexSteps::answered(replica::Completion& completion) {
@@ -64,7 +64,7 @@ void IndexSteps::answered(replica::Completion& completion) {
   if (step_->timings.asked == Instant()) step_->timings = std::move(completion.timings);
 }
 
-Hold IndexSteps::finish(const ClientCall& held, kv::Reply reply) {
+Verdict IndexSteps::finish(const ClientCall& held, kv::Reply reply) {
   // The slow log must not show an internal command.
   replica::Timings timings = step_ ? std::move(step_->timings) : replica::Timings();
   timings.command = replica::CommandBytes(kv::encoded_command(held.words));
@@ -72,7 +72,7 @@ Hold IndexSteps::finish(const ClientCall& held, kv::Reply reply) {
   c_.note_command(*held.row);
   count_request(c_, *held.row, reply, timings);
   c_.add_reply(std::move(reply));
-  return Hold::kNone;
+  return Verdict::done();
 }
 
 }  // namespace holdfast::frontend

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 
 #include "frontend/requests/connection_context.hpp"
 
@@ -23,20 +22,20 @@ class IndexSteps {
 
   // Returns the held command's last step, which has its reply, or null before the first one.
   Step* last();
-  // Returns a Hold if the held command may not send its first step yet, or if it was refused.
-  std::optional<Hold> begin(const ClientCall& held);
+  // Passes if the command may send a step now. Otherwise the command is held or refused.
+  Verdict begin(const ClientCall& held);
   // The words may point into the last step. It does nothing if the request can't go yet.
-  Hold send(kv::Args words, int stage = 0, kv::SearchForm form = {});
+  Verdict send(kv::Args words, int stage = 0, kv::SearchForm form = {});
   // REQUIRES: no reply is pending.
-  Hold ask(const AskPeers& question, const kv::Command& row, int stage);
-  Hold finish(const ClientCall& held, kv::Reply reply);
+  Verdict ask(const AskPeers& question, const kv::Command& row, int stage);
+  Verdict finish(const ClientCall& held, kv::Reply reply);
 
   // Takes the reply to a request with the purpose ReplyQueue::IndexStep.
   void answered(replica::Completion& completion);
 
  private:
   std::uint64_t expect(ReplyQueue::Path path, const kv::Command& row);
-  Hold note_sent(std::uint64_t request, int stage);
+  Verdict note_sent(std::uint64_t request, int stage);
 
   ConnectionContext& c_;
   std::unique_ptr<Step> step_;

@@ -26,9 +26,8 @@ bool may_add_document(const kv::Command& row) {
 }  // namespace
 
 bool IndexedWrites::has_indexes() const {
-  const kv::StateMachine& machine = c_.services.machine;
-  return !machine.index_definitions().empty() && c_.client.authenticated &&
-         kv::has(machine.rules(), kv::feature::kSearchSteps);
+  return !machine_.index_definitions().empty() && client_.authenticated &&
+         kv::has(machine_.rules(), kv::feature::kSearchSteps);
 }
 
 void IndexedWrites::add_written(const kv::Command& row, kv::Args args,
@@ -37,8 +36,7 @@ void IndexedWrites::add_written(const kv::Command& row, kv::Args args,
   bool is_covered = false;
   kv::for_each_key(row.keys, args, [&](std::size_t at) {
     if (is_covered) return;
-    IndexDebts::Debt* debt = c_.services.shared.index_debts.find(
-        c_.services.machine.index_definitions(), c_.client.database, args[at]);
+    IndexDebts::Debt* debt = debts_.find(machine_.index_definitions(), client_.database, args[at]);
     is_covered = debt != nullptr;
     if (is_covered && !written) written = {args[at], debt, 0};
   });
@@ -53,7 +51,7 @@ std::optional<IndexedWrites::Written> IndexedWrites::find_written(const ClientCa
   if (call.is_valid()) {
     add_written(*call.row, call.args, written);
   } else if (call.local != nullptr) {
-    for (const Transaction::Queued& queued : c_.client.transaction.commands()) {
+    for (const Transaction::Queued& queued : client_.transaction.commands()) {
       if (queued.row == nullptr || !may_add_document(*queued.row)) continue;
       const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
       add_written(*queued.row, words, written);
@@ -63,13 +61,13 @@ std::optional<IndexedWrites::Written> IndexedWrites::find_written(const ClientCa
 }
 
 // The write goes on after one step, whatever its reply. So an index never makes a write fail.
-std::optional<Hold> IndexedWrites::await_indexes(const Written& written) {
+Verdict IndexedWrites::await_indexes(const Written& written) {
   IndexDebts::Debt& debt = *written.debt;
   if (steps_.last() != nullptr) {
     debt.read_bytes = std::clamp(awaited_bytes_, debt.read_bytes, debt.written_bytes);
-    return std::nullopt;
+    return Verdict::pass();
   }
-  if (debt.written_bytes - debt.read_bytes < kUnreadBytesMax) return std::nullopt;
+  if (debt.written_bytes - debt.read_bytes < kUnreadBytesMax) return Verdict::pass();
   awaited_bytes_ = debt.written_bytes;
   return steps_.send(std::array{kv::kIndexHasRead, written.key});
 }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string_view>
 
+#include "frontend/requests/gate_chain.hpp"
 #include "frontend/requests/index_steps.hpp"
 
 namespace holdfast::frontend {
@@ -15,18 +16,20 @@ namespace holdfast::frontend {
 // of them first waits until the indexes at its key's shard have caught up. Other writes go on.
 class IndexedWrites {
  public:
-  IndexedWrites(ConnectionContext& context, IndexSteps& steps) : c_(context), steps_(steps) {}
+  static constexpr CallKinds kGuards = calls::kData | calls::kExec;
 
-  // Calls submit() for a command on data or an EXEC, unless it must wait.
-  template <class Submit>
-  Hold run(const ClientCall& call, const Submit& submit) {
-    if (!has_indexes()) return submit();
-    const std::optional<Written> written = find_written(call);
-    if (!written) return submit();
-    if (const auto hold = await_indexes(*written)) return *hold;
-    const Hold hold = submit();
-    if (hold == Hold::kNone) written->debt->written_bytes += written->bytes;
-    return hold;
+  IndexedWrites(const kv::StateMachine& machine, IndexDebts& debts, const ClientState& client,
+                IndexSteps& steps)
+      : machine_(machine), debts_(debts), client_(client), steps_(steps) {}
+
+  Verdict admit(const ClientCall& call) {
+    written_.reset();
+    if (!has_indexes()) return Verdict::pass();
+    written_ = find_written(call);
+    return written_ ? await_indexes(*written_) : Verdict::pass();
+  }
+  void note_outcome(const ClientCall& /*call*/, Verdict outcome) {
+    if (written_ && outcome.is_done()) written_->debt->written_bytes += written_->bytes;
   }
 
  private:
@@ -39,10 +42,13 @@ class IndexedWrites {
   bool has_indexes() const;
   std::optional<Written> find_written(const ClientCall& call) const;
   void add_written(const kv::Command& row, kv::Args args, std::optional<Written>& written) const;
-  std::optional<Hold> await_indexes(const Written& written);
+  Verdict await_indexes(const Written& written);
 
-  ConnectionContext& c_;
+  const kv::StateMachine& machine_;
+  IndexDebts& debts_;
+  const ClientState& client_;
   IndexSteps& steps_;
+  std::optional<Written> written_;   // valid from admit() to note_outcome()
   std::uint64_t awaited_bytes_ = 0;  // had been written when the step began
 };
 

@@ -10,16 +10,8 @@
 
 namespace holdfast::frontend {
 
-Hold LoginGuard::hold_for_login(kv::Args args) {
+Verdict LoginGuard::hold_for_login(kv::Args args) {
   const auto credentials = credentials_in(args);
-  // The right password must wait as well. Otherwise, somebody could tell from a missing answer that
-  // a password is wrong, and try the next one on another connection at once.
-  if (credentials && !login_at_) {
-    LoginDelays& delays = c_.services.shared.login_delays;
-    login_at_ = c_.now + delays.delay(c_.now, c_.client.address);
-    if (!may_try_login()) delays.wait(c_.client.id, *login_at_);
-  }
-  if (credentials && !may_try_login()) return Hold::kUntilLoginMayBeTried;
   // Another node may have created the user, or changed its password, a moment ago. So before this
   // node refuses a login, it makes sure that it knows every change that was answered: it waits for
   // a linearizable read. Without a leader there can be no new change, but a node that has just
@@ -31,20 +23,19 @@ Hold LoginGuard::hold_for_login(kv::Args args) {
   has_asked_for_user_ = !has_asked_for_user_ && credentials && may_lack_changes &&
                         !c_.services.is_sentinel() &&
                         !is_right_password(c_.client, *credentials, c_.settings, c_.services);
-  if (has_asked_for_user_) return ask_for_users(false), Hold::kUntilAllAnswered;
-  login_at_.reset();
-  return Hold::kNone;
+  return has_asked_for_user_ ? ask_for_users(false) : Verdict::pass();
 }
 
 // When this read is answered, the node knows all changes of users that were acknowledged before.
 // The client does not get the reply.
-void LoginGuard::ask_for_users(bool confirms) {
+Verdict LoginGuard::ask_for_users(bool confirms) {
   const auto request = c_.out.replies.expect(ReplyQueue::Path::kRead, {c_.client.protocol, true}, 0,
                                              find_local("auth")->spec);
   c_.out.replies.purpose_of(request).kind = ReplyQueue::LoginRead{confirms};
   constexpr std::array<std::string_view, 1> kLoginRead{"dbsize"};
   c_.services.replica.submit({c_.client.id, request},
                              Read{.call = kv::parse_call(kLoginRead), .is_for_login = true});
+  return c_.earlier.hold_for_all();
 }
 
 void LoginGuard::read_answered(const ReplyQueue::LoginRead& read, const kv::Reply& reply) {
@@ -58,11 +49,11 @@ void LoginGuard::read_answered(const ReplyQueue::LoginRead& read, const kv::Repl
 //
 // A node of a shard also reads first if it has no passwords, because it routes the command by the
 // shards and slots that it knows.
-LoginGuard::Verdict LoginGuard::confirm(const ClientCall& call) {
+Verdict LoginGuard::confirm(const ClientCall& call) {
   if (!would_log_in_again(c_.client, c_.settings, c_.services)) {
     c_.fail(resp::error_text(resp::ErrorCode::kNoAuth,
                              {"the password or the user of this connection is no longer valid"}));
-    return Verdict::kRefused;
+    return Verdict::done();
   }
   const bool needs_no_read = c_.settings.password.empty() && !c_.client.certificate_user &&
                              !c_.services.replica.has_users() && !c_.settings.shard_listen &&
@@ -70,31 +61,31 @@ LoginGuard::Verdict LoginGuard::confirm(const ClientCall& call) {
   if (confirmation_ ? !confirmation_->is_error() : needs_no_read) {
     c_.client.is_unconfirmed = !confirmation_ && !c_.services.replica.is_current();
     confirmation_.reset();
-    return Verdict::kSuffices;
+    return Verdict::pass();
   }
   using enum LocalCommand::Kind;
   // A transaction that needs the cluster has waited, or failed, before its EXEC. Peers are only
   // asked if they are there.
-  if (call.is(kExec) || call.is(kAsksPeers)) return Verdict::kSuffices;
+  if (call.is(kExec) || call.is(kAsksPeers)) return Verdict::pass();
   const LocalCommand* local = call.local != nullptr ? call.local : call.first;
   // Like a stale read, this shows only a state in which the login is valid. RAFT ENTRIES has its
   // own check for the entries that the node has not applied.
   if (local != nullptr && local->saves_survivor && c_.services.cluster.link() != Link::kUp)
-    return Verdict::kSuffices;
+    return Verdict::pass();
   const bool needs_cluster =
       call.is_on_data() ? c_.client.transaction.is_open() || call.outer()->is_write() ||
                               c_.client.max_stale <= Duration()
                         : local != nullptr && (local->run == nullptr || local->submit != nullptr ||
                                                call.is(kMonitor));
-  if (!needs_cluster) return Verdict::kSuffices;
+  if (!needs_cluster) return Verdict::pass();
   const bool knows_others = c_.client.read_only || c_.client.cluster_aware;
   if (knows_others && c_.services.cluster.is_catching_up()) confirmation_ = catching_up();
-  if (!confirmation_) return ask_for_users(true), Verdict::kIsBeingConfirmed;
+  if (!confirmation_) return ask_for_users(true);
   c_.client.transaction.mark_failed();
   if (call.is(kWatch)) c_.client.transaction.fail_watch();
   if (call.is_exec_in_once()) c_.client.transaction = {};
   c_.reject({}, *confirmation_);
-  return Verdict::kRefused;
+  return Verdict::done();
 }
 
 bool LoginGuard::users_changed() {

@@ -158,26 +158,32 @@ void queue(ConnectionContext& c, const ClientCall& call) {
 }
 
 // A transaction is never stale, but its way to another shard could not tell it from a stale read.
-bool only_reads(const ConnectionContext& c, const ClientCall& exec) {
-  const auto& commands = c.client.transaction.commands();
+bool only_reads(const kv::StateMachine& machine, const ClientState& client,
+                const ClientCall& exec) {
+  const auto& commands = client.transaction.commands();
   const auto is_on_data = [](const Transaction::Queued& queued) { return queued.row != nullptr; };
   const auto is_harmless = [&](const Transaction::Queued& queued) {
     return is_on_data(queued) ? kv::is_plain_read(*queued.row) : !changes_subscriptions(queued);
   };
-  return !exec.once && c.client.max_stale == Duration() &&
+  return !exec.once && client.max_stale == Duration() &&
          std::ranges::all_of(commands, is_harmless) && std::ranges::any_of(commands, is_on_data) &&
-         kv::has(c.services.machine.rules(), kv::feature::kReadTransactions);
+         kv::has(machine.rules(), kv::feature::kReadTransactions);
 }
 
-Hold run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path) {
+Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path) {
   const bool is_read = path == ReplyQueue::Path::kRead;
-  const auto answer = [&](Reply reply) { return c.add_reply(std::move(reply)), Hold::kNone; };
+  const auto answer = [&](Reply reply) {
+    c.add_reply(std::move(reply));
+    return Verdict::done();
+  };
   if (!c.client.transaction.is_open()) return answer(Reply::error("ERR EXEC without MULTI"));
-  const bool waits = c.pending_watches > 0 ||
+  const bool waits = c.earlier.watches > 0 ||
                      std::ranges::any_of(c.client.transaction.commands(), needs_earlier_replies);
-  if (waits && !c.out.replies.empty()) return Hold::kUntilAllAnswered;
-  if (const Hold hold = is_read ? Hold::kNone : c.hold_for_log(); hold != Hold::kNone) return hold;
-  if (!c.executor->admits(call)) return Hold::kUntilAdmitted;
+  if (waits && !c.out.replies.empty()) return c.earlier.hold_for_all();
+  if (!is_read) {
+    if (const Verdict verdict = c.hold_for_log(); !verdict.passes()) return verdict;
+  }
+  if (!c.executor->admits(call)) return Verdict::hold(*c.executor);
   const Transaction transaction = std::exchange(c.client.transaction, {});
   c.note_command(call.local->spec);
   if (auto refusal = refuse_exec(c, transaction, call)) return answer(std::move(*refusal));
@@ -199,19 +205,20 @@ Hold run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path pat
     c.out.before_exec = queued_bytes;
   const auto request = c.expect(path, form, call.local->spec, stored);
   if (subscribes) c.services.shared.subscriptions.set_pending(c.client.id, true);
-  c.changes_context = subscribes || !exec.reports.empty() || exec.database != c.client.database;
-  if (c.changes_context) c.out.replies.purpose_of(request).kind = std::move(exec);
+  c.earlier.changes_context =
+      subscribes || !exec.reports.empty() || exec.database != c.client.database;
+  if (c.earlier.changes_context) c.out.replies.purpose_of(request).kind = std::move(exec);
   kv::Call whole = kv::parse_logged_call(stored);
   whole.is_no_touch = c.client.is_no_touch;
   for (const Transaction::Queued& queued : transaction.commands()) {
     if (queued.row != nullptr && needs_script_limits(*queued.row)) whole.limits = script_limits(c);
   }
   if (c.client.tracking.remembers_keys()) c.note_read_keys(request, whole);
-  if (c.executor->take(request, whole, !is_read)) return Hold::kNone;
+  if (c.executor->take(request, whole, !is_read)) return Verdict::done();
   c.services.replica.submit(
       {c.client.id, request},
       is_read ? Request(Read{.call = whole, .encode = c.long_read_encoder()}) : Write{whole});
-  return Hold::kNone;
+  return Verdict::done();
 }
 
 void run_reports(ConnectionContext& c, const ReplyQueue::Exec& exec, Reply::Array& replies) {
@@ -230,18 +237,18 @@ void run_reports(ConnectionContext& c, const ReplyQueue::Exec& exec, Reply::Arra
   }
 }
 
-Hold abort_exec(ConnectionContext& c, const Reply& refusal) {
+Verdict abort_exec(ConnectionContext& c, const Reply& refusal) {
   // The reply to a pending WATCH would otherwise count for the next transaction.
-  if (c.pending_watches > 0) return Hold::kUntilAllAnswered;
+  if (c.earlier.watches > 0) return c.earlier.hold_for_all();
   c.client.transaction = {};
   std::string_view reason = std::get<Reply::Error>(refusal.value).text;
   if (reason.starts_with("ERR ")) reason.remove_prefix(4);
   c.reject({}, kv::discarded_because_of(std::string(reason)));
-  return Hold::kNone;
+  return Verdict::done();
 }
 
 Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, Reply reply) {
-  --c.pending_watches;
+  --c.earlier.watches;
   const auto* versions = std::get_if<Reply::Array>(&reply.value);
   if (versions == nullptr) {
     c.client.transaction.fail_watch();

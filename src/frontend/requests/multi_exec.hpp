@@ -15,13 +15,13 @@ inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
 }
 void queue(ConnectionContext& c, const ClientCall& call);
 // Whether this EXEC, or `ONCE … EXEC`, may be executed as a read.
-bool only_reads(const ConnectionContext& c, const ClientCall& exec);
+bool only_reads(const kv::StateMachine& machine, const ClientState& client, const ClientCall& exec);
 // Runs such a command. REQUIRES: for Path::kRead, only_reads() is true.
-Hold run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path);
+Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path);
 // Puts the replies of ReplyQueue::Exec::reports among those of the executed transaction.
 void run_reports(ConnectionContext& c, const ReplyQueue::Exec& exec, kv::Reply::Array& replies);
 // Answers an EXEC that was refused. As in Redis, this ends the transaction.
-Hold abort_exec(ConnectionContext& c, const kv::Reply& refusal);
+Verdict abort_exec(ConnectionContext& c, const kv::Reply& refusal);
 // Takes the versions of the keys from the reply, and returns the reply to WATCH.
 kv::Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, kv::Reply reply);
 

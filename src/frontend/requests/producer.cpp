@@ -27,25 +27,23 @@ bool needs_waiters_served(const Waiters& waiters, const kv::Command& row, kv::Ar
 
 // Returns false if that is not possible yet.
 bool Producer::let_waiters_go_first(const ClientCall& call) {
-  const Waiters& waiters = c_.services.shared.waiters;
-  if (waiters.expects_elements() && has_writes()) c_.services.clients.let_waiters_try(c_.now);
+  if (waiters_.expects_elements() && has_writes()) clients_.let_waiters_try(now_);
   return !has_opaque_write() ||
-         !is_any_command(call, c_.client.transaction, [&](const kv::Command& row, kv::Args args) {
-           return needs_waiters_served(waiters, row, args);
+         !is_any_command(call, transaction_, [&](const kv::Command& row, kv::Args args) {
+           return needs_waiters_served(waiters_, row, args);
          });
 }
 
 bool Producer::may_add_unseen(const ClientCall& call) const {
-  const Waiters& waiters = c_.services.shared.waiters;
-  const bool may_be_skipped = call.row == nullptr && !c_.client.transaction.watches().empty();
-  return is_any_command(call, c_.client.transaction, [&](const kv::Command& row, kv::Args args) {
+  const bool may_be_skipped = call.row == nullptr && !transaction_.watches().empty();
+  return is_any_command(call, transaction_, [&](const kv::Command& row, kv::Args args) {
     if (!row.is_write()) return false;
     if (row.has(kv::flag::kRunsScript) || row.names_database_from != nullptr) return true;
     if (!row.has(kv::flag::kDenyOom | kv::flag::kMovesValue)) return false;
     bool is_opaque = false;
     kv::for_each_key(row.keys, args, [&](std::size_t at) {
-      if (kv::traits_of(row.keys.use_at(at)).takes_out || !waiters.has_takers(args[at])) return;
-      is_opaque = is_opaque || may_be_skipped || !is_push(row) || waiters.is_in_doubt(args[at]);
+      if (kv::traits_of(row.keys.use_at(at)).takes_out || !waiters_.has_takers(args[at])) return;
+      is_opaque = is_opaque || may_be_skipped || !is_push(row) || waiters_.is_in_doubt(args[at]);
     });
     return is_opaque;
   });

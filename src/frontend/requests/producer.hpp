@@ -2,7 +2,8 @@
 
 #include <cstdint>
 
-#include "frontend/requests/connection_context.hpp"
+#include "frontend/replies/reply_queue.hpp"
+#include "frontend/requests/gate_chain.hpp"
 
 namespace holdfast::frontend {
 
@@ -13,25 +14,32 @@ namespace holdfast::frontend {
 // Other writes, such as scripts and RENAME, are opaque: only their execution shows what they add.
 // After one of them, a command that could see or remove the elements is held until the tries are
 // submitted. Further pushes and scripts are not held, so a pipeline of them shares its commits.
-class Producer {
+class Producer final : public HoldReason {
  public:
-  explicit Producer(ConnectionContext& context) : c_(context) {}
+  static constexpr CallKinds kGuards = calls::kData | calls::kExec;
 
-  // Calls submit(), which runs a command on data or EXEC, unless the command must be held.
-  template <class Submit>
-  Hold run(const ClientCall& call, const Submit& submit) {
-    if (!c_.services.shared.waiters.has_takers()) return submit();
-    if (!let_waiters_go_first(call)) return Hold::kUntilWaitersTry;
-    const bool is_opaque = may_add_unseen(call);
-    const Hold hold = submit();
-    if (hold == Hold::kNone) note_submitted(is_opaque);
-    return hold;
+  Producer(const Waiters& waiters, ConnectedClients& clients, const Transaction& transaction,
+           const ReplyQueue& replies, const Instant& now)
+      : waiters_(waiters),
+        clients_(clients),
+        transaction_(transaction),
+        replies_(replies),
+        now_(now) {}
+
+  Verdict admit(const ClientCall& call) {
+    call_has_takers_ = waiters_.has_takers();
+    if (!call_has_takers_) return Verdict::pass();
+    if (!let_waiters_go_first(call)) return Verdict::hold(*this);
+    call_is_opaque_ = may_add_unseen(call);
+    return Verdict::pass();
   }
-  bool has_opaque_write() const { return opaque_ == Opaque::kUnderWay; }
+  void note_outcome(const ClientCall& /*call*/, Verdict outcome) {
+    if (call_has_takers_ && outcome.is_done()) note_submitted(call_is_opaque_);
+  }
+  bool is_released() const override { return !has_opaque_write(); }
+
   // Whether a read must go through the log, because it would overtake the tries otherwise.
-  bool follows_tries() const {
-    return opaque_ == Opaque::kApplied && c_.services.shared.waiters.has_due_tries();
-  }
+  bool follows_tries() const { return opaque_ == Opaque::kApplied && waiters_.has_due_tries(); }
   // REQUIRES: the waiting clients have seen the changes of all writes that were answered.
   void end_turn() {
     if (has_opaque_write() && !has_writes()) opaque_ = Opaque::kApplied;
@@ -40,13 +48,21 @@ class Producer {
  private:
   enum class Opaque : std::uint8_t { kNone, kUnderWay, kApplied };
 
-  bool has_writes() const { return c_.out.replies.waiting(ReplyQueue::Path::kLog) > 0; }
+  bool has_opaque_write() const { return opaque_ == Opaque::kUnderWay; }
+  bool has_writes() const { return replies_.waiting(ReplyQueue::Path::kLog) > 0; }
   bool let_waiters_go_first(const ClientCall& call);
   bool may_add_unseen(const ClientCall& call) const;
   void note_submitted(bool is_opaque);
 
-  ConnectionContext& c_;
+  const Waiters& waiters_;
+  ConnectedClients& clients_;
+  const Transaction& transaction_;
+  const ReplyQueue& replies_;
+  const Instant& now_;
   Opaque opaque_ = Opaque::kNone;
+  // admit() sets these two for note_outcome().
+  bool call_has_takers_ = false;
+  bool call_is_opaque_ = false;
 };
 
 }  // namespace holdfast::frontend

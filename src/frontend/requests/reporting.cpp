@@ -126,4 +126,16 @@ void report_change(const ConnectionContext& c, const kv::Command& spec, kv::Args
       "the client at " + c.client.address + " (user " + quoted(c.client.user) + ")", command);
 }
 
+bool report_if_slow_reader(ConnectionContext& c) {
+  if (c.out.overflowed) return false;
+  const bool subscribes = c.services.shared.subscriptions.has_client(c.client.id);
+  const bool monitor_lags = c.client.is_monitor && c.out.left_over > c.settings.monitor_bytes_max;
+  if (!monitor_lags && !c.out.exceeds(c.now, c.settings.output_limits, subscribes)) return false;
+  c.services.audit.report_closed_client(
+      c.client.address,
+      "it did not read " + std::to_string(c.out.unread()) + " bytes that were sent to it");
+  ++c.services.shared.statistics.counts.slow_readers;
+  return true;
+}
+
 }  // namespace holdfast::frontend

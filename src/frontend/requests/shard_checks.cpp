@@ -88,13 +88,6 @@ std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c,
   return is_routed(c) ? std::nullopt : refuse_foreign(c, spec, call.args, 0);
 }
 
-bool involves_other_shards(const ConnectionContext& c, const ClientCall& call) {
-  const kv::Command* spec = call.spec();
-  return spec != nullptr && c.services.machine.shards().is_sharded() &&
-         (spec->reach == kv::Reach::kCatalog || spec->reach == kv::Reach::kScripts ||
-          spec->reach == kv::Reach::kSessions);
-}
-
 void complete_refusal(const ConnectionContext& c, kv::Reply& reply, bool is_splittable) {
   if (reply.is_error(resp::ErrorCode::kCrossSlot) && !c.client.takes_one_shard())
     reply = cross_slot_advice(is_splittable);

@@ -10,8 +10,11 @@
 namespace holdfast::frontend {
 
 // Whether the functions below have anything to check.
+inline bool is_of_shards(const Settings& settings, const kv::StateMachine& machine) {
+  return settings.shard > 1 || machine.shards().has_several();
+}
 inline bool is_of_shards(const ConnectionContext& c) {
-  return c.settings.shard > 1 || c.services.machine.shards().has_several();
+  return is_of_shards(c.settings, c.services.machine);
 }
 
 // Whether this node forwards the client's requests for other shards.
@@ -41,7 +44,13 @@ std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const
                                                bool checks_slot);
 std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c, const ClientCall& call);
 // Whether other shards take part in the command, so that it must not overlap with others.
-bool involves_other_shards(const ConnectionContext& c, const ClientCall& call);
+inline bool involves_other_shards(const kv::StateMachine& machine, const ClientCall& call) {
+  if (!machine.shards().is_sharded()) return false;
+  const kv::Command* spec = call.spec();
+  return spec != nullptr &&
+         (spec->reach == kv::Reach::kCatalog || spec->reach == kv::Reach::kScripts ||
+          spec->reach == kv::Reach::kSessions);
+}
 // Completes a MOVED of kv::SlotGuard with an address, and its CROSSSLOT with advice for a client
 // that knows no slots. Leaves all other replies as they are.
 // `is_splittable` says whether `cross-slot-commands split` would serve the request.

@@ -44,7 +44,7 @@ void Subscriber::run(const LocalCommand& command, kv::Args args) {
   const auto request = c_.expect(ReplyQueue::Path::kRead, form, command.spec, args);
   c_.out.replies.purpose_of(request).kind =
       ReplyQueue::Subscribe{&command, {args.begin(), args.end()}};
-  c_.changes_context = true;
+  c_.earlier.changes_context = true;
   c_.read_anything(request);
 }
 

@@ -21,11 +21,11 @@ class Subscriber {
   // These answer a request by messages, instead of its reply.
   void finish(const ReplyQueue::Subscribe& subscribe, const kv::Reply& reply);
   void finish(const ReplyQueue::Exec& exec, kv::Reply reply);
-  // See Connection::subscription_changes().
+  // See Messenger::subscription_changes().
   const SubscriptionChanges* changes() const { return changes_.get(); }
   void forget_changes() { changes_.reset(); }
 
-  // See Connection for these four.
+  // See Messenger for the next three functions.
   void leave_shard_channel(std::string_view channel);
   void invalidate(kv::Args keys, bool is_redirected, bool is_also_early);
   void redirect_broke();

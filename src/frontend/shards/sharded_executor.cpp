@@ -305,8 +305,7 @@ void ShardedExecutor::go_on() {
 
 void ShardedExecutor::end_turn() {
   cache_.end_turn();
-  if (c_.out.replies.empty() && c_.hold == Hold::kNone &&
-      c_.backlog_bytes + c_.parser.unread_bytes() == 0)
+  if (c_.out.replies.empty() && !c_.is_held() && c_.backlog_bytes + c_.parser.unread_bytes() == 0)
     dispatcher_.end_pipeline();
 }
 

@@ -42,7 +42,7 @@ bool SubscriptionStart::admits(const ClientCall& call) {
 }
 
 void SubscriptionStart::go_on() {
-  if (barrier_ == 0 || c_.out.replies.next_number() == held_ || c_.changes_context) return;
+  if (barrier_ == 0 || c_.out.replies.next_number() == held_ || c_.earlier.changes_context) return;
   barrier_ = 0;
   c_.services.router->settle_subscriptions(c_.client.id);
 }

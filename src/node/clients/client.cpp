@@ -80,8 +80,7 @@ void Client::linger(Instant now) {
   connection_.resume(now);
   pass_backlog(now);
   pass_end();
-  if (!connection_.is_closing())
-    clients_.buffers_.update(account_, {.input = connection_.memory()});
+  if (!state().closing) clients_.buffers_.update(account_, {.input = connection_.memory().total});
   finish_if_done();
 }
 
@@ -95,21 +94,21 @@ void Client::touch() {
 void Client::measure() {
   constexpr std::size_t kSpareBytesMax = 8 << 20, kSpareDivisor = 128;
   if (!is_open_) return;
-  const std::size_t unread = connection_.unread_bytes(), common = connection_.common_bytes();
+  const frontend::ConnectionMemory memory = connection_.memory();
   const std::size_t subscribed = clients_.services_.shared.subscriptions.bytes_of(account_.client);
-  clients_.buffers_.update(account_, {.input = connection_.memory() - unread,
-                                      .upload = connection_.upload_bytes(),
-                                      .output = unread - common,
-                                      .common = common,
+  clients_.buffers_.update(account_, {.input = memory.total - memory.unread,
+                                      .upload = memory.upload,
+                                      .output = memory.unread - memory.common,
+                                      .common = memory.common,
                                       .sending_since = is_sending_ ? sent_at_ : Instant::max(),
-                                      .is_kept = connection_.is_kept(),
+                                      .is_kept = state().is_kept,
                                       .subscriptions = subscribed});
   const std::uint64_t maxmemory = clients_.settings_.maxmemory;
   const std::size_t spare_max =
       maxmemory == 0 ? kSpareBytesMax : std::min(kSpareBytesMax, maxmemory / kSpareDivisor);
   clients_.spare_bytes_ -= spare_bytes_;
-  if (clients_.spare_bytes_ + connection_.spare_bytes() > spare_max) connection_.release_spare();
-  spare_bytes_ = connection_.spare_bytes();
+  spare_bytes_ = memory.spare;
+  if (clients_.spare_bytes_ + spare_bytes_ > spare_max) spare_bytes_ = connection_.release_spare();
   clients_.spare_bytes_ += spare_bytes_;
 }
 
@@ -143,7 +142,7 @@ void Client::flush(Instant now) {
   is_touched_ = false;
   if (is_finished_) return;
   if (!is_open_) return linger(now);
-  if (connection_.is_authenticated()) clients_.strangers_.erase(connection_.id());
+  if (state().authenticated) clients_.strangers_.erase(connection_.id());
   if (!is_killed_) connection_.end_turn(now);
   if (connection_.overflowed() || is_killed_) return abort();
   if (!is_sending_) send_output(now);
@@ -158,7 +157,7 @@ void Client::flush(Instant now) {
 bool Client::wants_input(Instant now) const {
   if (has_ended_ || account_.turn == BufferLimit::Account::Turn::kWaits) return false;
   if (backlog_.empty() && connection_.wants_read()) return true;
-  return backlog_.wants_more(now) && connection_.is_authenticated();
+  return backlog_.wants_more(now) && state().authenticated;
 }
 
 void Client::send_output(Instant now) {
@@ -181,7 +180,7 @@ void Client::send_output(Instant now) {
 // The connection gets one chunk in a turn, as from a socket, so that it does not delay the others.
 void Client::pass_backlog(Instant now) {
   if (backlog_.empty()) return;
-  if (connection_.is_closing()) {
+  if (state().closing) {
     backlog_.clear();
   } else if (connection_.wants_read()) {
     const std::string chunk = backlog_.pop();
@@ -209,14 +208,14 @@ void Client::pass_end() {
 // pipeline of writes is executed as it arrives, and one of large reads waits in the backlog.
 void Client::watch_stall(Instant now) {
   constexpr std::size_t kFirstAllowance = 1 << 20;
-  const bool is_unread = is_sending_ && (connection_.is_output_full() || connection_.is_closing());
+  const bool is_unread = is_sending_ && (connection_.is_output_full() || state().closing);
   const bool waits = connection_.waits_for_others() && !connection_.wants_read();
   backlog_.set_stalled(now, is_unread || waits);
   if (now < backlog_.patience_ends_at()) {
     clients_.stall_check_at_ = std::min(clients_.stall_check_at_, backlog_.patience_ends_at());
-  } else if (is_unread && !connection_.is_authenticated()) {
+  } else if (is_unread && !state().authenticated) {
     clients_.services_.audit.report_closed_client(
-        connection_.address(), "it has not authenticated, and does not read its replies");
+        state().address, "it has not authenticated, and does not read its replies");
     abort();
   } else if (is_unread && is_writing_first_ && connection_.is_input_awaited()) {
     connection_.drop_input();  // its writes stand behind replies that nobody reads

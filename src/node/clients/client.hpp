@@ -39,6 +39,11 @@ class Client {
  private:
   friend class Clients;
 
+  const frontend::ClientState& state() const { return connection_.state(); }
+  frontend::Messenger& messenger() { return connection_.messenger(); }
+  bool matches(const frontend::ClientFilter& filter) const {
+    return filter.matches(state(), connection_.load());
+  }
   void touch();
   void measure();
   void measure_output(Instant now);
@@ -74,7 +79,7 @@ class Client {
   bool is_told_to_move_ = false;
   bool is_killed_ = false;
   Instant sent_at_;              // of the last ClientStream::send()
-  std::size_t spare_bytes_ = 0;  // see Connection::spare_bytes(); as of the last measure()
+  std::size_t spare_bytes_ = 0;  // see ConnectionMemory::spare; as of the last measure()
 };
 
 }  // namespace holdfast::node

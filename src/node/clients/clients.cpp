@@ -41,7 +41,7 @@ Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
                                          *this, now);
   client->connection_.set_local_address(stream.local_address());
   if (certificate_name) client->connection_.log_in(*certificate_name);
-  const bool is_stranger = !client->connection_.is_authenticated();
+  const bool is_stranger = !client->state().authenticated;
   if (client->connection_.is_denied()) {
     refuse(stream, kProtected);
     return nullptr;
@@ -114,14 +114,14 @@ void Clients::limit_memory(Instant now) {
     Client& client = *clients_.at(*victim);
     std::string reason =
         "all clients together took more memory than --maxmemory-clients, and it took " +
-        std::to_string(client.connection_.memory()) + " bytes";
+        std::to_string(client.connection_.memory().total) + " bytes";
     if (!client.backlog_.empty()) {
       reason += client.is_sending_ ? ". It kept sending requests without reading the replies"
                                    : ". It kept sending requests behind one that waits";
     } else if (client.is_sending_) {
       reason += ". It did not read them in time";
     }
-    services_.audit.report_closed_client(client.connection_.address(), reason);
+    services_.audit.report_closed_client(client.state().address, reason);
     ++services_.shared.statistics.counts.evicted_clients;
     client.connection_.drop_output();
     client.abort();
@@ -147,7 +147,7 @@ bool Clients::make_room() {
   while (!strangers_.empty()) {
     Client& oldest = *clients_.at(*strangers_.begin());
     strangers_.erase(strangers_.begin());
-    if (oldest.connection_.is_authenticated()) continue;
+    if (oldest.state().authenticated) continue;
     oldest.abort();
     return true;
   }
@@ -194,7 +194,7 @@ void Clients::announce_move(const Address& address, std::int64_t seconds) {
   ++announcements_;
   for (const auto& client : clients_ | std::views::values) {
     if (!client->is_open_ || client->is_draining_) continue;
-    if (!client->connection_.announce_move(address, seconds, announcements_)) continue;
+    if (!client->messenger().announce_move(address, seconds, announcements_)) continue;
     client->is_told_to_move_ = true;
     client->touch();
   }
@@ -272,20 +272,20 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
   frontend::Push of_pattern(pattern_parts);
   const bool is_of_slot = message.is_sharded || kv::is_event_channel(channel);
   const auto deliver = [&](Client& client, const std::string* pattern) {
-    const frontend::ClientState& state = client.connection_.state();
+    const frontend::ClientState& state = client.state();
     if (state.takes_one_shard() && is_of_slot && message.shard) return;
     if (only != nullptr && !only->contains(state.id)) return;
     if (pattern != nullptr && std::exchange(last_pattern, pattern) != pattern) {
       pattern_parts[1] = *pattern;
       of_pattern = frontend::Push(pattern_parts, share);
     }
-    client.connection_.push(now, pattern == nullptr ? plain : of_pattern, message.shard);
+    client.messenger().push(now, pattern == nullptr ? plain : of_pattern, message.shard);
     client.got_message(now);
   };
   // The message may come from a transaction that has also changed its client's subscriptions.
   Client* publisher = find_open(message.client);
   const frontend::SubscriptionChanges* changes =
-      publisher == nullptr ? nullptr : publisher->connection_.subscription_changes();
+      publisher == nullptr ? nullptr : publisher->messenger().subscription_changes();
   if (changes != nullptr) {
     for (const auto* pattern : changes->matching(message.position, channel, message.is_sharded)) {
       deliver(*publisher, pattern);
@@ -303,8 +303,8 @@ void Clients::publish(Instant now, const replica::Notice::Published& message,
 }
 
 bool Clients::changes_subscriptions(std::uint64_t id) const {
-  const Client* client = find_open(id);
-  return client != nullptr && client->connection_.subscription_changes() != nullptr;
+  Client* client = find_open(id);
+  return client != nullptr && client->messenger().subscription_changes() != nullptr;
 }
 
 void Clients::invalidate(Instant now, Changes changes) {
@@ -327,7 +327,7 @@ void Clients::tell_readers(Instant now, const std::string& key, std::uint64_t ch
   for (const std::uint64_t id : tracking.take_readers(key)) {
     Client* client = find_open(id);
     if (client == nullptr) continue;
-    const frontend::TrackingMode& mode = client->connection_.tracking();
+    const frontend::TrackingMode& mode = client->state().tracking;
     if (!mode.is_on || mode.broadcasts) continue;
     if (mode.no_loop && id == changed_by) {
       // It may have the value that it has just written, so it must be told about the next change.
@@ -355,8 +355,8 @@ void Clients::broadcast(Instant now, Changes changes) {
     for (const std::uint64_t id : prefixes.find(prefix)->second) {
       Client* client = find_open(id);
       const ShardId from = concerned.front()->shard;
-      if (client == nullptr || (from && client->connection_.state().takes_one_shard())) continue;
-      const bool no_loop = client->connection_.tracking().no_loop;
+      if (client == nullptr || (from && client->state().takes_one_shard())) continue;
+      const bool no_loop = client->state().tracking.no_loop;
       keys.clear();
       for (const auto* change : concerned) {
         const auto& [key, changed_by, shard] = *change;
@@ -368,14 +368,14 @@ void Clients::broadcast(Instant now, Changes changes) {
 }
 
 void Clients::invalidate(Instant now, Client& client, kv::Args keys, ShardId from) {
-  const bool is_also_early = client.connection_.note_invalidation(from);
-  const std::uint64_t redirect = client.connection_.tracking().redirect;
+  const bool is_also_early = client.messenger().note_invalidation(from);
+  const std::uint64_t redirect = client.state().tracking.redirect;
   Client* receiver = redirect == 0 ? &client : find_open(redirect);
   if (receiver == nullptr) {
-    client.connection_.redirect_broke(now);
+    client.messenger().redirect_broke(now);
     return client.touch();
   }
-  receiver->connection_.invalidate(now, keys, redirect != 0, is_also_early && redirect == 0);
+  receiver->messenger().invalidate(now, keys, redirect != 0, is_also_early && redirect == 0);
   receiver->got_output(now);
 }
 
@@ -460,8 +460,8 @@ void Clients::send_away(Instant now,
   }
   for (const auto& [id, channel] : leaving) {
     Client* client = find_open(id);
-    if (client == nullptr || !client->connection_.state().takes_one_shard()) continue;
-    client->connection_.leave_shard_channel(now, channel);
+    if (client == nullptr || !client->state().takes_one_shard()) continue;
+    client->messenger().leave_shard_channel(now, channel);
     client->touch();
   }
 }
@@ -469,7 +469,7 @@ void Clients::send_away(Instant now,
 void Clients::notify_monitors(const std::string& line) {
   for (const std::uint64_t id : services_.shared.statistics.monitors) {
     Client* client = find_open(id);
-    if (client != nullptr && client->connection_.send_monitor_line(line)) client->touch();
+    if (client != nullptr && client->messenger().send_monitor_line(line)) client->touch();
   }
 }
 
@@ -483,18 +483,21 @@ void Clients::for_each(const Visit& visit) const {
 std::string Clients::list(Instant now, const frontend::ClientFilter& filter) const {
   std::vector<std::uint64_t> ids;
   for (const auto& [id, client] : clients_) {
-    if (client->is_open_ && client->connection_.matches(filter)) ids.push_back(id);
+    if (client->is_open_ && client->matches(filter)) ids.push_back(id);
   }
   std::ranges::sort(ids);
   std::string text;
-  for (const std::uint64_t id : ids) text += clients_.at(id)->connection_.describe(now) + "\n";
+  for (const std::uint64_t id : ids) {
+    const frontend::Connection& connection = clients_.at(id)->connection_;
+    text += frontend::describe(connection.state(), connection.load(), now) + "\n";
+  }
   return text;
 }
 
 std::size_t Clients::kill(const frontend::ClientFilter& filter) {
   std::size_t killed = 0;
   for (const auto& [id, client] : clients_) {
-    if (!client->is_open_ || !client->connection_.matches(filter)) continue;
+    if (!client->is_open_ || !client->matches(filter)) continue;
     // The connection is closed at the end of the turn, because it may be the one that sent this
     // CLIENT KILL and still waits for its reply.
     client->is_killed_ = true;

@@ -95,7 +95,7 @@ class Clients final : public frontend::ConnectedClients {
     client->connection_.tell_executor(now, report);
     client->got_output(now);
   }
-  // These report an event, such as Connection::end_pause(), to one connection or to all.
+  // These report an event, such as Connection::wake(), to one connection or to all.
   void tell(Instant now, std::uint64_t id, void (frontend::Connection::*event)(Instant));
   void tell_all(Instant now, void (frontend::Connection::*event)(Instant));
   void tell_executors(Instant now, const std::function<void(frontend::ShardEvents&)>& report);

@@ -103,10 +103,10 @@ void Delivery::serve_waiting_clients() {
   const Instant now = node_.now();
   if (shared_.pause && now >= shared_.pause->until) {
     shared_.pause.reset();
-    clients_.tell_all(now, &frontend::Connection::end_pause);
+    clients_.tell_all(now, &frontend::Connection::wake<frontend::PauseGate>);
   }
   for (const std::uint64_t client : shared_.login_delays.take_ready(now)) {
-    clients_.tell(now, client, &frontend::Connection::end_login_delay);
+    clients_.tell(now, client, &frontend::Connection::wake<frontend::LoginDelayGate>);
   }
   shared_.cursors.close_idle(now);
   follow_abandoned_writes(now);
@@ -128,7 +128,7 @@ void Delivery::follow_abandoned_writes(Instant now) {
   if (!abandoned.empty() && !node_.replica.has_writes_in_doubt()) abandoned.end_doubt();
   for (auto woken = abandoned.take_woken(now); !woken.empty(); woken = abandoned.take_woken(now)) {
     for (const std::uint64_t client : woken)
-      clients_.tell(now, client, &frontend::Connection::follow_abandoned_writes);
+      clients_.tell(now, client, &frontend::Connection::wake<frontend::CloseOrder>);
   }
 }
 

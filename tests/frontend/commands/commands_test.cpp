@@ -72,7 +72,7 @@ TEST(Password, NotAuthenticated_CommandsAreRefused) {
 // Sends a command, and lets the time pass that a login must wait after wrong passwords.
 std::string call_and_wait(Client& client, const std::vector<std::string>& command) {
   const std::string reply = client.call(command);
-  client.connection->end_login_delay(Instant() + std::chrono::minutes(1));
+  client.connection->wake<LoginDelayGate>(Instant() + std::chrono::minutes(1));
   return reply + client.receive();
 }
 
@@ -157,7 +157,7 @@ TEST(ClientMaintNotifications, On_MovingMessageIsSentBetweenReplies) {
   Client client;
   client.settings.announces_moves = true;
   const Address other{"two", 7002};
-  EXPECT_FALSE(client.connection->announce_move(other, 2, 1)) << "it has not asked";
+  EXPECT_FALSE(client.connection->messenger().announce_move(other, 2, 1)) << "it has not asked";
   EXPECT_THAT(client.call({"CLIENT", "MAINT_NOTIFICATIONS", "ON"}), StartsWith("-ERR "))
       << "RESP2 has no pushes";
   client.call({"HELLO", "3"});
@@ -166,29 +166,30 @@ TEST(ClientMaintNotifications, On_MovingMessageIsSentBetweenReplies) {
       "+OK\r\n");
   client.send("GET a\r\nGET b\r\n");
   client.connection->complete(Instant(), client.node.submitted[0].request, Reply::bulk("1"));
-  EXPECT_TRUE(client.connection->announce_move(other, 2, 5));
+  EXPECT_TRUE(client.connection->messenger().announce_move(other, 2, 5));
   client.connection->complete(Instant(), client.node.submitted[1].request, Reply::bulk("2"));
   EXPECT_EQ(client.receive(),
             "$1\r\n1\r\n>4\r\n$6\r\nMOVING\r\n:5\r\n:2\r\n$8\r\ntwo:7002\r\n$1\r\n2\r\n");
   EXPECT_EQ(client.call({"CLIENT", "MAINT_NOTIFICATIONS", "OFF"}), "+OK\r\n");
-  EXPECT_FALSE(client.connection->announce_move(other, 2, 6));
+  EXPECT_FALSE(client.connection->messenger().announce_move(other, 2, 6));
 }
 
 TEST(ClientMaintNotifications, OperatorHasNotAskedForMoves_NoAddressIsSent) {
   Client client;
   client.call({"HELLO", "3"});
   EXPECT_EQ(client.call({"CLIENT", "MAINT_NOTIFICATIONS", "ON"}), "+OK\r\n");
-  EXPECT_FALSE(client.connection->announce_move({"two", 7002}, 2, 1));
+  EXPECT_FALSE(client.connection->messenger().announce_move({"two", 7002}, 2, 1));
 }
 
 TEST(ClientMaintNotifications, EndpointTypeNone_MessageHasNoAddress) {
   Client client;
   client.call({"HELLO", "3"});
   client.call({"CLIENT", "MAINT_NOTIFICATIONS", "ON", "MOVING-ENDPOINT-TYPE", "none"});
-  EXPECT_TRUE(client.connection->announce_move({"two", 7002}, 2, 1));
+  EXPECT_TRUE(client.connection->messenger().announce_move({"two", 7002}, 2, 1));
   EXPECT_EQ(client.receive(), ">4\r\n$6\r\nMOVING\r\n:1\r\n:2\r\n_\r\n");
   client.call({"HELLO", "2"});
-  EXPECT_FALSE(client.connection->announce_move({"two", 7002}, 2, 2)) << "it speaks RESP2 now";
+  EXPECT_FALSE(client.connection->messenger().announce_move({"two", 7002}, 2, 2))
+      << "it speaks RESP2 now";
 }
 
 TEST(ClientMaintNotifications, InvalidOptions_AreRefused) {

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <utility>
+
+#include "frontend/requests/close_order.hpp"
+#include "frontend/requests/gates.hpp"
+#include "frontend/requests/indexed_writes.hpp"
+#include "frontend/requests/producer.hpp"
+
+namespace holdfast::frontend {
+
+// The parts of a connection from which make_gates() gives each gate what it needs.
+struct GateParts {
+  ConnectionContext& context;
+  Subscriber& subscriber;
+  LoginGuard& login;
+  IndexRequests& indexes;
+  IndexSteps& index_steps;
+  CloseOrder& close_order;
+  Producer& producer;
+};
+
+// Lists the gates in the order in which a command passes them. A new gate is one more line here.
+inline auto make_gates(const GateParts& parts) {
+  ConnectionContext& c = parts.context;
+  const NodeServices& node = c.services;
+  return GateChain{
+      OverlapGate(node.machine, c.client.transaction, c.earlier, parts.subscriber),
+      OperatorGate(Refusals(c)),
+      PauseGate(node, c.client, c.parser, c.now),
+      ConfirmedLoginGate(c.client, parts.login),
+      ValidityGate(Refusals(c)),
+      LocalOrderGate(c.earlier, c.executor),
+      LoginDelayGate(node.shared.login_delays, c.client, c.now),
+      NewestUsersGate(parts.login),
+      ElectionGate(node.cluster),
+      parts.close_order,
+      IndexCommandGate(parts.indexes),
+      IndexedWrites(node.machine, node.shared.index_debts, c.client, parts.index_steps),
+      parts.producer,
+  };
+}
+
+using ConnectionGates = decltype(make_gates(std::declval<GateParts>()));
+
+}  // namespace holdfast::frontend

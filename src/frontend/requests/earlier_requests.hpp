@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstddef>
+
+#include "frontend/core/client_state.hpp"
+#include "frontend/replies/reply_queue.hpp"
+#include "frontend/requests/verdict.hpp"
+
+namespace holdfast::frontend {
+
+// A connection's pending requests as its next command sees them, and the two ways to wait for them.
+class EarlierRequests {
+ public:
+  explicit EarlierRequests(const ReplyQueue& replies) : all_(replies), reads_(replies) {}
+
+  bool exist() const { return !all_.is_released(); }
+  Verdict hold_for_all() const { return Verdict::hold(all_); }
+  Verdict hold_for_reads() const { return Verdict::hold(reads_); }
+  // A read that follows a pending WATCH must not return older data than the version WATCH records.
+  Duration max_stale(const ClientState& client) const {
+    return watches == 0 ? client.max_stale : Duration();
+  }
+
+  std::size_t watches = 0;       // the number of pending WATCH commands
+  bool changes_context = false;  // a pending request may change the client's settings
+  bool runs_alone = false;       // the next command must wait for the last request
+
+ private:
+  struct AllAnswered final : HoldReason {
+    explicit AllAnswered(const ReplyQueue& queue) : replies(queue) {}
+    bool is_released() const override { return replies.empty(); }
+    const ReplyQueue& replies;
+  };
+  struct ReadsAnswered final : HoldReason {
+    explicit ReadsAnswered(const ReplyQueue& queue) : replies(queue) {}
+    bool is_released() const override { return replies.waiting(ReplyQueue::Path::kRead) == 0; }
+    const ReplyQueue& replies;
+  };
+
+  AllAnswered all_;
+  ReadsAnswered reads_;
+};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,59 @@
+#include "frontend/requests/gates.hpp"
+
+#include <algorithm>
+
+#include "frontend/core/text.hpp"
+#include "resp/errors.hpp"
+
+namespace holdfast::frontend {
+
+Verdict OperatorGate::check(const ClientCall& call) {
+  if (!call.is_on_data() && !call.is(LocalCommand::Kind::kSubscribe)) return Verdict::pass();
+  return refusals_.close(resp::error_text(resp::ErrorCode::kTooManyClients));
+}
+
+Verdict PauseGate::hold_if_paused(const ClientCall& call) {
+  if (!is_paused(call)) return Verdict::pass();
+  pause_->clients.insert(client_.id);
+  return Verdict::hold(*this);
+}
+
+// An operator can always log in, ask the doctor and send CLIENT UNPAUSE. In Redis, nobody can end a
+// pause of all commands.
+bool PauseGate::is_paused(const ClientCall& call) const {
+  if (!pause_ || pause_->until <= now_) return false;
+  if (!pause_->only_writes) {
+    const bool is_for_login = call.local != nullptr && call.local->spec.has(kv::flag::kNoAuth);
+    return !is_for_login && !call.is(LocalCommand::Kind::kNeverPaused);
+  }
+  if (!call.is(LocalCommand::Kind::kExec)) return counts_as_write(call);
+  return std::ranges::any_of(client_.transaction.commands(), [&](const auto& queued) {
+    const auto words = views(queued.words);
+    return counts_as_write({.words = words, .row = queued.row, .args = words});
+  });
+}
+
+// Whether the command must wait for the end of CLIENT PAUSE WRITE. As in Redis, PFCOUNT counts as a
+// write, and the commands that load or remove scripts don't.
+bool PauseGate::counts_as_write(const kv::Call& call) const {
+  const kv::Command* spec = call.outer();
+  if (spec == nullptr || !spec->accepts(call.words.size()) || spec->has(kv::flag::kOnlyCaches)) {
+    return false;
+  }
+  return spec->is_write() ? !services_.machine.has_no_writes_flag(call)
+                          : spec->keys.use == kv::Use::kReadAndCache;
+}
+
+// The right password must wait as well. Otherwise, somebody could tell from a missing answer that a
+// password is wrong, and try the next one on another connection at once.
+Verdict LoginDelayGate::admit(const ClientCall& call) {
+  if (!call.is(LocalCommand::Kind::kBeforeAuth) || !credentials_in(call.args))
+    return Verdict::pass();
+  if (!login_at_) {
+    login_at_ = now_ + delays_.delay(now_, client_.address);
+    if (!is_released()) delays_.wait(client_.id, *login_at_);
+  }
+  return is_released() ? Verdict::pass() : Verdict::hold(*this);
+}
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,221 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "frontend/core/login.hpp"
+#include "frontend/requests/earlier_requests.hpp"
+#include "frontend/requests/gate_chain.hpp"
+#include "frontend/requests/index_requests.hpp"
+#include "frontend/requests/login_guard.hpp"
+#include "frontend/requests/refusals.hpp"
+#include "frontend/requests/shard_checks.hpp"
+#include "frontend/requests/subscriber.hpp"
+
+// The small gates, in the order of make_gates(). A gate keeps the references that it is given, so
+// `now` is always the time of the connection's current event.
+
+namespace holdfast::frontend {
+
+// Keeps a command from overlapping with earlier requests if either must run alone.
+class OverlapGate {
+ public:
+  static constexpr CallKinds kGuards = calls::kAll;
+
+  OverlapGate(const kv::StateMachine& machine, const Transaction& transaction,
+              EarlierRequests& earlier, Subscriber& subscriber)
+      : machine_(machine), transaction_(transaction), earlier_(earlier), subscriber_(subscriber) {}
+
+  Verdict admit(const ClientCall& call) {
+    // A pending SELECT chooses the command's database, and a pending SUBSCRIBE may forbid it.
+    if (earlier_.changes_context) return earlier_.hold_for_all();
+    // A request for other shards does not keep its place in this shard's log.
+    const bool is_for_shards = involves_other_shards(machine_, call) && !transaction_.is_open();
+    if ((is_for_shards || earlier_.runs_alone) && earlier_.exist()) return earlier_.hold_for_all();
+    earlier_.runs_alone = is_for_shards;
+    subscriber_.forget_changes();
+    return Verdict::pass();
+  }
+
+ private:
+  const kv::StateMachine& machine_;
+  const Transaction& transaction_;
+  EarlierRequests& earlier_;
+  Subscriber& subscriber_;
+};
+
+// Disconnects a client that asks for data on a connection that is reserved for operators.
+class OperatorGate {
+ public:
+  static constexpr CallKinds kGuards = calls::kAll;
+
+  explicit OperatorGate(Refusals refusals) : refusals_(refusals) {}
+
+  void reserve() { is_reserved_ = true; }
+  Verdict admit(const ClientCall& call) { return is_reserved_ ? check(call) : Verdict::pass(); }
+
+ private:
+  Verdict check(const ClientCall& call);
+
+  Refusals refusals_;
+  bool is_reserved_ = false;
+};
+
+// Holds commands during CLIENT PAUSE. The node wakes all connections when the pause ends.
+class PauseGate final : public HoldReason {
+ public:
+  static constexpr CallKinds kGuards = calls::kAll;
+
+  PauseGate(const NodeServices& services, const ClientState& client, resp::RequestParser& parser,
+            const Instant& now)
+      : pause_(services.shared.pause),
+        services_(services),
+        client_(client),
+        parser_(parser),
+        now_(now) {}
+
+  Verdict admit(const ClientCall& call) { return pause_ ? hold_if_paused(call) : Verdict::pass(); }
+  bool is_released() const override { return !is_paused(resolve_at(services_, parser_.args())); }
+  bool is_deliberate() const override { return true; }
+  bool blocks_client() const override { return true; }
+
+ private:
+  Verdict hold_if_paused(const ClientCall& call);
+  bool is_paused(const ClientCall& call) const;
+  bool counts_as_write(const kv::Call& call) const;
+
+  std::optional<SharedState::Pause>& pause_;
+  const NodeServices& services_;
+  const ClientState& client_;
+  resp::RequestParser& parser_;
+  const Instant& now_;
+};
+
+// Holds a command until the cluster has confirmed a login that this node accepted on its own.
+class ConfirmedLoginGate {
+ public:
+  static constexpr CallKinds kGuards = calls::kAll;
+
+  ConfirmedLoginGate(const ClientState& client, LoginGuard& login)
+      : client_(client), login_(login) {}
+
+  Verdict admit(const ClientCall& call) {
+    const bool is_in_doubt = client_.is_unconfirmed && client_.authenticated;
+    return is_in_doubt && !credentials_in(call.words) ? login_.confirm(call) : Verdict::pass();
+  }
+
+ private:
+  const ClientState& client_;
+  LoginGuard& login_;
+};
+
+// Refuses a local command that is unknown, malformed or not permitted. Commands on data are checked
+// later by Executor::refuse(), because their checks depend on the shard that executes them.
+class ValidityGate {
+ public:
+  static constexpr CallKinds kGuards = calls::kLocal | calls::kWatch | calls::kExec;
+
+  explicit ValidityGate(Refusals refusals) : refusals_(refusals) {}
+
+  Verdict admit(const ClientCall& call) {
+    return call.once ? refusals_.check_exec_in_once(call) : refusals_.check_local(call);
+  }
+
+ private:
+  Refusals refusals_;
+};
+
+// Keeps a local command behind the earlier requests of its pipeline; see LocalCommand::AtOnce.
+// REQUIRES: the call has passed ValidityGate.
+class LocalOrderGate {
+ public:
+  static constexpr CallKinds kGuards = calls::kLocal | calls::kWatch;
+
+  LocalOrderGate(const EarlierRequests& earlier, const std::unique_ptr<Executor>& executor)
+      : earlier_(earlier), executor_(executor) {}
+
+  Verdict admit(const ClientCall& call) {
+    if (call.local->needs_earlier_replies() && earlier_.exist()) return earlier_.hold_for_all();
+    return executor_->admits(call) ? Verdict::pass() : Verdict::hold(*executor_);
+  }
+
+ private:
+  const EarlierRequests& earlier_;
+  // The connection replaces its executor when the store gets a second shard.
+  const std::unique_ptr<Executor>& executor_;
+};
+
+// Delays a login from an address that has sent wrong passwords. The node wakes the connections that
+// LoginDelays::take_ready() names.
+class LoginDelayGate final : public HoldReason {
+ public:
+  static constexpr CallKinds kGuards = calls::kLocal;
+
+  LoginDelayGate(LoginDelays& delays, const ClientState& client, const Instant& now)
+      : delays_(delays), client_(client), now_(now) {}
+
+  Verdict admit(const ClientCall& call);
+  void note_outcome(const ClientCall& call, Verdict outcome) {
+    if (outcome.is_done() && call.is(LocalCommand::Kind::kBeforeAuth)) login_at_.reset();
+  }
+  bool is_released() const override { return login_at_ <= now_; }
+  bool is_deliberate() const override { return true; }
+
+ private:
+  LoginDelays& delays_;
+  const ClientState& client_;
+  const Instant& now_;
+  std::optional<Instant> login_at_;  // when the current login may be tried
+};
+
+// Holds a login that would fail until this node knows all acknowledged changes of users.
+class NewestUsersGate {
+ public:
+  static constexpr CallKinds kGuards = calls::kLocal;
+
+  explicit NewestUsersGate(LoginGuard& login) : login_(login) {}
+
+  Verdict admit(const ClientCall& call) {
+    if (!call.is(LocalCommand::Kind::kBeforeAuth)) return Verdict::pass();
+    return login_.hold_for_login(call.args);
+  }
+
+ private:
+  LoginGuard& login_;
+};
+
+// Holds a question about the leader during an election. The node wakes the connections of the
+// sentinel port when Cluster::link() changes.
+class ElectionGate final : public HoldReason {
+ public:
+  static constexpr CallKinds kGuards = calls::kLocal;
+
+  explicit ElectionGate(const Cluster& cluster) : cluster_(cluster) {}
+
+  Verdict admit(const ClientCall& call) const {
+    const bool waits = call.is(LocalCommand::Kind::kAfterElection) && !is_released();
+    return waits ? Verdict::hold(*this) : Verdict::pass();
+  }
+  bool is_released() const override { return cluster_.link() != Link::kElecting; }
+
+ private:
+  const Cluster& cluster_;
+};
+
+// Holds a command on a search index while IndexRequests sends the internal requests that it needs.
+class IndexCommandGate {
+ public:
+  static constexpr CallKinds kGuards = calls::kData;
+
+  explicit IndexCommandGate(IndexRequests& indexes) : indexes_(indexes) {}
+
+  Verdict admit(ClientCall& call) {
+    if (call.row == nullptr || !kv::is_of_indexes(*call.row)) return Verdict::pass();
+    return call.is_valid() ? indexes_.prepare(call) : Verdict::pass();
+  }
+
+ private:
+  IndexRequests& indexes_;
+};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <utility>
+
+#include "frontend/replies/push.hpp"
+#include "frontend/requests/subscriber.hpp"
+
+namespace holdfast::frontend {
+
+// Lets the node send a client the messages that are not replies: those of channels, invalidations,
+// the lines of MONITOR, and maintenance notifications.
+class Messenger {
+ public:
+  // `drop_output` closes the connection. It is called if the client can't take a message.
+  Messenger(ConnectionContext& context, Subscriber& subscriber, std::function<void()> drop_output)
+      : c_(context), subscriber_(subscriber), drop_output_(std::move(drop_output)) {}
+
+  // Sends a line of MONITOR's output to the client. Returns false if the client did not send
+  // MONITOR, or if the connection is closing.
+  bool send_monitor_line(std::string_view line);
+  // Tells the client to connect to `address` within `seconds`. `number` identifies the message.
+  // Returns false if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS), or if
+  // it wants an address and Settings::announces_moves is off.
+  bool announce_move(const Address& address, std::int64_t seconds, std::int64_t number);
+  // Sends a published message. `from` is the shard whose log has it, or zero for this node's shard.
+  void push(Instant now, Push& message, ShardId from = {});
+  // How the transaction that was answered last has changed the client's subscriptions. Null if it
+  // has not, or if the client has sent another command since.
+  const SubscriptionChanges* subscription_changes() const { return subscriber_.changes(); }
+  // Tells the client that these keys may have changed, or any key if `keys` is empty. With
+  // `is_redirected`, the message is for another client's cache (CLIENT TRACKING REDIRECT).
+  void invalidate(Instant now, kv::Args keys, bool is_redirected, bool is_also_early = false);
+  // Must precede an invalidation for this client's cache. Returns the value for `is_also_early`.
+  bool note_invalidation(ShardId from) { return c_.executor->note_invalidation(from); }
+  // The slot of this channel has moved, so the client must subscribe at another shard.
+  void leave_shard_channel(Instant now, std::string_view channel);
+  // The client to which this one's invalidations are redirected has disconnected.
+  void redirect_broke(Instant now);
+
+ private:
+  ConnectionContext& c_;
+  Subscriber& subscriber_;
+  std::function<void()> drop_output_;
+};
+
+}  // namespace holdfast::frontend

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <string>
+
+#include "frontend/core/local_command.hpp"
+#include "frontend/requests/verdict.hpp"
+
+namespace holdfast::frontend {
+
+struct ConnectionContext;
+
+// Lets a gate answer a command with an error, without access to the rest of the connection.
+class Refusals {
+ public:
+  explicit Refusals(ConnectionContext& context) : c_(context) {}
+
+  // Replies with the error, and counts the command as rejected.
+  Verdict reject(const kv::Command& row, kv::Reply error);
+  // Replies with the error, and closes the connection.
+  Verdict close(const std::string& error);
+  // These two refuse a call that is malformed or not permitted, and pass any other.
+  Verdict check_local(const ClientCall& call);
+  Verdict check_exec_in_once(const ClientCall& call);
+
+ private:
+  ConnectionContext& c_;
+};
+
+}  // namespace holdfast::frontend

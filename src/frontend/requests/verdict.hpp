@@ -1,0 +1,44 @@
+#pragma once
+
+namespace holdfast::frontend {
+
+// A reason why a parsed command can't run yet. The connection keeps the command in its parser, and
+// runs no later one. After each of its events it asks is_released(), and then offers the command to
+// all gates again. An event outside the connection must be reported by Connection::wake().
+class HoldReason {
+ public:
+  virtual ~HoldReason() = default;
+
+  // Whether another attempt is worthwhile. That attempt may hold the command again.
+  virtual bool is_released() const = 0;
+  // Whether the node delays the client on purpose. If such a client has closed its connection, its
+  // input is dropped as soon as another client waits for a write in that input.
+  virtual bool is_deliberate() const { return false; }
+  // Whether the client counts as blocked, as it does in BLPOP.
+  virtual bool blocks_client() const { return false; }
+};
+
+// The outcome of offering a command to a gate, or to the code that executes the command.
+class [[nodiscard]] Verdict {
+ public:
+  // The command goes on to the next step.
+  static Verdict pass() { return {nullptr, true}; }
+  // The command was submitted, answered or refused, so the connection may parse the next one.
+  static Verdict done() { return {nullptr, false}; }
+  // The command was not executed, and must be offered again. REQUIRES: `reason` outlives the hold.
+  static Verdict hold(const HoldReason& reason) { return {&reason, false}; }
+
+  bool passes() const { return passes_; }
+  bool is_done() const { return !passes_ && reason_ == nullptr; }
+  // Returns null unless the command is held.
+  const HoldReason* reason() const { return reason_; }
+  bool operator==(const Verdict&) const = default;
+
+ private:
+  Verdict(const HoldReason* reason, bool passes) : reason_(reason), passes_(passes) {}
+
+  const HoldReason* reason_;
+  bool passes_;
+};
+
+}  // namespace holdfast::frontend
