@@ -9,7 +9,7 @@ namespace holdfast::frontend {
 // The client libraries that choose their mode by what a node says about itself.
 enum class Library : std::uint8_t { kOther, kStackExchange, kRueidis };
 
-// Versions of StackExchange.Redis that send no CLIENT SETINFO have their name in the connection's.
+// Some versions of StackExchange.Redis send no CLIENT SETINFO, so the client name is checked too.
 constexpr Library library_of(std::string_view lib_name, std::string_view client_name) {
   if (lib_name.starts_with("SE.Redis") || client_name.contains("(SE.Redis-v"))
     return Library::kStackExchange;

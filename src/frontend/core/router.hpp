@@ -13,30 +13,32 @@
 
 namespace holdfast::frontend {
 
-using ShardSet = std::bitset<kShardsMax + 1>;  // by ShardId::value()
+using ShardSet = std::bitset<kShardsMax + 1>;  // indexed by ShardId::value()
 
-// A checked request for the owner of its slot.
+// A validated request that is forwarded to the shard that owns its slot.
 struct FarRequest {
   enum class Kind : std::uint8_t {
     kRead,
     kLog,
-    // The others are for commands such as BLPOP. After a null reply, the owner keeps the client's
-    // place, and sends a WakeUp when there is something for it.
-    kTry,      // unless it is another client's turn
-    kLastTry,  // in any case, because the client's time is over
-    kWait,     // no try at all
+    // The remaining kinds are for commands such as BLPOP. After a null reply, the owner keeps the
+    // client in its queue of waiters, and sends a WakeUp when an element is available.
+    kTry,      // executes the command unless another client is ahead in the queue
+    kLastTry,  // executes the command in any case, because its timeout has expired
+    kWait,     // only joins the queue
   };
 
   Kind kind = Kind::kRead;
-  std::string_view command = {};  // kv::LoggedWords, by kv::put_command()
+  std::string_view command = {};  // kv::LoggedWords, encoded by kv::put_command()
   bool may_write = false;
   Duration max_stale = {};
   // Unless this is zero, the shard must have exactly these slots; see kv::SlotMap::digest_of().
   std::uint64_t slots = 0;
-  std::uint64_t place = 0;  // see Waiters; zero if the client has none yet
-  std::optional<resp::Protocol> long_read_protocol = {};  // none: it must not be a LongRead
+  // The client's position in the queue of Waiters, or zero if it has none yet.
+  std::uint64_t place = 0;
+  // The protocol for the reply of a LongRead. Without it, the request must not run as a LongRead.
+  std::optional<resp::Protocol> long_read_protocol = {};
   bool is_no_touch = false;
-  bool is_cached = false;  // the client keeps what it reads; see CLIENT TRACKING
+  bool is_cached = false;  // the client caches the reply; see CLIENT TRACKING
 
   static auto fields(auto& m) {
     return std::tie(m.kind, m.command, m.may_write, m.max_stale, m.slots, m.place,
@@ -44,11 +46,12 @@ struct FarRequest {
   }
 };
 
-// The owner tells this about a client for which it has begun to keep a place.
+// The owner of a slot sends this when it has added a forwarded client to its queue of waiters.
 struct FarWait {
-  std::vector<std::string> words;  // for further tries; see kv::waiting_of()
+  std::vector<std::string> words;  // the command to send for retries; see kv::waiting_of()
   std::uint64_t place = 0;
-  bool has_found_nothing = false;  // otherwise the elements may be left to earlier clients
+  // If this is false, elements may exist that are reserved for clients ahead in the queue.
+  bool has_found_nothing = false;
 
   static auto fields(auto& m) { return std::tie(m.words, m.place, m.has_found_nothing); }
 };
@@ -56,9 +59,9 @@ struct FarWait {
 struct WakeUp {
   enum class Kind : std::uint8_t {
     kTry,
-    kTryEarly,   // the element is only expected
-    kWaitAgain,  // the owner no longer keeps the place
-    kReply,      // XREAD takes nothing away, so the owner has executed it
+    kTryEarly,   // a pending write is expected to add an element
+    kWaitAgain,  // the owner has removed the client from its queue
+    kReply,      // the owner has executed the command, because XREAD removes nothing
   };
 
   Kind kind = Kind::kTry;
@@ -75,8 +78,10 @@ class ShardEvents {
   virtual void wake() = 0;
   virtual void answered(replica::Completion&& completion, std::optional<FarWait>&& wait) = 0;
   virtual void woken(std::uint64_t request, WakeUp&& wake_up) = 0;
-  virtual void keys_dropped(ShardId shard) = 0;  // any of its keys may have changed or left
-  // Between these two, the shard's invalidations may be lost, and its messages may be late.
+  // Any key of the shard may have changed, or moved to another shard.
+  virtual void keys_dropped(ShardId shard) = 0;
+  // From shard_lost() until shard_is_back(), the shard's invalidations may be lost, and its
+  // messages may be late.
   virtual void shard_lost(ShardId shard) = 0;
   virtual void shard_is_back(ShardId shard) = 0;
 };
@@ -88,17 +93,18 @@ class Router {
  public:
   virtual ~Router() = default;
 
-  // Returns false if some shard is known to lack the feature in its rules.
+  // Returns false if some shard is known not to have enabled the feature.
   virtual bool have_all_shards(kv::Feature feature) const = 0;
 
-  // The newest owners of which this node has heard, and a number that changes with them.
+  // The newest slot map that this node knows, and a number that changes whenever the map does.
   virtual const kv::SlotMap& owners() const = 0;
   virtual std::uint64_t owners_version() const = 0;
-  // This is at most the present kv::Forwarders::refusals() of the shard.
+  // Returns a lower bound of the shard's current kv::Forwarders::refusals().
   virtual std::uint64_t refusals(ShardId shard) const = 0;
   // Whether a write that got UNKNOWN at this node may still be executed by the shard.
   virtual bool is_in_doubt(ShardId shard) const = 0;
-  // Whether that is so for this node's own shard, although a later write has succeeded elsewhere.
+  // Whether this node's own shard may still execute a write that got UNKNOWN, although a later
+  // write has succeeded at another shard.
   virtual bool must_read_through_log() const = 0;
 
   // Whether forward() may be called now. If not, the client is woken when that changes.
@@ -106,11 +112,12 @@ class Router {
   // The request gets one answer. A kv::Refusal in it means that the request may be sent again.
   virtual void forward(ShardId shard, replica::RequestKey key, const FarRequest& request,
                        kv::Routing routing) = 0;
-  // Gives up the client's place, and its try unless that is in the log already.
+  // Removes a blocked client from the owner's queue, and cancels its pending attempt unless that
+  // attempt is already in the log.
   virtual void end_wait(std::uint64_t client) = 0;
 
   // The client is about to subscribe to these names, so the other shards must send their messages.
-  // settle_subscriptions() takes back those to which it has not subscribed after all.
+  // settle_subscriptions() withdraws the announced names that the client did not subscribe to.
   virtual void announce(std::uint64_t client, Subscriptions::Kind kind, kv::Args names) = 0;
   virtual void settle_subscriptions(std::uint64_t client) = 0;
   virtual void subscriptions_changed(std::uint64_t client, Subscriptions::Kind kind,
@@ -124,7 +131,7 @@ class Router {
   virtual bool has_passed(std::uint64_t barrier, ShardSet shards) const = 0;
 
   virtual void wake_at(std::uint64_t client, Instant time) = 0;
-  // Tells the client's cache, or the one that it redirects to. No keys: all of them.
+  // Sends an invalidation to the client or its REDIRECT target. Empty `keys` means all keys.
   virtual void invalidate(std::uint64_t client, ShardId from, kv::Args keys) = 0;
 };
 

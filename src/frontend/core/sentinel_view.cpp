@@ -98,7 +98,8 @@ SentinelView view_as_sentinel(const NodeServices& services) {
     view.nodes.push_back({id, *address, services.cluster.state_of(id)});
   };
   for (const raft::Member& member : status.membership.members) add(member.id);
-  if (status.leader) add(status.leader);  // it may be removing itself
+  // A leader that is removing itself is no longer among the members.
+  if (status.leader) add(status.leader);
   return view;
 }
 

@@ -25,12 +25,12 @@ struct SentinelView {
   const Node* master() const { return has_master ? find(leader) : nullptr; }
   std::vector<const Node*> replicas() const;
   std::vector<const Node*> other_sentinels() const;
-  // Returns the view for a client that has connected to this host. An address on all interfaces is
-  // one of this machine, so that host takes its place.
+  // Returns the view for a client that has connected to `host`. A wildcard address such as 0.0.0.0
+  // means this machine, so `host` replaces it.
   SentinelView seen_at(const std::string& host) const;
 
   NodeId self;
-  NodeId leader;  // the last known one if there is no master
+  NodeId leader;  // the last known leader if `has_master` is false
   bool has_master = false;
   Term term;
   std::size_t quorum = 1;

@@ -24,7 +24,7 @@ bool needs_all_shards(const kv::Call& call) {
   return kv::covers_all_shards(*call.row, call.database);
 }
 
-// Names the command, its first key, and the first one in another slot.
+// Returns the command's name, its first key, and the first key that is in a different slot.
 std::string spanning_example(const kv::Call& call) {
   const std::vector<kv::Call> parts = commands_in_request(call);
   std::string text = call.once ? "ONCE " : "";

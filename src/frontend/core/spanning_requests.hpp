@@ -10,11 +10,11 @@
 
 namespace holdfast::frontend {
 
-// Counts the requests that a store with several shards would refuse, and keeps a few examples. It
-// sees only the keys that a script declares.
+// Counts the requests that a store with several shards would refuse, and keeps a few examples. For
+// a script, only the declared keys are checked.
 class SpanningRequests {
  public:
-  // Returns true if the request is such a one.
+  // Counts the call and returns true if a store with several shards would refuse it.
   bool note(const kv::Call& call);
 
   std::uint64_t count() const { return count_; }

@@ -13,19 +13,21 @@ namespace holdfast::frontend {
 // The bytes on their way to a client.
 struct Output {
   ReplyQueue replies;
-  SplicedText bytes;                  // are due, and not taken by the socket yet
-  std::size_t sending_bytes = 0;      // taken, but not sent yet
-  std::size_t common_bytes = 0;       // the part of `bytes` that is shared with other clients
-  std::size_t common_sending = 0;     // the same for `sending_bytes`
-  std::size_t left_over = 0;          // had to wait for `sending_bytes` at the end of the last turn
-  std::size_t before_exec = 0;        // `bytes`, while they are only a pending EXEC's OK and QUEUED
+  SplicedText bytes;               // ready to send, and not yet returned by take()
+  std::size_t sending_bytes = 0;   // returned by take(), but not sent yet
+  std::size_t common_bytes = 0;    // the part of `bytes` that is shared with other clients
+  std::size_t common_sending = 0;  // the shared part of `sending_bytes`
+  // The bytes that were queued behind an unfinished send at the end of the last event-loop turn.
+  std::size_t left_over = 0;
+  // The size of `bytes` when it held only the OK and QUEUED replies before a pending EXEC, or zero.
+  std::size_t before_exec = 0;
   std::size_t allowance = 0;          // see Connection::allow_more_output()
   std::optional<Instant> slow_since;  // see OutputLimit::bytes_slow
   bool overflowed = false;            // nobody will read the output; see drop()
-  // These two come before `bytes`, in this order; see CacheOrder.
+  // The client gets `early` first, then `held`, then `bytes`; see CacheOrder.
   std::string early;
   SplicedText held;
-  bool is_holding = false;  // nothing may be taken
+  bool is_holding = false;  // take() returns nothing while this is set
 
   std::size_t untaken() const { return early.size() + held.size() + bytes.size(); }
   std::size_t unread() const { return sending_bytes + untaken() + replies.reply_bytes(); }
@@ -35,8 +37,8 @@ struct Output {
   void note_sent() { sending_bytes = common_sending = left_over = 0; }
   // Frees `bytes` and the replies that are due, and sets `overflowed`. Pending requests go on.
   void drop();
-  // A subscriber does not choose how many messages it gets at once, so its hard limit counts only
-  // `left_over`.
+  // Whether the unread output is above the client's limits. A subscriber does not choose how many
+  // messages it gets at once, so its hard limit counts only `left_over`.
   bool exceeds(Instant now, const config::OutputLimits& limits, bool is_subscriber);
 };
 

@@ -8,19 +8,19 @@
 
 namespace holdfast::frontend {
 
-// A request that is not answered before there is something to answer: BLPOP and the like (see
-// kv/commands/waiting.hpp), WAIT and WAITAOF. It is always the client's last one, because no
-// further command is parsed until then.
+// A blocking request: BLPOP and the like (see kv/commands/waiting.hpp), WAIT or WAITAOF. It is
+// always the client's last request, because no further command is parsed until it is answered.
 //
-// A try goes through the log only if it may find something. Otherwise it is a look: a read that
-// makes sure that this node's state is current. So a wait that times out writes nothing.
+// Each attempt to execute the command is a "try". A try goes through the log only if it may find
+// something. Otherwise it is a "look": a read that confirms that this node's state is current. So a
+// wait that times out writes nothing.
 //
 // An early try (see Waiters) goes through the log although this node's state has nothing yet.
 //
-// If another shard has the keys, the client waits here all the same. That shard keeps its place and
-// makes the looks, but takes nothing before this node sends a try.
+// If another shard has the keys, the client still waits at this node. That shard queues the client
+// and makes the looks, but removes no element before this node sends a try.
 //
-// The functions that return an optional reply leave it to the caller to complete request() with it.
+// If a function returns a reply, the caller must complete request() with that reply.
 class BlockedCommand {
  public:
   explicit BlockedCommand(ConnectionContext& context) : c_(context) {}
@@ -28,7 +28,7 @@ class BlockedCommand {
   bool exists() const { return wait_.has_value(); }
   bool has_found_nothing() const { return wait_ && !wait_->is_trying; }
   std::uint64_t request() const { return wait_->request; }
-  // An estimate for the words, and for the keys in Waiters; in bytes.
+  // Estimates the bytes that the command's arguments and its keys in Waiters take.
   std::size_t memory() const { return wait_ ? wait_->bytes : 0; }
 
   static bool may_wait(const kv::Call& call);
@@ -39,11 +39,11 @@ class BlockedCommand {
   // Called with the reply to a try. Returns false if the client gets this reply.
   bool keeps_waiting(replica::Completion& completion);
   std::optional<kv::Reply> try_again();
-  // The client gets this reply, unless a try finds something. REQUIRES: exists().
+  // Ends the wait with this reply, unless a pending try finds something. REQUIRES: exists().
   std::optional<kv::Reply> end(kv::Reply reply);
   void client_is_gone();
 
-  // These two are for the answers of another shard. The first precedes a null reply.
+  // These two take the answers of another shard. note_far_wait() is called before a null reply.
   void note_far_wait(FarWait far);
   std::optional<kv::Reply> wake(WakeUp wake_up);
 
@@ -52,15 +52,15 @@ class BlockedCommand {
     std::uint64_t request = 0;
     bool is_in_log = false;
     const LocalCommand* local = nullptr;  // WAIT or WAITAOF
-    kv::Call call = {};                   // its views must be replaced by those of `words`
-    std::vector<std::string> words;       // of the command, which is sent again
+    kv::Call call = {};                   // its views are stale; rebuild them from `words`
+    std::vector<std::string> words;       // a copy of the command, for retries
     Instant since;
-    std::uint64_t place = 0;            // among those that wait; see Waiters
+    std::uint64_t place = 0;            // the position in the queue of Waiters
     std::size_t bytes = 0;              // see memory()
-    bool is_trying = true;              // the command is on its way
-    bool is_looking = false;            // the try is a look
-    bool is_early = false;              // the try is for an element that is only expected
-    bool has_tried = true;              // or was on its way before
+    bool is_trying = true;              // a try is in flight
+    bool is_looking = false;            // the try is only a read, outside the log
+    bool is_early = false;              // the try is for an element that a pending write adds
+    bool has_tried = true;              // at least one try was sent
     bool is_far = false;                // see FarTries
     bool is_rejoining = false;          // the try is only a FarRequest::Kind::kWait
     bool has_moved = false;             // the slot has left this shard during the try

@@ -32,7 +32,8 @@ CloseOrder::~CloseOrder() {
   }
 }
 
-// A script keeps to the slot of its keys only in the sharded database.
+// A script may touch any slot, except in the sharded database, where it is confined to the slot of
+// its declared keys.
 void CloseOrder::add_slots_of_command(const kv::Call& call, Uses uses,
                                       std::optional<std::uint32_t> database) {
   if (!call.is_valid() || (uses == Uses::kWrites && !call.row->writes(call.args))) return;
@@ -67,9 +68,10 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
     slots_.push_back(key_slot(watched.key));
 }
 
-// Without shards, a node's writes enter the log in the order of their submission, and one that has
-// got UNKNOWN is ended before the next. With shards, a refused write is sent again later. A
-// blocking command may begin with a read.
+// Whether the log alone keeps the call behind the writes that were already submitted. Without
+// shards, a node's writes enter the log in order, and one that got UNKNOWN is settled before the
+// next. This does not hold with shards, where a refused write is retried later, or for a blocking
+// command, which may begin with a read.
 bool CloseOrder::is_ordered_by_log(const ClientCall& call) const {
   if (settings_.shard_listen || is_of_shards(settings_, machine_)) return false;
   if (executes_transaction(call)) return !only_reads(machine_, client_, call);
@@ -85,7 +87,8 @@ Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
   slots_.clear();
   add_slots(call, Uses::kAll, client_.database);
 
-  // A sender that takes no replies would not learn of a refusal, so it waits while its line moves.
+  // A closed connection would never see a timeout error, so its timeout restarts whenever an
+  // abandoned write is executed.
   Instant since = waits_since_.value_or(now_);
   if (close_ != 0) since = std::max(since, abandoned_.progress_at());
   const Instant deadline = since + settings_.replica.request_timeout;
@@ -103,7 +106,7 @@ Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
 }
 
 Verdict CloseOrder::give_up(const ClientCall& call) {
-  // The reply to a pending WATCH would otherwise count for the next transaction.
+  // Wait for a pending WATCH, whose reply would otherwise count for the next transaction.
   if (earlier_.watches > 0) return earlier_.hold_for_all();
   follows_ = {};
   if (call.is(LocalCommand::Kind::kWatch)) client_.transaction.fail_watch();
@@ -124,7 +127,7 @@ void CloseOrder::note_submitted(std::uint64_t request) {
 }
 
 void CloseOrder::note_answer(const replica::Completion& completion) {
-  // This node's log has executed a later request, so the epoch of the doubtful writes is over.
+  // Once the log has executed a later request, the writes that got UNKNOWN can no longer execute.
   if (completion.timings.was_in_log) doubtful_.clear();
   const std::uint64_t request = completion.key.request;
   auto write = pending_.begin();
@@ -146,7 +149,7 @@ void CloseOrder::note_answer(const replica::Completion& completion) {
   while (!pending_.empty() && pending_.front().is_answered) pending_.pop_front();
 }
 
-// Only a blocking command is dropped, and that is the last request.
+// Only a blocking command can be dropped, and it is always the connection's last request.
 void CloseOrder::forget_dropped() {
   while (!pending_.empty() && pending_.back().request >= replies_.next_number()) {
     if (close_ != 0) abandoned_.remove({Stage::kSubmitted, pending_.back().slot, close_});
@@ -154,7 +157,8 @@ void CloseOrder::forget_dropped() {
   }
 }
 
-// Reads the input with a copy of the parser. A login among the commands may lift its limits.
+// Finds the writes in the unexecuted input with a copy of the parser. The copy has default limits,
+// because a login among the commands may lift the limits for unauthenticated clients.
 void CloseOrder::add_slots_of_input(const Input& input) {
   constexpr std::size_t kExaminedBytesMax = 16 << 20;
   if (!input.has_held_command && input.backlog.empty() && input.parser.unread_bytes() == 0) return;
@@ -173,7 +177,8 @@ void CloseOrder::add_slots_of_input(const Input& input) {
     if (event == kTooLarge) continue;
     const ClientCall call = resolve(parser.args());
     if (same_word(call.args[0], "select")) database.reset();
-    // The commands of later transactions are in the input.
+    // Only the first EXEC runs the commands that are already queued. This loop sees the commands of
+    // later transactions one by one.
     if (!executes_transaction(call) || !std::exchange(has_seen_exec, true))
       add_slots(call, Uses::kWrites, database);
   }

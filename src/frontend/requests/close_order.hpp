@@ -59,7 +59,8 @@ class CloseOrder final : public HoldReason {
   bool is_released() const override { return true; }
 
   void note_answer(const replica::Completion& completion);
-  // One wait that is too long refuses a whole pipeline. The next commands get another attempt.
+  // After a timeout, the rest of the pipeline is refused without waiting again. This call gives
+  // newly received commands a full timeout.
   void restart_timeout() { waits_since_.reset(); }
 
   // The input that a connection has received and not executed, in this order.
@@ -70,7 +71,7 @@ class CloseOrder final : public HoldReason {
   };
   // The client sends nothing after this input. Only the first call has an effect.
   void note_close(const Input& input);
-  // The connection has come to all of its input, or will ignore the rest.
+  // Must be called when the connection has run all of its input, or will ignore the rest.
   void end_input();
   // Must be called when a request may have been dropped without a reply.
   void forget_dropped();
@@ -96,7 +97,7 @@ class CloseOrder final : public HoldReason {
   Verdict follow_abandoned(const ClientCall& call);
   bool is_ordered_by_log(const ClientCall& call) const;
   Verdict give_up(const ClientCall& call);
-  // These append to slots_. A database of nullopt may be any.
+  // These append the slots that commands use to slots_. `database` is nullopt if it is unknown.
   void add_slots(const ClientCall& call, Uses uses, std::optional<std::uint32_t> database);
   void add_slots_of_command(const kv::Call& call, Uses uses, std::optional<std::uint32_t> database);
   void add_slots_of_input(const Input& input);
@@ -112,12 +113,13 @@ class CloseOrder final : public HoldReason {
   const Instant& now_;
 
   Admitted admitted_;
-  std::vector<std::uint16_t> slots_;  // is reused
-  std::deque<Pending> pending_;       // submitted writes, by request; the first is not answered
+  std::vector<std::uint16_t> slots_;  // scratch space, reused to avoid allocations
+  std::deque<Pending> pending_;       // submitted writes in order, from the oldest unanswered one
   std::set<std::uint16_t> doubtful_;  // slots of the writes that have got UNKNOWN before the close
   std::vector<std::uint16_t> input_;  // slots of the writes that were in the input at the close
-  std::uint64_t close_ = 0;           // zero while the connection is open
-  std::optional<std::uint64_t> follows_;  // the last close before the held command has arrived
+  std::uint64_t close_ = 0;           // the sequence number of this connection's close, or zero
+  // The number of the node's last close when the held command arrived. Later closes don't delay it.
+  std::optional<std::uint64_t> follows_;
   std::optional<Instant> waits_since_;
 };
 

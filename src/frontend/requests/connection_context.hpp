@@ -56,7 +56,7 @@ struct ConnectionContext {
   bool waits_for_others() const { return is_blocked || (is_held() && hold->blocks_client()); }
 
   kv::Reply run_now(const LocalCommand& command, kv::Args args);
-  // Like run_now(), and tells the statistics and the logs.
+  // Like run_now(), but also records the command in the statistics and the logs.
   kv::Reply execute_local(const LocalCommand& command, kv::Args args);
   void submit_local(const LocalCommand& command, kv::Args args);
   void apply_limits();

@@ -18,7 +18,7 @@
 namespace holdfast::frontend {
 namespace {
 
-// An id has a random part above the node's bits. It stays below 2^52, so doubles hold it.
+// A cursor id has random bits above the node's id. It stays below 2^52, so it is exact as a double.
 constexpr unsigned kCursorNodeBits = 24;
 constexpr unsigned kCursorRandomBits = 28;
 

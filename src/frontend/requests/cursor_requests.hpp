@@ -16,12 +16,12 @@ namespace holdfast::frontend {
 
 // Runs FT.AGGREGATE with WITHCURSOR, and FT.CURSOR, for one connection. A cursor's rows stay at the
 // node that has opened it, and its id names that node; see Cursors. Each page takes three steps:
-// a look at its rows, the loading of their documents, and the move of the cursor.
+// peek at the next rows, load their documents, and advance the cursor.
 class CursorRequests {
  public:
   CursorRequests(ConnectionContext& context, IndexSteps& steps) : c_(context), steps_(steps) {}
 
-  // Both are called again after each step that has not failed.
+  // These two hold the command for each internal request, and are called again if it succeeds.
   Verdict open(const ClientCall& call, const search::CursorOptions& options);
   Verdict read(const ClientCall& call, bool is_in_force);
 
@@ -39,11 +39,12 @@ class CursorRequests {
   Verdict ask(const ClientCall& call, Stage stage, std::string_view verb,
               std::initializer_list<std::string_view> arguments);
   std::string owner() const;
-  NodeId own_node() const;  // with its shard
+  // Returns this node's id combined with its shard's id; see far_node().
+  NodeId own_node() const;
 
   ConnectionContext& c_;
   IndexSteps& steps_;
-  std::unique_ptr<Page> page_;  // of the held command
+  std::unique_ptr<Page> page_;  // the page that the held command is reading
 };
 
 }  // namespace holdfast::frontend

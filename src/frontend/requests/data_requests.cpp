@@ -35,8 +35,9 @@ bool DataRequests::may_bypass_log() const {
          !c_.executor->reads_through_log() && !precedes_write();
 }
 
-// Whether a read should take the log, because it is the first request of a short pipeline with a
-// write. A blocking command, and one that may store, often only read.
+// Whether a read should go through the log, because it begins a short pipeline with a write.
+// Blocking commands and those with an optional STORE don't count as writes, since they often only
+// read.
 bool DataRequests::precedes_write() const {
   constexpr int kLookAheadMax = 128;
   if (c_.parser.unread_bytes() == 0 || c_.out.replies.unanswered() > 0) return false;
@@ -54,7 +55,7 @@ bool DataRequests::precedes_write() const {
   return false;
 }
 
-// With `read-mode local`, a short read need not wait for the end of the turn.
+// With `read-mode local`, a short read need not wait for the end of the event-loop turn.
 bool DataRequests::try_answer_at_once(kv::Call& call) {
   if (!c_.services.machine.request_limits().reads_locally || c_.out.replies.unanswered() > 0)
     return false;
@@ -102,7 +103,8 @@ Verdict DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
   } else if (c_.client.tracking.remembers_keys()) {
     c_.note_read_keys(request, call);
   }
-  // Another shard may execute the command, and a blocking one may be sent later.
+  // The executor takes over a command for another shard, and BlockedCommand may send a blocking
+  // command later. All others are submitted here.
   if (!c_.executor->take(request, call, writes) && !blocked_.begin(request, call))
     submit(request, call, *path);
   return Verdict::done();

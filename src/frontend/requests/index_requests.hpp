@@ -7,8 +7,8 @@ namespace holdfast::frontend {
 // Prepares a connection's commands on search indexes. These take several IndexSteps:
 // - FT.CREATE of a known index is answered by a read, because libraries repeat it often.
 // - FT.DROPINDEX with DD reads and deletes batches of keys, and drops the definition last.
-// - A late page of a search with shards is cut first, and loaded then; see search::Paging.
-// - Cursors; see CursorRequests.
+// - With shards, a page at a large offset is selected first and then loaded; see search::Paging.
+// - Cursors are opened and read by CursorRequests.
 class IndexRequests {
  public:
   IndexRequests(ConnectionContext& context, IndexSteps& steps)

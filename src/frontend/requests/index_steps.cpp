@@ -7,7 +7,8 @@
 
 namespace holdfast::frontend {
 
-// A later place among the replies shows that the step belongs to an earlier command.
+// If another reply was queued after the step, the step belongs to an earlier command and is
+// dropped.
 IndexSteps::Step* IndexSteps::last() {
   if (step_ && step_->request + 1 != c_.out.replies.next_number()) step_.reset();
   return step_.get();

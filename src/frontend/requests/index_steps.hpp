@@ -7,15 +7,15 @@
 
 namespace holdfast::frontend {
 
-// Sends requests of the node's own while a client's command is held. They go one at a time, after
+// Sends internal requests ("steps") while a client's command is held. They go one at a time, after
 // the connection's earlier requests, and the client does not get their replies.
 class IndexSteps {
  public:
   struct Step {
     std::uint64_t request = 0;
-    int stage = 0;  // as the sender has named it
+    int stage = 0;  // the value that was passed to send() or ask()
     kv::Reply reply = {};
-    replica::Timings timings = {};  // of the held command's first step
+    replica::Timings timings = {};  // the timings of the held command's first step
   };
 
   explicit IndexSteps(ConnectionContext& context) : c_(context) {}
@@ -24,7 +24,8 @@ class IndexSteps {
   Step* last();
   // Passes if the command may send a step now. Otherwise the command is held or refused.
   Verdict begin(const ClientCall& held);
-  // The words may point into the last step. It does nothing if the request can't go yet.
+  // Sends a step, and holds the command. If the step can't be sent yet, it only holds the command.
+  // `words` may point into the reply of the last step.
   Verdict send(kv::Args words, int stage = 0, kv::SearchForm form = {});
   // REQUIRES: no reply is pending.
   Verdict ask(const AskPeers& question, const kv::Command& row, int stage);

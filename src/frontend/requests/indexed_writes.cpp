@@ -10,12 +10,13 @@
 namespace holdfast::frontend {
 namespace {
 
-// An index needs about a fifth of a second for so much text.
+// Writers wait when this many bytes may be unindexed. Indexing them takes about 200 ms.
 constexpr std::uint64_t kUnreadBytesMax = 512 << 10;
-// A short command may change a long document.
+// Each write counts as at least this many bytes, because a short command may change a long
+// document.
 constexpr std::uint64_t kBytesPerWriteMin = 256;
 
-// Deletions cost an index little, and the other types nothing.
+// Only writes that may produce a hash or a JSON document count. Deletions are cheap for an index.
 bool may_add_document(const kv::Command& row) {
   using namespace kv::group;
   if (row.group == &kGeneric) return row.has(kv::flag::kDenyOom | kv::flag::kMovesValue);
@@ -60,7 +61,8 @@ std::optional<IndexedWrites::Written> IndexedWrites::find_written(const ClientCa
   return written;
 }
 
-// The write goes on after one step, whatever its reply. So an index never makes a write fail.
+// Holds the write for one internal request if the indexes are too far behind. The write then goes
+// on even if that request has failed, so an index never makes a write fail.
 Verdict IndexedWrites::await_indexes(const Written& written) {
   IndexDebts::Debt& debt = *written.debt;
   if (steps_.last() != nullptr) {

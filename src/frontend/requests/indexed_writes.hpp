@@ -11,9 +11,9 @@ namespace holdfast::frontend {
 
 // Slows a connection's writes to indexed keys to the pace of their indexes.
 //
-// An index reads its documents after their writes were acknowledged, and a search waits for that.
-// To keep this wait short, the clients of a node may write only so much below a prefix. Then each
-// of them first waits until the indexes at its key's shard have caught up. Other writes go on.
+// Documents are indexed after their writes were acknowledged, and a search waits for the indexing.
+// To keep this wait short, a node limits the unindexed bytes for each key prefix. At the limit, a
+// write to that prefix waits until the indexes at its key's shard have caught up.
 class IndexedWrites {
  public:
   static constexpr CallKinds kGuards = calls::kData | calls::kExec;
@@ -34,7 +34,7 @@ class IndexedWrites {
 
  private:
   struct Written {
-    std::string_view key;  // the first one that an index covers
+    std::string_view key;  // the command's first key that an index covers
     IndexDebts::Debt* debt;
     std::uint64_t bytes;
   };
@@ -49,7 +49,7 @@ class IndexedWrites {
   const ClientState& client_;
   IndexSteps& steps_;
   std::optional<Written> written_;   // valid from admit() to note_outcome()
-  std::uint64_t awaited_bytes_ = 0;  // had been written when the step began
+  std::uint64_t awaited_bytes_ = 0;  // Debt::written_bytes when the current wait began
 };
 
 }  // namespace holdfast::frontend

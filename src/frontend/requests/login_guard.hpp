@@ -16,7 +16,7 @@ class LoginGuard {
   // Called before AUTH and HELLO.
   Verdict hold_for_login(kv::Args args);
   void read_answered(const ReplyQueue::LoginRead& read, const kv::Reply& reply);
-  // One failed confirmation refuses a whole pipeline. The next commands get another attempt.
+  // A failed confirmation refuses the rest of the pipeline, but new input gets another attempt.
   void input_arrived() {
     if (confirmation_ && confirmation_->is_error()) confirmation_.reset();
   }
@@ -34,7 +34,7 @@ class LoginGuard {
   bool hears_forbidden(const kv::User& user) const;
 
   ConnectionContext& c_;
-  bool has_asked_for_user_ = false;        // for the login that has arrived
+  bool has_asked_for_user_ = false;  // the current login has already waited for ask_for_users()
   std::optional<kv::Reply> confirmation_;  // the reply to the read of confirm()
   std::uint64_t rights_changed_at_ = 0;    // requests with lower numbers are checked again
 };

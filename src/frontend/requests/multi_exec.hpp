@@ -16,9 +16,10 @@ inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
 void queue(ConnectionContext& c, const ClientCall& call);
 // Whether this EXEC, or `ONCE … EXEC`, may be executed as a read.
 bool only_reads(const kv::StateMachine& machine, const ClientState& client, const ClientCall& exec);
-// Runs such a command. REQUIRES: for Path::kRead, only_reads() is true.
+// Runs EXEC or `ONCE … EXEC`. REQUIRES: for Path::kRead, only_reads() is true.
 Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path);
-// Puts the replies of ReplyQueue::Exec::reports among those of the executed transaction.
+// Runs the local commands that had to wait for the transaction's writes, such as INFO, and puts
+// their results into `replies`.
 void run_reports(ConnectionContext& c, const ReplyQueue::Exec& exec, kv::Reply::Array& replies);
 // Answers an EXEC that was refused. As in Redis, this ends the transaction.
 Verdict abort_exec(ConnectionContext& c, const kv::Reply& refusal);

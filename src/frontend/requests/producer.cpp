@@ -25,7 +25,8 @@ bool needs_waiters_served(const Waiters& waiters, const kv::Command& row, kv::Ar
 
 }  // namespace
 
-// Returns false if that is not possible yet.
+// Lets blocked clients retry before the call. Returns false if the call must be held, because it
+// could see elements that a pending opaque write adds for them.
 bool Producer::let_waiters_go_first(const ClientCall& call) {
   if (waiters_.expects_elements() && has_writes()) clients_.let_waiters_try(now_);
   return !has_opaque_write() ||

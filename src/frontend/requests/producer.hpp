@@ -7,13 +7,13 @@
 
 namespace holdfast::frontend {
 
-// Lets the clients that wait at this node take what a connection has added, before the next command
-// of that connection is executed.
+// Lets the clients that are blocked at this node, as in BLPOP, take the elements that a connection
+// has added, before the next command of that connection is executed.
 //
-// The words of a push tell how many clients it serves, so their tries follow it in the same batch.
-// Other writes, such as scripts and RENAME, are opaque: only their execution shows what they add.
-// After one of them, a command that could see or remove the elements is held until the tries are
-// submitted. Further pushes and scripts are not held, so a pipeline of them shares its commits.
+// The arguments of a push show how many clients it serves, so their retries follow it in the same
+// batch. Other writes, such as scripts and RENAME, are opaque: only their execution shows what they
+// add. After an opaque write, a command that could see or remove the elements is held until the
+// retries are submitted. Further pushes and scripts are not held, so they can share a commit.
 class Producer final : public HoldReason {
  public:
   static constexpr CallKinds kGuards = calls::kData | calls::kExec;
@@ -38,7 +38,7 @@ class Producer final : public HoldReason {
   }
   bool is_released() const override { return !has_opaque_write(); }
 
-  // Whether a read must go through the log, because it would overtake the tries otherwise.
+  // Whether a read must go through the log, so as not to overtake the retries of blocked clients.
   bool follows_tries() const { return opaque_ == Opaque::kApplied && waiters_.has_due_tries(); }
   // REQUIRES: the waiting clients have seen the changes of all writes that were answered.
   void end_turn() {

@@ -7,10 +7,10 @@ namespace holdfast::frontend {
 // How a connection reports its commands to the statistics, the slow log, MONITOR and the node's
 // log.
 
-// A request that was submitted is answered.
+// Records a submitted request in the statistics when its reply arrives.
 void count_request(const ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
                    const replica::Timings& timings);
-// Tells the slow log and LATENCY how long a request took. They only keep those that took long.
+// Tells the slow log and LATENCY how long a request took. Both ignore fast requests.
 void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent);
 void tell_monitors(const ConnectionContext& c, const ClientCall& call);

@@ -15,7 +15,7 @@ std::string not_added(ShardId shard) {
          " serves no data until `holdfast shard add` has added it to its store";
 }
 
-// Until a shard has the catalog, it does not know the store's users.
+// A new shard refuses requests until it has the catalog, which tells it the store's users.
 std::optional<kv::Reply> refuse_until_added(const ConnectionContext& c) {
   const kv::ShardState& shards = c.services.machine.shards();
   if (shards.catalog_version > 0) return std::nullopt;
@@ -44,7 +44,8 @@ std::optional<kv::Reply> refuse_foreign(const ConnectionContext& c, const kv::Co
       is_routed(c) ? kv::SlotGuard::without_owners(shards) : kv::SlotGuard(shards);
   if (guard.admits(command, args, database)) return std::nullopt;
   std::optional<kv::Reply> refusal = guard.refusal();
-  if (kv::moving_slot(*refusal)) return std::nullopt;  // the node holds it; see node::HeldRequests
+  // A request for a moving slot is not refused, because node::HeldRequests delays it.
+  if (kv::moving_slot(*refusal)) return std::nullopt;
   complete_refusal(c, *refusal, is_splittable && is_routed(c));
   return refusal;
 }
@@ -74,7 +75,8 @@ std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const
   const bool is_part = call.once || c.client.transaction.is_open();
   if (auto refusal = is_part && checks_slot ? refuse_as_part(c, call) : std::nullopt)
     return refusal;
-  // This node sends a change of the catalog to the home shard, unless it is a part of something.
+  // A change of the catalog needs no slot check, because this node forwards it to the home shard. A
+  // command inside a transaction or ONCE is not forwarded on its own, so it is checked.
   if (!checks_slot || (row.reach == kv::Reach::kCatalog && !is_part)) return std::nullopt;
   return refuse_foreign(c, row, call.args, c.client.database,
                         row.has(kv::flag::kSplits) && !is_part);

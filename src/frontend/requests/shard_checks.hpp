@@ -5,7 +5,7 @@
 #include "frontend/requests/connection_context.hpp"
 #include "kv/request/slot_guard.hpp"
 
-// What a connection checks besides, in a store with several shards; see docs/shards.md.
+// The additional checks of a connection in a store with several shards; see docs/shards.md.
 
 namespace holdfast::frontend {
 
@@ -22,14 +22,15 @@ inline bool is_routed(const ConnectionContext& c) {
   return c.services.machine.shards().has_several() && c.services.router != nullptr &&
          !c.client.takes_one_shard();
 }
-// A search covers the store for a client of one shard too, because no library merges results.
+// Whether this node forwards the call. A search goes to all shards even for a cluster client,
+// because no client library merges search results.
 inline bool is_routed(const ConnectionContext& c, const kv::Call& call) {
   return is_routed(c) ||
          (call.is_valid() && !call.once && kv::is_of_indexes(*call.row) &&
           kv::covers_all_shards(*call.row, call.database) && c.far_tries != nullptr);
 }
-// Cluster clients go on to the shard ports. A connection that stays at --listen after a look at the
-// nodes may belong to any client's pool, so it keeps the whole store.
+// Real cluster clients move on to the shard ports. A connection that stays at --listen after asking
+// for the topology may belong to any client's pool, so it is treated as a plain client again.
 inline void leave_cluster_mode(ConnectionContext& c) {
   if (c.client.cluster_aware && is_routed(c)) c.client.cluster_aware = false;
 }
@@ -37,9 +38,10 @@ inline bool covers_all_shards(const kv::Call& call, std::uint32_t database) {
   return kv::covers_all_shards(*call.row, database);
 }
 
-// For a command in a transaction or in ONCE, which one shard must execute.
+// Refuses a command that needs all shards inside a transaction or ONCE, which one shard executes.
 std::optional<kv::Reply> refuse_as_part(const ConnectionContext& c, const kv::Call& call);
-// `checks_slot`: the call's database is known, so this node can tell which shard has its keys.
+// Checks a command on data. Set `checks_slot` only if the call's database is known, because the
+// database decides which shard has the keys.
 std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const kv::Call& call,
                                                bool checks_slot);
 std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c, const ClientCall& call);

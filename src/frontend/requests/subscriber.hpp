@@ -18,7 +18,8 @@ class Subscriber {
   // Runs SUBSCRIBE, UNSUBSCRIBE or one of their relatives.
   void run(const LocalCommand& command, kv::Args args);
   static std::optional<kv::Reply> refuse_long_pattern(const LocalCommand& command, kv::Args args);
-  // These answer a request by messages, instead of its reply.
+  // These two finish a request that changes subscriptions. They send its answer as messages,
+  // because its place in the ReplyQueue is silent.
   void finish(const ReplyQueue::Subscribe& subscribe, const kv::Reply& reply);
   void finish(const ReplyQueue::Exec& exec, kv::Reply reply);
   // See Messenger::subscription_changes().
@@ -30,13 +31,13 @@ class Subscriber {
   void invalidate(kv::Args keys, bool is_redirected, bool is_also_early);
   void redirect_broke();
   void remember_keys(const kv::KeyNames& keys);
-  // Replaces each kv::Reply::Receivers by their number. As in Redis Cluster, a client in cluster
-  // mode is told about those at this node only.
+  // Replaces each kv::Reply::Receivers by the number of subscribers. As in Redis Cluster, the
+  // number for a client in cluster mode covers only this node.
   void count_receivers(kv::Reply& reply) const;
 
  private:
-  // Executes the command, and returns the confirmations. `position` is that in the transaction, if
-  // changes_ is set.
+  // Executes the command, and returns the encoded confirmations. If changes_ is set, `position` is
+  // the command's index in its transaction.
   std::string change_subscriptions(const LocalCommand& command, kv::Args args,
                                    std::size_t position = 0);
   void confirm(const LocalCommand& command, std::optional<std::string_view> name,

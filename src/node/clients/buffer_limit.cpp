@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t kLargeUploadBytes = 16 << 10;
 // A client sends about this much before the node stops reading.
 constexpr std::size_t kFirstUploadBytes = 128 << 10;
-// If an upload takes longer, the next one begins beside it.
+// If an upload takes longer than this, the next waiting client may upload at the same time.
 constexpr Duration kUploadPatience = std::chrono::milliseconds(250);
 constexpr int kReserveRecoveryFactor = 10;
 
@@ -94,7 +94,8 @@ std::optional<std::uint64_t> BufferLimit::slow_reader(Instant now) const {
     }
   }
   if (slowest == nullptr) return std::nullopt;
-  // Replies and messages of other shards also arrive during a congestion.
+  // Output can grow during a congestion, because other shards still send replies and messages. If
+  // the output is far above the limit, the slowest reader is closed without a grace period.
   const bool has_grown_on = (output_ - std::min(output_, most)) / 2 > limit() ||
                             (most / 2 > limit() + options_.value_bytes_max && *common_ >= most);
   const Instant since = std::min(slowest->usage.sending_since, congested_since_.value_or(now));

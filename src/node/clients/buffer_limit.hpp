@@ -19,13 +19,13 @@ namespace holdfast::node {
 // Keeps the buffers of all clients of a port within maxmemory-clients, if possible without closing
 // a connection.
 //
-// Output: above its share, the port is congested, and the node makes no further replies and
-// messages until the clients have read. That delays everybody, so the node's patience is limited.
-// Each congestion is granted kLeastPatience. Longer ones use up a reserve of one second, which
-// takes ten seconds to come back. After that, slow readers are closed.
+// Output: when unread output exceeds its share of the limit, the port is congested, and the node
+// delivers no further replies and messages until the clients have read. That delays all clients, so
+// slow readers are closed after a grace period. The period is kLeastPatience plus a reserve of up
+// to one second, which longer congestions use up and which takes ten seconds to refill.
 //
-// Input: when it takes half of the limit, large requests are read one after the other.
-// Subscriptions count as input only as far as they exceed their loan.
+// Input: when input takes half of the limit, large requests (uploads) are read one at a time.
+// Subscriptions count as input only beyond the allowance set by lend_to_subscriptions().
 class BufferLimit {
  public:
   static constexpr Duration kLeastPatience = std::chrono::milliseconds(50);
@@ -34,12 +34,13 @@ class BufferLimit {
   // The buffers of one client, in bytes.
   struct Usage {
     std::size_t input = 0;   // its requests, and the names that it watches or has subscribed to
-    std::size_t upload = 0;  // the part of `input` that waits for the rest of its request
-    std::size_t output = 0;  // without `common`
+    std::size_t upload = 0;  // the part of `input` that belongs to an incomplete request
+    std::size_t output = 0;  // unread output, excluding `common`
     std::size_t common = 0;  // its unread messages that come from share()
-    Instant sending_since = Instant::max();  // when its socket got bytes that it has not taken yet
-    bool is_kept = false;                    // CLIENT NO-EVICT
-    std::size_t subscriptions = 0;           // a part of `input`
+    // When the unfinished send to the client began; Instant::max() if there is none.
+    Instant sending_since = Instant::max();
+    bool is_kept = false;           // CLIENT NO-EVICT
+    std::size_t subscriptions = 0;  // a part of `input`
   };
   struct Account {
     enum class Turn : std::uint8_t { kNone, kWaits, kUploads };
@@ -55,25 +56,27 @@ class BufferLimit {
   void close(Account& account);
   void update(Account& account, const Usage& usage);
   void lend_to_subscriptions(std::size_t bytes) { loan_ = bytes; }
-  // Returns a message that counts once, however many clients have not read it.
+  // Returns a shared copy of the message, whose bytes count only once for all of its receivers.
   std::shared_ptr<const std::string> share(std::string message);
   std::size_t bytes() const { return input_ + output_ + kept_output_ + *common_; }
 
   bool is_congested() const { return output() > output_max(); }
-  // Whether the output has grown so far that take_victim() can't wait for the end of the turn.
+  // Whether the output is so large that take_victim() must run before the event-loop turn ends.
   bool is_overrun() const { return output() / 2 > limit(); }
-  // Returns a client that the caller must close. To be called until there is none.
+  // Returns a client that the caller must close. Call it repeatedly until it returns nullopt.
   std::optional<std::uint64_t> take_victim(Instant now);
-  // Returns the clients whose turn is no longer Turn::kWaits.
+  // Returns the waiting clients that may now continue their uploads.
   std::vector<std::uint64_t> take_admitted(Instant now);
-  Instant next_deadline() const;  // for these two; Instant::max() if there is none
+  // When take_victim() or take_admitted() must be called next; Instant::max() if never.
+  Instant next_deadline() const;
 
  private:
   std::size_t limit() const {
     const std::size_t bytes = options_.client_bytes_max();
     return bytes == 0 ? SIZE_MAX / 2 : bytes;
   }
-  // Leaves out the messages that only closed or kept clients hold, since no victim would free them.
+  // Excludes shared messages that only closed or NO-EVICT clients hold, because evicting a client
+  // would not free them.
   std::size_t output() const { return output_ + std::min(*common_, common_unread_); }
   std::size_t input() const { return input_ - std::min(subscriptions_, loan_); }
   std::size_t output_max() const { return limit() - std::min(input(), limit() / 4 * 3); }
@@ -89,8 +92,9 @@ class BufferLimit {
   std::size_t loan_ = 0;
   std::size_t output_ = 0;  // without `kept_output_`
   std::size_t kept_output_ = 0;
-  std::size_t common_unread_ = 0;  // the sum of Usage::common, without kept clients
-  // A stream may free a message after this object is gone.
+  std::size_t common_unread_ = 0;  // the sum of Usage::common, without NO-EVICT clients
+  // The bytes of all shared messages. The counter is shared too, because a stream may free a
+  // message after this object is destroyed.
   std::shared_ptr<std::size_t> common_ = std::make_shared<std::size_t>();
 
   std::optional<Instant> congested_since_;

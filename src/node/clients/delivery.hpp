@@ -8,7 +8,7 @@
 
 namespace holdfast::node {
 
-// Brings the results of a turn to the clients: replies, messages, and the end of their waiting.
+// Delivers the results of an event-loop turn to the clients: replies, messages and wake-ups.
 class Delivery {
  public:
   Delivery(Context& node, frontend::SharedState& shared, Clients& clients)
@@ -20,12 +20,11 @@ class Delivery {
   bool is_behind() const { return !undelivered_.empty(); }
   // The events that the replica must report in its next turn.
   kv::ApplyEvents::Interest interest() const;
-  // Continues with the clients that wait in commands such as BLPOP, in all commands because of
-  // CLIENT PAUSE, with their login because of wrong passwords, or for the writes of closed
-  // connections.
+  // Resumes the clients whose wait is over. They may wait in a command such as BLPOP, for the end
+  // of CLIENT PAUSE or of a login delay, or for the writes of closed connections.
   void serve_waiting_clients();
-  // Lets the clients try for which the writes of this turn add elements. Their commands then share
-  // a batch with these writes.
+  // Retries the blocked commands for which this turn's writes will add elements, so that the
+  // retries share a batch with those writes.
   void serve_expected_elements();
   Instant next_deadline() const;
   // This node has found a leader, or has lost it.
@@ -44,7 +43,7 @@ class Delivery {
     std::size_t noticed = 0;
   };
 
-  // These return false if they have stopped because the clients are congested.
+  // These two return false if they stop early, because of congestion or `awaits_shard_`.
   bool deliver(Instant now, Results& results);
   bool notify_clients(Instant now, Results& results);
   void close_subscribers();
@@ -59,8 +58,8 @@ class Delivery {
     return shared_.waiters.wakes_reader(key, node_.replica.machine());
   };
   Index users_known_;  // kv::Users::changed_at() when the clients were last told
-  // If no leader is known until then, clients that wait in commands such as BLPOP get an error, so
-  // that they ask another node.
+  // If no leader is known by this time, clients that wait in commands such as BLPOP get an error,
+  // so that they ask another node.
   Instant waiting_ends_at_ = Instant::max();
   Instant announces_until_;
 };

@@ -6,15 +6,16 @@
 
 namespace holdfast::node {
 
-// The clients of other shards' nodes whose requests this node executes; see
-// frontend::is_far_client(). The functions are those of Clients and Delivery.
+// The clients that are connected to other shards, and whose forwarded requests this node executes;
+// see frontend::is_far_client(). Clients and Delivery pass on the events for these clients here.
 class FarClients {
  public:
   virtual ~FarClients() = default;
 
   virtual bool has_client(std::uint64_t id) const = 0;
   virtual void complete(replica::Completion&& completion) = 0;
-  virtual void wake(std::uint64_t id) = 0;  // frontend::Waiters has chosen it
+  // Tells a blocked client that frontend::Waiters has chosen it to retry its command.
+  virtual void wake(std::uint64_t id) = 0;
   virtual void end_wait(std::uint64_t id) = 0;
   virtual void note(const replica::Notice& notice) = 0;
   virtual void add_interest(kv::ApplyEvents::Interest& interest) const = 0;

@@ -14,15 +14,17 @@ struct HttpUser {
   std::string address;                                                  // HOST:PORT
   std::optional<std::pair<std::string, std::string>> credentials = {};  // user and password
   std::optional<std::string> certificate_name = {};                     // see Node::accept()
-  bool needs_password = false;  // may not be a user that has none
+  // If this is set, a login as a user without a password fails.
+  bool needs_password = false;
 };
 
 struct HttpLogin {
   std::optional<kv::User> user = {};  // nullopt: the login has failed
-  Duration delay = {};                // the visitor must not learn that earlier; see LoginDelays
+  // The response must be delayed by this long, to slow down password guessing; see LoginDelays.
+  Duration delay = {};
 };
 
-// Finds the user that the visitor would be on the port for clients.
+// Authenticates an HTTP client by the same rules as a client of the Redis port.
 HttpLogin log_in_by_http(Instant now, const HttpUser& visitor, const frontend::Settings& settings,
                          frontend::NodeServices& services);
 

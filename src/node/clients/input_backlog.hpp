@@ -31,7 +31,7 @@ class InputBacklog {
   std::string pop();
   void clear();
 
-  // Notes whether the connection is stalled now. A stall begins with the first such call.
+  // Records whether the connection is stalled. A stall is timed from the first call with true.
   void set_stalled(Instant now, bool is_stalled);
   // When the current stall will have lasted for kPatience; Instant::max() if there is none.
   Instant patience_ends_at() const {

@@ -14,7 +14,8 @@ constexpr Duration kTimeToAskForRole = std::chrono::milliseconds(500);
 
 }  // namespace
 
-// A node that is cut off calls itself a replica at all ports.
+// A node that is cut off reports itself as a replica at all ports. So clients must ask for its role
+// again when it reconnects, as they must when it is elected.
 void RoleNews::end_turn(Instant now) {
   const frontend::Cluster& cluster = clients_.services().cluster;
   const bool leads = cluster.leader() == clients_.settings().node;
@@ -29,7 +30,8 @@ void RoleNews::end_turn(Instant now) {
   }
 }
 
-// The message is not for clients that have only subscribed to a pattern. Its text blames no node.
+// Only subscribers of the exact channel get the message, not those of a pattern. The text is "*",
+// so that the message names no particular node.
 void RoleNews::publish(Instant now) {
   const auto& channels =
       clients_.services().shared.subscriptions.topics(frontend::Subscriptions::Kind::kChannel);

@@ -4,8 +4,8 @@
 
 namespace holdfast::node {
 
-// Makes StackExchange.Redis ask for this node's role again when it has become a master. Otherwise
-// that library sends no write here for up to a minute.
+// Makes StackExchange.Redis ask for this node's role again when the node has become a master.
+// Otherwise the library sends no write here for up to a minute.
 //
 // 1. The node sends a message on the library's channel.
 // 2. The library ignores it while it waits for a dead node, or if it has a prefix for channels. So
@@ -24,7 +24,8 @@ class RoleNews {
 
  private:
   void publish(Instant now);
-  // Returns false if it has spared a connection.
+  // Closes the library's connections that still take this node for a replica. Returns false if one
+  // of them was left open because it is in use.
   bool close_misled();
 
   Clients& clients_;
