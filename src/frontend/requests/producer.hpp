@@ -26,7 +26,7 @@ class Producer final : public HoldReason {
         replies_(replies),
         now_(now) {}
 
-  Verdict admit(const ClientCall& call) {
+  [[gnu::always_inline]] Verdict admit(const ClientCall& call) {
     call_has_takers_ = waiters_.has_takers();
     if (!call_has_takers_) return Verdict::pass();
     if (!let_waiters_go_first(call)) return Verdict::hold(*this);
