@@ -18,7 +18,7 @@ class RandomMessages {
 
   Message message(const Core& core) {
     const Term term(near(core.term().value()));
-    switch (prng_.below(10)) {
+    switch (prng_.below(11)) {
       case 0:
         return VoteRequest{term, index(core), Term(near(core.term().value())), flip(), flip()};
       case 1:
@@ -37,6 +37,8 @@ class RandomMessages {
         return ReadIndexResponse{term, near(5), flip(), index(core)};
       case 8:
         return prng_.below(8) == 0 ? Message(Removed{term}) : Message(TimeoutNow{term});
+      case 9:
+        return fitting_append(core);
       default:
         return Heartbeat{term, index(core), Round(near(3))};
     }
@@ -71,6 +73,15 @@ class RandomMessages {
     return value + prng_.below(4) - std::min<std::uint64_t>(value, prng_.below(3));
   }
   Index index(const Core& core) { return Index(near(core.log().last_index().value())); }
+  // A request that fits the log, as from a leader whose disk was put back within its term. Such a
+  // leader may replace entries that it has confirmed before.
+  Message fitting_append(const Core& core) {
+    const Index prev = index(core);
+    AppendRequest request{core.term(), prev, core.log().term_at(prev).value_or(Term()), {}, {}};
+    request.entries.assign(prng_.below(4), {flip() ? request.prev_term : request.term,
+                                            EntryKind::kCommand, Payload("x")});
+    return request;
+  }
   Message append(const Core& core, Term term) {
     AppendRequest request{
         term, index(core), Term(near(core.log().last_term().value())), index(core), {}};
