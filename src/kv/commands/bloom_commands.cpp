@@ -159,7 +159,7 @@ class FilterInsertion {
     return has_changed_ && !refusal_;
   }
 
-  // Returns false if no further item can be added.
+  // Returns false, without adding the item, if the filter is full and can't grow.
   bool add_item(Bloom& filter, std::string_view bytes) {
     count_work(Effort::kChecksum, bytes.size());
     const Bloom::Item item(bytes);

@@ -21,14 +21,16 @@ std::uint16_t slot_of_cursor(std::uint64_t cursor);
 
 // A hash, set or sorted set as a scan sees it.
 struct ScannedCollection {
-  // Gets a field and its value, or a member and its score. Returns false if the page is full.
+  // Is called with a field and its value, or a member and its score. Returns false if the page is
+  // full.
   using Visit =
       absl::FunctionRef<bool(std::string_view name, std::optional<std::string_view> value)>;
 
   // True for the compact encoding of a small collection. Its elements are not ordered by hash
   // position, so `scan` always visits all of them.
   bool has_few;
-  // See collection::Dictionary::scan().
+  // Visits about `count` elements from `position` on. Returns the next position, or zero at the
+  // end.
   absl::FunctionRef<std::uint64_t(std::uint64_t position, std::uint64_t count, Visit visit)> scan;
 };
 

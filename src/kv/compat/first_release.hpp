@@ -18,7 +18,7 @@ inline bool is_of_first_release(std::string_view payload) {
   return payload.starts_with(static_cast<char>(kEntryOfFirstRelease));
 }
 
-// The Executor::write for an entry for which is_of_first_release() is true.
+// Executes a write command as the first release did. It serves as Executor::write for such entries.
 Reply execute_as_first_release(const Command& command, Execution& execution, Args args);
 
 }  // namespace holdfast::kv

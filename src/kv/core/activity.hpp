@@ -21,7 +21,7 @@ class Activity {
     std::string user = {};             // the user who runs the script
   };
 
-  // A request is being executed for as long as this object lives.
+  // A scope guard that marks a request as executing.
   class Request {
    public:
     Request(Activity& activity, const Command* command) : activity_(activity) {

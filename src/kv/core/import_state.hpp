@@ -50,9 +50,9 @@ struct ImportState : ImportProgress {
   std::uint64_t owner = 0;  // identifies the process that has sent the last IMPORT BEGIN
   // The sources of earlier imports, newest first. Empty without feature::kImportHistory.
   std::vector<std::string> earlier_sources = {};
-  // Empty unless the source is a Redis Cluster with several masters. In that case the inherited
-  // fields are only a summary for monitoring: `offset` is the sum over all masters, and
-  // `stepped_ms` the minimum.
+  // The progress of each master, if the source is a Redis Cluster with several; otherwise empty.
+  // With several masters, the inherited fields are only a summary for monitoring: `offset` is the
+  // sum over all masters, and `stepped_ms` is the minimum.
   std::vector<Master> masters = {};
   // Examples of cross-slot requests that the source has executed. Needs feature::kStoreScope.
   SpanningExamples spanning = {};

@@ -14,17 +14,18 @@
 namespace holdfast::kv {
 
 // The lowest realistic `maxmemory`. No node fits into less, so operators and application tests set
-// a lower value only to provoke OOM errors. Below this value, a command's flags alone decide
-// whether it is refused, as in Redis, even if it would not grow the data.
+// a lower value only to provoke OOM errors. With such a value, a command with flag::kDenyOom is
+// refused as in Redis, even if it would not grow the data.
 inline constexpr std::uint64_t kRealMaxmemoryMin = 1 << 20;
 
 struct MemoryBudget {
   std::uint64_t maxmemory = 0;  // as set on the node that received the write; zero: no limit
   std::uint64_t footprint_max = 0;
   // The memory limit for one request. It is derived from the setting memory-limit of the node that
-  // received the write, and is zero if that is unset. It applies separately to:
-  //  - the request's Lua memory, its replies, and its published messages;
-  //  - the excess over footprint_max, counting both the data and the old values kept for an undo.
+  // received the write, and is zero if that is unset.
+  //
+  // The request's Lua memory, its replies and its published messages may each be this large. While
+  // it runs, the data plus the old values kept for an undo may exceed footprint_max by this much.
   std::uint64_t request_bytes_max = 0;
 
   // The budget of a node that uses `used_bytes` of memory while its state has this footprint.

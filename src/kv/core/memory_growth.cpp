@@ -17,8 +17,9 @@ std::uint64_t MemoryGrowth::end_of_reserves(const MemoryBudget& budget) {
   return budget.footprint_max + std::min(reserves, UINT64_MAX - budget.footprint_max);
 }
 
-// Whether the command may grow the data, even if it lacks flag::kDenyOom. Deletions must never be
-// refused, so they don't count, although their feed entries may be larger than the data they free.
+// Whether the command may grow the data. This includes commands without flag::kDenyOom, such as
+// XREADGROUP. A deletion can grow the data too, by its feed entries. It is excluded anyway, because
+// deletions must never be refused.
 bool MemoryGrowth::may_add_data(const Command& spec) {
   return spec.is_write() && spec.reach == Reach::kKeys && !spec.is_internal() &&
          !spec.has(flag::kFreesSpace | flag::kAdmin);
@@ -35,8 +36,8 @@ void MemoryGrowth::note_write(const Command& spec, const Write& write) {
   }
 }
 
-// The ceiling lies above the memory limit, because a request may need extra memory temporarily, for
-// example to copy data before it deletes the original.
+// A request is stopped midway if it exceeds this ceiling. The ceiling lies above the memory limit,
+// because a request may need extra memory briefly, as when it copies data and deletes the original.
 std::uint64_t MemoryGrowth::ceiling() const {
   constexpr std::uint64_t kRoomBytes = 16 << 20;
   const std::uint64_t limit = std::max(first_, budget_.footprint_max);
@@ -51,9 +52,10 @@ bool MemoryGrowth::has_grown_beyond_limit() const {
 
 // In a full store, the workers of a job queue must still be able to write a lock or an event for
 // each job, or the queue would never drain. So two kinds of requests may exceed the limit:
-//  - bookkeeping, which adds few bytes and no key without an expiry, by 1/32 of maxmemory;
-//  - requests that begin by removing an element, by 1/8. Producers don't begin that way, so they
-//    can't use up this larger reserve.
+//  - Bookkeeping may exceed it by maxmemory / 32. A request counts as bookkeeping if it adds few
+//    bytes, and all its new keys have an expiry.
+//  - A request that begins by removing an element, such as a job, may exceed it by maxmemory / 8.
+//    Producers don't begin that way, so they can't use up this larger reserve.
 bool MemoryGrowth::is_too_much() const {
   constexpr std::uint64_t kBookkeepingBytes = 1024;
   constexpr std::uint64_t kBookkeepingDivisor = 32;

@@ -31,9 +31,9 @@ class MemoryGrowth {
   const MemoryBudget& budget() const { return budget_; }
   bool is_limited() const { return budget_.is_set(); }
   bool was_full() const { return is_limited() && first_ >= budget_.footprint_max; }
-  // Whether a standalone command might be refused after it has run, so that the caller must prepare
-  // an undo. This can happen even if the store was not full, because some commands copy a key of
-  // any size.
+  // Whether a command outside a transaction or script might be refused after it has run. The caller
+  // must then prepare an undo. Even a store that was not full may refuse a command such as COPY,
+  // which can add any amount of data.
   bool may_refuse(const Command& spec) const {
     if (!spec.has(flag::kDenyOom)) return first_ >= exhausted_at_;
     return was_full() || (exhausted_at_ != UINT64_MAX &&

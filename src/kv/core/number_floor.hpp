@@ -15,8 +15,8 @@ namespace holdfast::kv {
 // constant leaves them some headroom, and is called a short floor.
 inline constexpr std::uint64_t kShortFloorEnd = 95'000'000'000'000;
 
-// If the id of a restored cluster is a multiple of this factor, the cluster uses a short floor (see
-// kShortFloorEnd).
+// A restore records the kind of floor in the new cluster's id: a multiple of this factor selects
+// the short floor.
 inline constexpr std::uint64_t kShortNumbersIdFactor = std::uint64_t{1} << 25;
 
 // Returns the long floor: a number above all that any cluster can have handed out by `cluster_ms`.
@@ -32,10 +32,10 @@ struct KnownNumber {
 
 // Whether the cluster's numbers have outgrown the short floor, which rises by 200,000 per second.
 bool is_above_short_floor(KnownNumber known);
-// Returns the floor for a cluster that is restored at `cluster_ms`. Normally this is the short
-// floor. If `known` was already above the short floor, the result is what the cluster could have
-// reached since then at the highest possible write rate. A result of kShortFloorEnd or more is
-// replaced by floor_at(), which will always happen from 2039 on.
+// Returns the floor for a cluster that is restored at `cluster_ms`:
+// - Normally, the short floor.
+// - If is_above_short_floor(known), `known.highest` plus the fastest possible growth since then.
+// - If either result reaches kShortFloorEnd, the long floor. This always happens from 2039 on.
 std::uint64_t floor_after(KnownNumber known, std::uint64_t cluster_ms);
 // Like floor_after(), for session ids, which also grow with the log index.
 std::uint64_t session_floor_after(KnownNumber known, std::uint64_t index, std::uint64_t cluster_ms);

@@ -36,8 +36,8 @@ class PatternIndex {
   std::map<std::string, Filed, std::less<>> patterns_;
   Anchors at_start_;
   Anchors anywhere_;
-  // Counts the anchors of the patterns in anywhere_, by a hash of their first two bytes. If the
-  // count for two bytes of a text is zero, no anchor starts there, and matching() skips the lookup.
+  // A filter that lets matching() skip positions of the text at which no anchor starts. Each
+  // pattern in anywhere_ is counted under a hash of its anchor's first two bytes (or only byte).
   std::array<std::uint32_t, 1024> beginnings_{};
 };
 

@@ -15,9 +15,9 @@ namespace holdfast::kv {
 // The Holdfast-specific limits that can abort a transaction or a script.
 enum class Limit : std::uint8_t {
   kWork,
-  kThrottle,  // see begin_throttle()
+  kThrottle,  // the lower work limit of a throttled script
   kReplies,   // the total size of a transaction's replies
-  kOneReply,  // see ReplyLimit
+  kOneReply,  // the size of a single command's reply
   kMessages,
   kScriptMemory,
   kMemory,  // maxmemory

@@ -17,11 +17,14 @@ struct RequestLimits {
   // an error before its replies are large enough to have its connection closed.
   std::uint64_t reply_bytes = 1'000'000'000;
   std::uint64_t script_memory_bytes = 1 << 30;
-  bool guards_scripts = true;    // see ScriptGuard; from feature::kRunawayScripts on
-  bool splits_commands = false;  // see flag::kSplits; from feature::kStoreScope on
-  bool reads_locally = false;    // see replica::LocalReads; from feature::kLocalReads on
+  // Whether scripts that keep hitting a limit are throttled. Needs feature::kRunawayScripts.
+  bool guards_scripts = true;
+  // Whether a cross-slot MGET, DEL etc. is split by slot, not refused. Needs feature::kStoreScope.
+  bool splits_commands = false;
+  // Whether a node may answer reads without asking another node. Needs feature::kLocalReads.
+  bool reads_locally = false;
 
-  std::uint64_t work() const { return work_ms * 1'000'000; }  // in the unit of kv/core/work.hpp
+  std::uint64_t work() const { return work_ms * 1'000'000; }  // in work units, about 1 ns each
   // Packs the boolean settings into one byte, for snapshots and digests.
   std::uint8_t switches() const {
     return static_cast<std::uint8_t>((guards_scripts ? 1 : 0) | (splits_commands ? 2 : 0) |

@@ -39,52 +39,56 @@ inline constexpr Feature kConditionalWrites{4};   // DELEX, DIGEST, MSETEX, SET 
 inline constexpr Feature kUnchangedBits{4};       // SETBIT and BITFIELD write only if a bit changes
 inline constexpr Feature kHistory{4};             // replicas compare their states; see State::history
 inline constexpr Feature kWorkLimits{4};          // work is limited for every request, not only transactions
-inline constexpr Feature kClockMessages{4};       // wire::WallClock and wire::Alive
+inline constexpr Feature kClockMessages{4};       // nodes send their wall clock, and wire::Alive
 
 inline constexpr Feature kUndo{5};  // a request that reaches a limit is undone; see Journal
-inline constexpr Feature kLimitSettings{5};       // see RequestLimits
+inline constexpr Feature kLimitSettings{5};       // CONFIG SET can change the RequestLimits
 inline constexpr Feature kMemoryBudget{5};  // maxmemory is checked when an entry is applied
 inline constexpr Feature kRightsAtExecution{5};  // the log names a request's user, for ACL checks
 inline constexpr Feature kCategoriesInAcl{5};     // replicas accept all of Redis's ACL categories
-inline constexpr Feature kRealScriptCost{5};      // see script::Rules
-inline constexpr Feature kRedis8Replies{5};  // replies changed since 7.0 in both Redis 8 and Valkey 9
+inline constexpr Feature kRealScriptCost{5};      // a unit of a script's work is about a nanosecond
+inline constexpr Feature kRedis8Replies{5};       // adopts reply changes of Redis 8 and Valkey 9
 inline constexpr Feature kRedis8Options{5};       // BITOP DIFF, AGGREGATE COUNT, XTRIM ACKED and others
 inline constexpr Feature kCoarseCursors{5};       // SCAN cursors are rounded; see kCursorGrain
 inline constexpr Feature kAllEncodings{5};        // RESTORE reads encodings up to Redis 8.8 and Valkey 9.1
-inline constexpr Feature kSubscriberCounts{5};    // for PUBLISH and PUBSUB in scripts; see Subscribers
-inline constexpr Feature kImport{5};              // see ImportState
+inline constexpr Feature kSubscriberCounts{5};    // subscriber counts are replicated, for scripts
+inline constexpr Feature kImport{5};              // the cluster can replicate from a Redis server
 inline constexpr Feature kFeeds{5};
-inline constexpr Feature kCaches{5};              // see CacheSettings; the batch Evict
+inline constexpr Feature kCaches{5};              // caches, whose keys the leader evicts
 inline constexpr Feature kPeerReports{5};         // nodes tell each other their health and blocked clients
 
-inline constexpr Feature kRenumbering{6};         // the batch Renumber, after a restore
+inline constexpr Feature kRenumbering{6};         // a restored cluster reuses no revision or id
 inline constexpr Feature kImportHistory{6};       // the cluster remembers the sources of its imports
-inline constexpr Feature kRepeatableOom{6};  // a session does not record a script's OOM, so a retry runs
+inline constexpr Feature kRepeatableOom{6};       // ONCE runs a script again if it failed with OOM
 inline constexpr Feature kEntryTimes{6};          // RAFT ENTRIES answers with the cluster time
 inline constexpr Feature kTaggedReport{6};        // a node sends its whole status report in one message
-inline constexpr Feature kDeclaredSettings{6};    // the state records which node declared a setting
+inline constexpr Feature kDeclaredSettings{6};    // the state has each node's configured settings
 inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO and LASTSAVE
-inline constexpr Feature kCommonReplies{6};       // further replies on which Redis 8 and Valkey 9 agree
+inline constexpr Feature kCommonReplies{6};       // more replies match Redis 8 and Valkey 9
 inline constexpr Feature kTruthfulObject{6};  // OBJECT IDLETIME returns an error instead of a false 0
 inline constexpr Feature kBoundedScanPages{6};    // a page of a scan has a limit in bytes
 inline constexpr Feature kWatchOfMissingKeys{6};  // WATCH of a missing key ignores changes of other keys
 inline constexpr Feature kFeedRights{6};          // FEED CREATE needs the right to read the values
 inline constexpr Feature kLongListpackEntries{6}; // DUMP encodes back pointers of long entries as Redis does
-inline constexpr Feature kRequestMemory{6};       // a batch can have MemoryBudget::request_bytes_max
-inline constexpr Feature kFeedMemory{6};          // feed entries count toward maxmemory at once; MAXBYTES
+inline constexpr Feature kRequestMemory{6};       // memory-limit also bounds each request's memory
+// Pending feed entries count toward a request's memory, and FEED CREATE has the option MAXBYTES.
+inline constexpr Feature kFeedMemory{6};
 inline constexpr Feature kPacedExpiry{6};         // writes remove expired keys; reads wait for due expiries
-inline constexpr Feature kShards{6};              // see ShardState
+inline constexpr Feature kShards{6};              // a store can have several shards
 
-inline constexpr Feature kVisitedWork{7};         // commands and Lua are charged for all that they visit
+inline constexpr Feature kVisitedWork{7};         // work includes the data that a command visits
 inline constexpr Feature kRunawayScripts{7};      // a script that keeps reaching its limit gets a lower one
 inline constexpr Feature kStateMemory{7};         // users, scripts and other non-key state count as used memory
 inline constexpr Feature kImportTarget{7};  // a continuous import can target one chosen database
-inline constexpr Feature kShortNumbers{7};  // counters stay below 10^14 after an ordinary restore
-inline constexpr Feature kSnapshotTerms{7};       // see raft::SnapshotMeta::terms
-inline constexpr Feature kDeclaredVictims{7};     // see Victim::is_of_declared_cache
+// An ordinary restore keeps revisions and ids below 10^14, because Lua prints only 14 digits.
+inline constexpr Feature kShortNumbers{7};
+inline constexpr Feature kSnapshotTerms{7};       // a snapshot lists the last terms of its entries
+// A key chosen for eviction is kept if its cache has been removed from the settings since.
+inline constexpr Feature kDeclaredVictims{7};
 
-inline constexpr Feature kForwarding{7};          // see Routing; shards talk through node::Channels
-inline constexpr Feature kStoreScope{7};  // a script addresses all shards or one; see SlotGuard
+inline constexpr Feature kForwarding{7};          // nodes forward requests to other shards
+// The log says whether a script was sent to one specific shard or to the whole store.
+inline constexpr Feature kStoreScope{7};
 inline constexpr Feature kMovedChanges{7};        // a slot move resends only the changed parts of a large key
 inline constexpr Feature kMoveRoom{7};            // the target of a slot move checks its own capacity
 inline constexpr Feature kShardRecovery{7};       // any shard can be replaced, and a stale one stops serving
@@ -94,8 +98,8 @@ inline constexpr Feature kDocuments{7};           // JSON documents and Bloom fi
 inline constexpr Feature kIndexes{7};             // the definitions and aliases of search indexes
 
 inline constexpr Feature kSearchSteps{8};         // search cursors, deep paging, and writers that wait for an index
-inline constexpr Feature kIndexTuning{8};         // see search::Syntax
-inline constexpr Feature kMeasuredThrottle{8};  // the leader times aborted scripts; see Throttle
+inline constexpr Feature kIndexTuning{8};         // FT.CREATE accepts tuning options and languages
+inline constexpr Feature kMeasuredThrottle{8};    // script throttling uses measured run times
 inline constexpr Feature kLastShard{8};           // a stopped shard 1 can go on without the other shards
 inline constexpr Feature kLastAdministrator{8};   // a change of the users must leave an administrator
 inline constexpr Feature kRescueUser{8};          // the setting rescue-password creates an administrator
@@ -103,12 +107,12 @@ inline constexpr Feature kLoginsOfBoth{8};        // a restore keeps the logins 
 inline constexpr Feature kAdminWrites{8};         // +@write allows no command of @admin
 inline constexpr Feature kScriptsOfStore{8};  // in a transaction, an unknown script fails only its EVALSHA
 inline constexpr Feature kBitwiseUndo{8};  // a Bloom filter's undo memory is counted by changed bits
-inline constexpr Feature kNameFilters{8};         // see json::Rules
+inline constexpr Feature kNameFilters{8};         // a lookup in a large JSON object has capped work
 inline constexpr Feature kJsonCauses{8};          // errors about JSON and its limits name their causes
 inline constexpr Feature kManyMatches{8};         // only returned JSONPath matches count toward the reply size
 inline constexpr Feature kPathPatterns{8};        // the operator =~ in JSONPath
 inline constexpr Feature kDangerousDrop{8};       // -@dangerous forbids FT.DROPINDEX with DD
-inline constexpr Feature kReadTransactions{8};    // all shards can execute a transaction as a read
+inline constexpr Feature kReadTransactions{8};    // a read-only transaction can bypass the log
 inline constexpr Feature kLocalReads{8};          // the setting read-mode, and leases of followers
 inline constexpr Feature kBitOffsetLimit{8};      // a bit offset beyond max-value-bytes is reported as too large
 

@@ -114,8 +114,8 @@ void DatabaseIndexes::maybe_retry(const Keyspace& keyspace, std::uint64_t room_b
 // expired keys and keys of slots that this shard does not serve are queued, because they may become
 // visible later without any write.
 //
-// For a key found by the scan, the document's size counts as work. That limits how much the scan
-// queues at once, because writers may have to wait until the queue is processed.
+// Writers may have to wait until the queue is processed, so the scan must not queue too much at
+// once. Therefore the size of a scanned document counts as work.
 std::uint64_t DatabaseIndexes::pass_key(const Keyspace& keyspace, std::string_view key,
                                         std::uint64_t scan_turn) {
   constexpr std::uint64_t kKeyWork = 500;

@@ -24,7 +24,7 @@ struct DerivedIndex {
   std::size_t slots_left = 0;      // slots that the build scan must still read
   std::uint64_t scanned_turn = 0;  // Indexer::turn() when the scan last added a key, or ended
   bool is_built = false;           // the scan has ended, and `queued` has indexed all its keys
-  bool is_rebuilt = false;         // see Indexer::is_rebuilding()
+  bool is_rebuilt = false;         // is still being rebuilt after a start or a snapshot load
   // An index that was dropped for lack of memory is rebuilt once free memory reaches
   // retry_room_bytes, or the data shrinks below retry_data_bytes.
   std::uint64_t retry_room_bytes = 0;

@@ -16,8 +16,8 @@ namespace {
 
 constexpr std::uint64_t kWorkPerDefiningWord = 400;
 
-// Whether a command fails if it has nothing to do, for example because its index exists already.
-// The variants whose names end with IFNX or IFX succeed.
+// Whether a command fails if it has nothing to do. For example, FT.CREATE fails if the index exists
+// already. The commands whose names end with IFNX or IFX reply OK instead.
 enum class Repetition : bool { kFails, kSucceeds };
 
 Reply when_repeated(Repetition repetition, Reply error) {
@@ -154,8 +154,8 @@ Reply do_ft_aliasdel(Execution& execution, Args args) {
 }
 
 // Deletes a batch of an index's documents, for FT.DROPINDEX with DD. Keys that are frozen for a
-// slot move must not change, so they are skipped. In that case the reply is a refusal, which makes
-// the client's node send the batch again.
+// slot move must not change, so they are skipped. If any key was frozen, the reply is a refusal,
+// which makes the client's node send the batch again.
 Reply do_delete_indexed(Execution& execution, Args args) {
   const search::Definition* definition = find_definition(execution, args[1]);
   if (definition == nullptr) return unknown_index();

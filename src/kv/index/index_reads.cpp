@@ -132,8 +132,8 @@ std::uint64_t search_work_limit(std::uint64_t request_work) {
   return std::max(request_work, kLongReadWorkMax);
 }
 
-// The handler in the rows of the commands that read indexes. Normal reads bypass it and go to
-// read_indexes(). So it runs only for a command in a log entry, where indexes must not be read.
+// The command table's handler for FT.SEARCH and the other index reads. It runs only for a command
+// in a log entry, where indexes must not be read. Normal reads go to read_indexes() instead.
 Reply refuse_logged_search(const Keyspace& /*keyspace*/, Args /*args*/) {
   return Reply::error("ERR an index can't be read in a transaction, in a script or in ONCE");
 }

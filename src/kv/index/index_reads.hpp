@@ -23,7 +23,7 @@ class Indexer;
 inline constexpr std::string_view kIndexHasRead = "|ft-has-read";
 
 std::optional<search::Verb> verb_of(const Command& row);
-// Whether the read must wait for more calls of Indexer::step().
+// Whether the read must wait, because Indexer::step() has not yet brought its index up to date.
 bool awaits_index(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call);
 
 // Whether the command needs only the index definitions. If so, shard 1 can answer it alone.

@@ -143,8 +143,8 @@ void Indexer::recount() {
   }
 }
 
-// Does nothing while dropped indexes (retired_) are still being freed, because the memory usage is
-// about to fall anyway.
+// Drops an index if the memory is over its limit, and otherwise may retry an index that lacked
+// memory. Waits while dropped indexes (retired_) are being freed, since the usage is about to fall.
 std::string Indexer::limit_memory(const Memory& memory) {
   if (!retired_.empty()) return {};
   const std::uint64_t used_bytes = std::max(memory.data_bytes, memory.heap_bytes);
@@ -205,7 +205,7 @@ bool Indexer::has_read(std::uint32_t database, const QueuedIndex& index, std::ui
   return is_current(database, index) || index.read_turn() >= turn;
 }
 
-// The index must also have caught up with the last change of the definitions (definitions_turn_).
+// A lagging index must have reached both `turn` and the last change of the index definitions.
 // Otherwise a search could combine a new alias with documents from before that alias existed.
 std::optional<IndexedMoment> Indexer::moment_of(std::uint32_t database, const QueuedIndex& index,
                                                 std::uint64_t turn) const {

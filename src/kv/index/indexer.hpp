@@ -44,14 +44,13 @@ class Indexer {
   // Called once the node has applied all entries that were committed before it started or loaded
   // its snapshot.
   void note_caught_up();
-  // The argument of limit_memory(). If the usage exceeds `limit_bytes`, that function drops an
-  // index and returns a message for the node's log. Otherwise it returns an empty string, and may
-  // start to rebuild an index that it dropped earlier.
   struct Memory {
     std::uint64_t limit_bytes = 0;
-    std::uint64_t data_bytes = 0;  // including the indexes
-    std::uint64_t heap_bytes = 0;  // is needed only if is_any_incomplete()
+    std::uint64_t data_bytes = 0;  // the estimated memory of the stored data and the indexes
+    std::uint64_t heap_bytes = 0;  // the heap usage; needed only if is_any_incomplete()
   };
+  // If the usage exceeds the limit, may drop an index, and then returns a message for the log.
+  // Below the limit, may start to rebuild a dropped index. Returns "" if nothing was dropped.
   std::string limit_memory(const Memory& memory);
   bool is_any_incomplete() const { return incomplete_ > 0; }
 

@@ -15,7 +15,7 @@ namespace holdfast::kv {
 // A point in time between two requests. It records which keys had expired then, and which slots the
 // shard did not serve, so that a search can skip those keys.
 struct IndexedMoment {
-  std::uint64_t turn = 0;  // see Indexer::turn()
+  std::uint64_t turn = 0;  // the logical clock Indexer::turn() at this moment
   std::uint64_t expired_until_ms = 0;
   SlotSet hidden;
 };
@@ -50,7 +50,7 @@ class QueuedIndex {
   std::uint64_t read_turn() const { return is_in_batch() ? earlier_turn_ : moment_.turn; }
   const search::Index& postings() const { return postings_; }
   std::uint64_t bytes() const;
-  bool destroy_part();  // see search::Index
+  bool destroy_part();  // frees a part of the index; returns false when nothing is left
 
  private:
   using Versions = std::map<std::string, KeyVersion, std::less<>>;

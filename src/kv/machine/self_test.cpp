@@ -126,8 +126,8 @@ class SelfTestMachine : ApplyEvents {
 }  // namespace
 
 std::optional<std::string> self_test() {
-  // The Lua interpreter has two code paths, before and from feature::kRealScriptCost. Both are
-  // tested, because the older one is used during an upgrade.
+  // The Lua interpreter takes different code paths with and without feature::kRealScriptCost. Both
+  // are tested, because the older path is used during an upgrade.
   SelfTestMachine older(feature::kScripts.since);
   SelfTestMachine newer(feature::kRealScriptCost.since);
   for (const SelfTestPart& part : self_test_parts()) {

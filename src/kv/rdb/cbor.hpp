@@ -10,8 +10,9 @@
 
 namespace holdfast::kv {
 
-// How to print the 2- and 4-byte floats of typed arrays. kExact prints the equal double. kAsShown
-// prints the fewest digits that identify the float, as JSON.GET of Redis does.
+// How to print the 2- and 4-byte floats of typed arrays. kExact converts to double first, so 0.1f
+// gives 0.10000000149011612. kAsShown prints the fewest digits that identify the float (0.1), as
+// JSON.GET of Redis does.
 enum class ShortFloats : std::uint8_t { kExact, kAsShown };
 
 // Translates CBOR (RFC 8949), as RedisJSON writes it, into JSON of at most `bytes_max`. Arrays of

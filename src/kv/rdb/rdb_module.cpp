@@ -25,8 +25,8 @@ constexpr std::uint64_t kJsonAsText = module_id_of(Type::kJson, 3);
 constexpr std::uint64_t kJsonAsCbor = module_id_of(Type::kJson, 4);
 constexpr std::uint64_t kFilterModuleId = module_id_of(Type::kBloom, 4);
 
-// The only supported values of RedisBloom's `options` field. Old filters with other options, or
-// with a size given as a power of two, hash differently and are rejected.
+// The two supported values of RedisBloom's `options` field. Old filters with other options hash
+// differently, and are rejected. So are filters whose layers have a nonzero `exponent` field.
 constexpr std::uint32_t kScalingOptions = 5;
 constexpr std::uint32_t kFixedOptions = 13;
 

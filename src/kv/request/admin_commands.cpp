@@ -68,9 +68,9 @@ bool is_valid_line(std::string_view name, std::string_view value) {
   return value == kNoPassword || (value.starts_with('#') && !User().apply(value));
 }
 
-// Calls change(settings, users), which updates the Declarations (what each member's configuration
-// says), and stores the resulting settings and users. Shards other than shard 1 discard that
-// result, because they copy their settings and users from shard 1.
+// Calls change(settings, users), and stores the resulting settings and users. `change` updates the
+// Declarations, which record what each member's configuration says. Shards other than shard 1 keep
+// only that update, because they copy their settings and users from shard 1.
 template <class Change>
 Reply follow_declarations(Execution& execution, const Change& change) {
   ClusterSettings settings = settings_in(execution);
@@ -115,8 +115,8 @@ Reply do_set_members(Execution& execution, Args args) {
   });
 }
 
-// Returns which kinds of logins the node accepts. Certificates count if the last argument is the
-// marker kCertificatesLogIn, which is then removed from `args`.
+// Returns how users can log in at the node that sent this command. That node appends the argument
+// kCertificatesLogIn if it accepts client certificates. The argument is removed from `args`.
 Logins take_logins(Args& args) {
   if (args.back() != kCertificatesLogIn) return Logins::kPasswords;
   args = args.first(args.size() - 1);
@@ -196,7 +196,8 @@ Reply do_set_subscribers(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// |run-duration STOP MILLISECONDS; see Throttle::set_duration()
+// |run-duration STOP MILLISECONDS tells the Throttle how long an aborted script ran. STOP is the
+// sequence number of that run.
 Reply do_set_run_duration(Execution& execution, Args args) {
   const auto stop = parse_unsigned<std::uint64_t>(args[1]);
   const auto took_ms = parse_unsigned<std::uint64_t>(args[2]);

@@ -114,7 +114,6 @@ bool is_plain_url(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
-// Reads the optional arguments `INTO database`.
 std::optional<std::uint32_t> read_import_target(OptionReader& in, std::uint32_t rules) {
   if (!has(rules, feature::kImportTarget) || !in.take("into", 1)) return std::nullopt;
   return static_cast<std::uint32_t>(in.count(kSyntaxError, 0, kDatabasesMax - 1));

@@ -73,8 +73,10 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
 // Executes a standalone write, and undoes it if it uses too much memory or damages a feed's stream.
 //
 // As in Redis, the command that first crosses the memory limit is allowed, so most commands need no
-// undo journal. The journal is used only if MemoryGrowth::may_refuse() is true (as in a full
-// store), if the command names a feed's stream, or if its feed entries may far exceed the limit.
+// undo journal. The journal is used in three cases:
+// - The command may be refused after it has run, as in a full store.
+// - The command names a feed's stream.
+// - The command's feed entries may far exceed the memory limit.
 Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
   MemoryGrowth growth = growth_from_now(execution);
   const bool is_growing = command.has(flag::kDenyOom);
@@ -119,8 +121,9 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
   return reply;
 }
 
-// Whether a script failed with OOM because the node that received it was full, and therefore logged
-// it with memory_is_full. The RequestBudget does not see this case, so the reply is inspected.
+// Whether a script failed with OOM because the node that received it was over `maxmemory`. Such a
+// node sets memory_is_full in the log entry. The RequestBudget does not notice this failure, so the
+// reply is inspected.
 bool is_refused_by_full_node(const Reply& reply, const Execution& execution) {
   const auto* error = std::get_if<Reply::Error>(&reply.value);
   return error != nullptr && execution.limits.memory_is_full &&

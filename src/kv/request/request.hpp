@@ -13,7 +13,7 @@ inline constexpr Categories kOnlyScripting = categories({"scripting"});
 inline constexpr std::string_view kWorkRemedy =
     "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
 
-// An estimate of the memory of the data that is equal on all replicas; see
+// Estimates the memory that the data takes. The result is equal on all replicas; see
 // kv/core/memory_budget.hpp. `state` is a State or an Execution.
 template <class Parts>
 std::uint64_t footprint_of(const Parts& state) {
@@ -30,10 +30,10 @@ Reply execute(const Command& command, const Reading& reading, Args args);
 // Executes a read that needs only the keyspace. REQUIRES: it has no WriteHandler or ScriptHandler.
 Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
               const ReadContext& context, Args args);
-// Like execute(), for a client's whole request, within the limits of the executor.
+// Like execute(), for a client's whole request. `execution.executor` limits the request's work.
 Reply execute_request(const Command& command, Execution& execution, Args args);
-// Like execute(), for a command in a transaction or script. If the RequestBudget has reached a
-// limit afterwards, the caller must ignore the reply. REQUIRES: `execution.budget` is set.
+// Like execute(), for a command in a transaction or script. The caller must then check
+// `execution.budget`, and ignore the reply if a limit was reached. REQUIRES: the budget is set.
 Reply execute_part(const Command& command, Execution& execution, Args args);
 // The overload for reads also replaces the random seed in `reading`, so each command has its own.
 Reply execute_part(const Command& command, Reading& reading, Args args);
@@ -44,8 +44,9 @@ Reply import_refusal(const ImportState& state);
 // Returns an error if slots are moving, or if the slot ranges in `expected` differ from those that
 // this shard owns.
 std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected);
-// See StateMachine::is_read() and StateMachine::has_no_writes_flag().
+// Whether this call of a script or function can be executed as a read. False if that is not known.
 bool is_reading_script(const Call& call, const Scripts& scripts);
+// Whether the call runs a script or function that has the flag no-writes.
 bool has_no_writes_flag(const Call& call, const Scripts& scripts, const Libraries& libraries);
 // Executes a request with ONCE. If it is a retry, returns the reply that its session has recorded.
 Reply execute_once(const Call& call, Execution& execution);

@@ -18,8 +18,8 @@ std::string refusal_text(const Denial& denial, std::string_view user);
 // Checks a request against its user's ACL as of the request's position in the log. The node that
 // received the request has checked it too, but may have had a stale ACL.
 //
-// Returns the user whose rights limit the scripts of the request, or null if the user has all
-// rights. The error is the reply to the request.
+// If the request is denied, returns the error reply. Otherwise returns the user against whom the
+// commands of its scripts must be checked, or null if the user has all rights.
 std::expected<const User*, Reply> check_rights(const Users& users, const Call& request,
                                                std::uint32_t rules = kRules);
 

@@ -84,8 +84,8 @@ void note_outcome(const Routing& routing, const Call& call, const Reply& reply,
   if (!has(execution.rules, feature::kForwarding)) return;
   Forwarders& forwarders = execution.shards.forwarders;
   if (const Refusal refusal = reply.refusal()) {
-    // Raising the count makes the shard refuse the client's later requests too, which keeps them in
-    // order; see Routing::refusals_max. After kOutOfOrder, the count is already above their limit.
+    // Count the refusal. The client's later requests then fail their Routing::refusals_max, so they
+    // can't overtake the retry. kOutOfOrder is not counted, because they already fail in that case.
     if (refusal.kind != Refusal::Kind::kOutOfOrder) forwarders.note_refusal();
   } else if (routing.source && !(call.has(flag::kBlocking) && reply.is_null())) {
     forwarders.note_executed(*routing.source);

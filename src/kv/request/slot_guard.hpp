@@ -52,8 +52,11 @@ class SlotGuard {
   const std::optional<Reply>& refusal() const { return refusal_; }
   // The slot of the request's keys, if it has any in database 0.
   std::optional<std::uint16_t> slot() const;
-  std::optional<std::uint16_t> any_slot() const { return slot_; }  // like slot(), or kHomeSlot
-  std::optional<std::uint16_t> slot_of_reply() const;              // see RecordedReply::slot
+  // Like slot(), but returns kHomeSlot for a request that uses another database or the catalog.
+  std::optional<std::uint16_t> any_slot() const { return slot_; }
+  // A reply that a session records moves between shards together with this slot. Returns nullopt if
+  // the request is not confined to one slot.
+  std::optional<std::uint16_t> slot_of_reply() const;
   bool changes_catalog() const { return changes_catalog_; }
   bool is_sharded(std::uint32_t database) const { return database == 0 && shards_.has_several(); }
 

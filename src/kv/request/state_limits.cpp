@@ -14,7 +14,7 @@ bool limits_state(const Execution& execution) {
          execution.memory.maxmemory >= kRealMaxmemoryMin;
 }
 
-// Returns how far the footprint may grow until it is `reserve` bytes above its limit.
+// Returns the bytes by which the footprint may still grow, if it may exceed its limit by `reserve`.
 std::uint64_t free_footprint(const Execution& execution, std::uint64_t reserve) {
   const std::uint64_t limit = std::min(execution.memory.footprint_max, UINT64_MAX / 2) + reserve;
   return limit - std::min(limit, footprint_of(execution));
@@ -22,9 +22,10 @@ std::uint64_t free_footprint(const Execution& execution, std::uint64_t reserve) 
 
 }  // namespace
 
-// Even a full store allows kAlwaysBytes of definitions, because an application may have to load its
-// scripts before it can delete any data. If memory-limit is set, definitions are also capped at a
-// fraction of the memory, because a snapshot or an undo copies them all at once.
+// Definitions are scripts, function libraries or users. Even a full store allows kAlwaysBytes of
+// them, because an application may have to load its scripts before it can delete any data. With
+// memory-limit, they may take only a fraction of the memory, because a snapshot or an undo copies
+// them all at once.
 std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t bytes) {
   constexpr std::uint64_t kAlwaysBytes = 2 << 20;
   if (!limits_state(execution)) return UINT64_MAX;
@@ -54,9 +55,11 @@ std::size_t evaluated_bytes_max(const Execution& execution) {
   return Scripts::evaluated_bytes_max(limits_state(execution) ? execution.memory.maxmemory : 0);
 }
 
-// The replies that sessions record may take half of the free memory, which is estimated as
-// `maxmemory` minus twice the data's footprint. The estimate avoids footprint_max, which depends on
-// one node's heap: a full node would otherwise end the sessions of other nodes' clients.
+// The replies that sessions record may take half of the free memory. Free memory is estimated as
+// `maxmemory` minus twice the data's footprint.
+//
+// footprint_max is not used, because it depends on the heap of the node that received the write.
+// One full node would then lower this limit, and so end the sessions of other nodes' clients.
 std::size_t recorded_bytes_max(const Execution& execution) {
   constexpr std::uint64_t kAlwaysBytes = 8 << 20;
   if (!limits_state(execution)) return SIZE_MAX;

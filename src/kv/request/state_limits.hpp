@@ -7,8 +7,8 @@
 #include "kv/commands/execution.hpp"
 
 // Memory limits for the state other than keys; see docs/memory.md. They are derived from the
-// MemoryBudget in the request's batch, so they are equal on all replicas. They don't apply before
-// feature::kStateMemory, or to data loaded from a snapshot.
+// MemoryBudget in the request's batch, so they are equal on all replicas. They need rules that have
+// feature::kStateMemory. Data loaded from a snapshot is not checked against them.
 
 namespace holdfast::kv {
 
@@ -20,7 +20,7 @@ std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t byt
 Reply refuse_definition(Execution& execution, std::string_view kind, std::string_view remedy);
 
 // The limit for the memory of Lua while it compiles a script or loads a library.
-std::size_t compiler_bytes_max(const Execution* execution);  // null: the request is a read
+std::size_t compiler_bytes_max(const Execution* execution);  // `execution` is null for a read
 // The limit for the total source size of the scripts that EVAL caches.
 std::size_t evaluated_bytes_max(const Execution& execution);
 // The limit for the replies that all sessions have recorded; see Sessions::displace().

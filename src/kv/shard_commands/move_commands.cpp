@@ -22,15 +22,15 @@ using MovePhase = Outgoing::Phase;
 // A slot move is refused if the clocks of the two shards differ by more than this. If the target's
 // clock is ahead, moved keys, such as locks, expire early.
 constexpr std::uint64_t kMoveClocksApartMaxMs = 1000;
-// learn_slots() waits for this shard's clock to reach the time of a handover. A shard that gains no
-// slots skips any wait longer than this. The check shard_clock of `holdfast doctor` fails at the
-// same clock skew.
+// A shard records a handover of slots once its own clock has reached the handover's time. If it
+// gains no slots itself, and would have to wait longer than this, it records the handover at once.
+// The check shard_clock of `holdfast doctor` fails at the same clock skew.
 constexpr std::uint64_t kHintWaitMaxMs = 5000;
 // If an incomplete incoming transfer gets no chunk for this long, the target may drop it in favor
 // of a transfer from another shard.
 constexpr std::uint64_t kMoveSilenceMaxMs = 10'000;
-// A cluster client sends FLUSHALL to each shard separately. It is assumed to reach all shards
-// within this time.
+// A cluster client sends FLUSHALL to each shard separately. We assume that all shards get the
+// command within this time.
 constexpr std::uint64_t kFlushOfAllMastersMs = 1000;
 constexpr std::size_t kKeysSweptAtOnce = 2000;
 
@@ -295,8 +295,8 @@ constexpr Command kAcceptLossRight{
 constexpr Flags kEndsMove = flag::kAlone | kFrees;
 
 // Returns the number above which revisions must continue when this shard gains slots whose keys are
-// lost. If the shard has kept its revisions below 10^14 so far (a short floor; see
-// number_floor.hpp), the result is short too, unless the former owner's revisions were too high.
+// lost. Lua prints only 14 digits, so a shard whose floor has at most 14 (`is_short`) tries to keep
+// it that way; see number_floor.hpp.
 std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover handover) {
   const std::uint64_t own = execution.databases.revision_floor();
   const std::uint64_t now_ms = execution.databases[0].now_ms();
@@ -309,8 +309,8 @@ std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover
 
 }  // namespace
 
-// If this shard's cluster time is still before the time at which the slots were handed over, this
-// changes nothing and replies with the milliseconds to wait. The wait has two reasons:
+// The merge must wait until this shard's cluster time has reached the time of the last handover.
+// Until then, this changes nothing and replies with the milliseconds left. There are two reasons:
 //  - Keys that had expired at the former owner must not reappear here.
 //  - A point-in-time restore must not find the new owner recorded here before the handover. The
 //    slots would have two owners, or an owner that lacks their keys.

@@ -12,9 +12,12 @@ Reply learn_slots(Execution& execution, const SlotMap& other);
 // Tells the keyspace which slots are hidden from commands, arriving or frozen. Must be called
 // whenever the owners of slots or the state in Moves have changed.
 void hide_moving_slots(const ShardState& shards, Keyspace& keyspace);
-// Keeps keys that are moving to this shard from surviving a FLUSHDB or FLUSHALL. Must be called
-// after a request that has emptied database 0. `is_routed` means that a node, and not the client,
-// sends the command to all shards, and repeats it if slots change their owner meanwhile.
+// Ensures that FLUSHDB or FLUSHALL also removes the keys that are on their way to this shard. Must
+// be called after a request that has emptied database 0.
+//
+// `is_routed` is false if the client flushes each shard itself. New moves to this shard are then
+// refused for a while. It is true if a node sends the command to all shards. Moves need no pause
+// then, because that node repeats the command if slots have changed their owner.
 void note_flush_for_moves(Execution& execution, bool is_routed);
 
 }  // namespace holdfast::kv

@@ -156,10 +156,11 @@ constexpr Flags kOfRecovery = flag::kAlone | kFrees;
 
 }  // namespace
 
-// Whether the suspicion is confirmed when it is applied at log index `entry`. For kPutBack (the
-// shard has lost committed entries), either of these facts is proof:
-//  - `entry` is not above `committed`, although it was submitted after that index was committed.
-//  - This is shard 1, which creates all catalog versions, but another shard has a newer version.
+// Whether this shard's state confirms the suspicion. `entry` is the suspicion's own log index.
+//
+// kPutBack means that the shard has lost committed entries. Example: another shard saw index 100
+// committed here, but the suspicion, which was submitted later, gets index 90. Shard 1 has also
+// lost entries if another shard has a newer catalog, because shard 1 creates all catalog versions.
 bool Suspicion::holds(const ShardState& shards, Index entry) const {
   if (shards.has_left_old_store()) return false;
   const bool has_older_catalog = shards.catalog_version < catalog_version;

@@ -19,7 +19,8 @@ namespace holdfast::kv {
 //   |shard-resume                Lets a stopped shard serve again. A new or restored shard 1 that
 //                                is still alone then ignores the shards of its former store.
 //
-// Like kLearnSlots, the commands that take a catalog may reply with the milliseconds to wait.
+// |shard-adopt and |shard-follow may reply with the milliseconds to wait before a retry. That
+// happens if this shard's cluster time is still before the time of a slot handover in the catalog.
 inline constexpr std::string_view kNoteMark = "|shard-note";
 inline constexpr std::string_view kCheckShard = "|shard-check";
 inline constexpr std::string_view kAdoptStore = "|shard-adopt";
@@ -28,8 +29,9 @@ inline constexpr std::string_view kResumeShard = "|shard-resume";
 
 // Evidence from another shard that this shard must stop serving. The node that receives it may have
 // a stale state, so it only writes the evidence to the log, and the state machine decides.
-// REQUIRES: command() is submitted after the evidence was received, because holds() relies on that
-// order.
+//
+// REQUIRES: command() is submitted after the evidence was received. In an intact log, its entry
+// then comes after `committed`. If it does not, holds() concludes that the log was rolled back.
 struct Suspicion {
   StopReason reason = StopReason::kNone;
   std::uint64_t catalog_version = 0;  // the other shard's version

@@ -191,8 +191,9 @@ bool load_restored_numbers(Execution& execution, Reader& in) {
                                         floor_after({old.revision, old.cluster_ms}, now_ms)});
   execution.databases.set_revision_floor(floor);
   execution.feeds.skip_to(floor);
-  // Unlike revisions, session ids always jump to the highest floor, floor_at(). This backup may
-  // have been restored before into a sharded store, which handed out ids that high.
+  // Session ids always continue above floor_at(), which exceeds every id handed out so far. The
+  // revisions' `floor` may be too low for them: an earlier restore of this backup into a sharded
+  // store may have handed out higher ids.
   execution.sessions.restore_last_id(
       std::max({execution.sessions.last_id(), old.session_id, floor_at(now_ms)}));
   return true;
@@ -217,6 +218,8 @@ bool load_restored_record(Execution& execution, Reader& in) {
 }
 
 // IMPORT LOAD attempt checksum-before checksum-after bytes …
+// Loads the next records of the backup. The tool's running checksum, before and after these
+// records, reveals a repeated or missing command.
 Reply do_import_load(Execution& execution, Args args) {
   constexpr std::uint64_t kRecordWork = 500;
   OptionReader options(args.subspan(2, 3));
@@ -274,6 +277,7 @@ void take_restored_settings(const ClusterSettings& saved, Execution& execution) 
 }
 
 // IMPORT COMMIT attempt bytes …
+// Installs the backup's users, indexes, settings and functions from `bytes`, and ends the restore.
 Reply do_import_commit(Execution& execution, Args args) {
   if (auto refusal = refuse_restorer(execution)) return std::move(*refusal);
   const ImportState& state = execution.import;
@@ -296,7 +300,7 @@ Reply do_import_commit(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// IMPORT ABORT attempt
+// IMPORT ABORT attempt. Drops the data loaded so far, and ends the restore.
 Reply do_import_abort(Execution& execution, Args args) {
   ImportState& state = execution.import;
   if (args[2] != std::to_string(state.owner)) return restore_is_over();
@@ -355,7 +359,7 @@ std::string RestoredCatalog::encoded() const {
   out.put_bytes(indexes.encoded());
   out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size() - 1));
   for (const std::string_view name : ClusterSettings::kNames) {
-    // read-mode is not restored, because it depends on the clocks of the machines.
+    // read-mode is not restored, because some modes are safe only on machines with reliable clocks.
     if (name == kReadModeSetting) continue;
     out.put_bytes(name);
     out.put_bytes(settings.get(name));
@@ -391,9 +395,9 @@ Reply restore_refusal() {
                        "ended, repeat it, or run `holdfast restore --abort`"});
 }
 
-// Shard 1 commits a restore by raising the catalog version to `state.owner`, so reaching that
-// version ends the restore here. A version that is kVersionsPerRestore or more beyond it does not
-// count: such a jump comes from replacing a lost shard 1, which commits nothing.
+// Ends the restore at this shard if shard 1 has committed it. Shard 1 signals that by raising the
+// catalog version to the number of the restore attempt (`state.owner`). A much higher version is no
+// commit: it means that shard 1 was lost and replaced.
 void maybe_end_restore(Execution& execution) {
   const ImportState& state = execution.import;
   const std::uint64_t version = execution.shards.catalog_version;

@@ -19,7 +19,7 @@ enum class RestoreRecord : std::uint8_t {
   kScript,   // a script; function libraries are in RestoredCatalog
   kSession,  // a session, whose idle timeout restarts
   kFeeds,    // length-prefixed Feeds::encoded()
-  kSwap,     // u32 database, u64 Revisions::all_changed
+  kSwap,     // u32 database, u64 revision of the last change to all its keys at once
   kNumbers,  // RestoredNumbers; it is the last record
 };
 

@@ -62,9 +62,11 @@ Reply do_meet_shard(Execution& execution, Args args) {
   if (const ShardGroup* left = shards.find_group(*other);
       left != nullptr && shards.removed.contains(*other) && left->origin == met.at(*other).origin)
     return shard_error(*other, "was removed. Start it with empty folders to add it again");
-  // A shard 1 that has stopped serving can't add shards, unless it was just restored. The exception
-  // is for restoring a whole store at its old addresses: old shards that still run make the new
-  // shard 1 stop, and it must still be able to add the restored shards.
+  // Once shard 1 has stopped serving, it may add shards only right after a restore (`begins_anew`).
+  // That is needed in this case:
+  //  1. A whole store is restored at its old addresses, while some old shards still run.
+  //  2. Contact with those old shards makes the new shard 1 stop serving.
+  //  3. The new shard 1 must still add the other restored shards.
   const bool begins_anew = shards.is_sharded() && !shards.is_listed();
   if (own == kHomeShard && shards.recovery.stop != StopReason::kNone && !begins_anew)
     return shard_error(*own, "has stopped serving; see `holdfast doctor`");
@@ -188,8 +190,8 @@ Reply do_copy_catalog(Execution& execution, Args args) {
   if (!catalog || !shards.has_copy_of_catalog() ||
       !(catalog->groups.contains(shards.own) || catalog->removed.contains(shards.own)))
     return syntax_error();
-  // Apply the limits and indexes even if this shard already has this catalog version. During an
-  // upgrade, its earlier copy of that version may have lacked the settings of the new release.
+  // The same catalog version can arrive again with more content: during an upgrade, the first copy
+  // may have lacked the settings of the new release. So apply the limits and indexes again.
   if (catalog->version == shards.catalog_version && has(execution.rules, feature::kStoreScope)) {
     execution.guard.limits_change(execution.request_limits, catalog->settings.limits);
     execution.request_limits = catalog->settings.limits;
@@ -209,10 +211,12 @@ Reply do_load_scripts(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Adds a session that another shard has opened. The reply is 0 if a slot move interferes:
-//  - This shard's slots are not those that the opener expected. The session is refused, because the
-//    client may already have used it at a slot's former owner.
-//  - Some slots are frozen for a move, so they may reach their new owner without the session.
+// Adds a session that another shard has opened. args[2] is a digest of the slots that the sender
+// expects this shard to own. The reply is 0 if a slot move interferes.
+//
+// If the digest differs, the session is not added, because the client may already have used it at a
+// slot's former owner. If slots are merely frozen for a move, the session is added here, but those
+// slots may reach their new owner without it.
 Reply do_share_session(Execution& execution, Args args) {
   const auto id = parse_unsigned<std::uint64_t>(args[1]);
   const ShardState& shards = execution.shards;
@@ -266,11 +270,11 @@ constexpr Flags kOfNodes = flag::kAlone | kFrees;
 
 }  // namespace
 
-// Applying a catalog also updates the owners of slots, so a restored shard never serves a slot that
+// The owners of slots are taken from the catalog too. So a restored shard never serves a slot that
 // it gave away after its backup.
 //
-// A shard's first catalog also raises its counter of session ids. The shard may have the number of
-// a removed shard, and could otherwise repeat the id of a session that is still open.
+// With its first catalog, a shard raises its session ids to a floor derived from the time. A new
+// shard may reuse the number of a removed shard, and must not repeat that shard's session ids.
 Reply take_catalog(Execution& execution, Catalog catalog) {
   ShardState& shards = execution.shards;
   if (Reply wait = learn_slots(execution, catalog.slots); wait != Reply::ok()) return wait;

@@ -23,14 +23,16 @@ struct Execution;
 //   |shard-readmit shard cluster
 //       Takes a removed shard back. Replies with 0 if that cluster is not a removed shard.
 //   |shard-detach shard origin
-//       Forgets the cluster of a lost shard, so that one with this origin can take its place.
+//       Forgets the cluster of a lost shard, so that another can take its place. That one must have
+//       this `origin`: the id of the first cluster in its history, before any restores.
 //   |shard-slots map
 //       Merges the SlotMap of another shard, and takes over the slots given to this shard.
 //       If this shard's clock is behind the giver's, it replies with the milliseconds to wait.
 //   |shard-copy catalog
 //       Replaces this shard's copy of the Catalog, if `catalog` is newer.
 //   |shard-load flushes source …
-//       Loads scripts, if `flushes` still equals the count of SCRIPT FLUSH commands in ShardState.
+//       Loads scripts. `flushes` is the number of SCRIPT FLUSH commands that the sender knows of.
+//       If this shard's count differs, nothing is loaded.
 //   |session-share id slots
 //       Opens a session that another shard has opened. `slots` is a digest of the slots that the
 //       opener believes this shard to own. With feature::kMovedChanges, the reply is 0 if that

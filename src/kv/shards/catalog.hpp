@@ -15,8 +15,8 @@ namespace holdfast::kv {
 struct Catalog {
   std::uint64_t version = 0;
   std::uint64_t script_flushes = 0;
-  // The sender's highest session id. The receiver continues above it, because a session opened
-  // before the store had shards may have any id up to this one.
+  // The sender's highest session id. The receiver issues only higher ids, so that it can't repeat
+  // the id of a session that was opened before the store had shards.
   std::uint64_t last_session_id = 0;
   ShardGroups groups = {};
   ShardGroups removed = {};

@@ -12,11 +12,11 @@ namespace holdfast::kv {
 // Encoded as: u8 kind, u8 section.kind, bytes section.group, u64 number, and then the remainder.
 struct CollectionChange {
   enum class Kind : std::uint8_t {
-    kErase,   // `number` is the first index, and `remainder` the end index as a u64
-    kHead,    // the remainder is VersionPair::head
+    kErase,   // erases the indexes [number, end), where the remainder is `end` as a u64
+    kHead,    // the remainder is the collection's metadata (VersionPair::head)
     kInsert,  // the number is the index, and the remainder has the elements
     kCheck,   // the number is the digest of the collection
-    kPatch,   // the remainder is a patch of StructurePatches
+    kPatch,   // the remainder changes a JSON document or a Bloom filter; see StructurePatches
   };
 
   Kind kind = Kind::kCheck;

@@ -24,16 +24,17 @@ class CollectionSender {
   CollectionSender& operator=(CollectionSender&&) = delete;
   ~CollectionSender();
 
-  // Advances to the version in `entry`, unless the changes of an earlier update are still being
-  // sent.
+  // Makes `entry` the version to send, so that put_changes() sends its differences from the
+  // previous version. Does nothing while put_changes() still has something to send.
   // REQUIRES: the entry is a collection.
   void update(const Entry& entry);
   // put_changes() and put_rest() return false if the chunk fills up before they are done.
   bool put_changes(ChunkWriter& chunk, collection::Garbage& garbage);
   // Sends the elements that the target does not have yet, and then a digest for the target to
-  // check. This may take several calls. If the collection grows between them, it may finish without
-  // the added elements and the digest, which are sent later. REQUIRES: put_changes() has returned
-  // true.
+  // check. This may take a series of calls. The series ends once it has sent as many elements as
+  // were missing at its start. If the collection has grown meanwhile, a later series sends the
+  // remaining elements and the digest.
+  // REQUIRES: put_changes() has returned true.
   bool put_rest(ChunkWriter& chunk);
 
   // Estimates the bytes needed to bring the target up to date with `entry`. If the comparison

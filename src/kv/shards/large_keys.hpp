@@ -13,10 +13,11 @@ namespace holdfast::kv {
 // Holds the senders for the large keys of a slot move. A large key is sent once, and after that
 // only its changes are sent.
 //
-// A collection's sender keeps a copy-on-write version of it, so each write duplicates a tree leaf.
-// During a long round (one pass of SlotCopier over the keys), this could double the collection's
-// memory. To prevent that, senders are refreshed between chunks: they send the changes so far, and
-// release the old version. A refreshed key still counts as changed in the next round.
+// A CollectionSender keeps a copy-on-write version of its collection, so each write duplicates a
+// tree leaf. During a long round (one pass of SlotCopier over the keys), this could double the
+// collection's memory. To prevent that, senders are "refreshed" between chunks: they send the
+// changes so far, and release the old version. SlotCopier still treats a refreshed key as changed,
+// and visits it in the next round.
 class LargeKeys {
  public:
   static bool is_large(const Entry* entry);  // `entry` is null for a missing key
@@ -36,11 +37,12 @@ class LargeKeys {
   // Starts a refresh (see the class comment) if one is due. Must be called before each chunk, as
   // long as the current round has more keys to send.
   void maybe_refresh(std::size_t chunk_bytes);
-  // Called when SlotCopier starts another pass. That pass sends all changed keys anyway, so they
-  // need not be sent early.
+  // Called when SlotCopier starts a new round. The round sends all changed keys anyway, so they
+  // need no refresh.
   void begin_round() { stale_.clear(); }
 
-  // See CollectionSender::backlog().
+  // Estimates the bytes that must still be sent for the key. If comparing a collection's versions
+  // uses up `effort_left`, returns the size of the whole key.
   std::uint64_t backlog(const Entry& entry, std::uint64_t& effort_left) const;
   void discard(const Keyspace& keyspace);
 

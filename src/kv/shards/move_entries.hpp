@@ -62,9 +62,10 @@ struct HoldMoves {
   auto fields() { return std::tie(duration_ms); }
 };
 
-// The next five commands go into the log of the target shard. The first three, up to
-// SealMove, are the numbered chunks of one transfer. Each chunk is safe to retry, and its reply is
-// the target's cluster time as a string. The target serves the slots only after kLearnSlots.
+// The next five commands go into the log of the target shard. BeginMove, StageMove and SealMove are
+// the numbered chunks of one transfer. Each chunk is safe to retry, and its reply is the target's
+// cluster time as a string. The target serves the slots only after a later command, kLearnSlots,
+// has told it that it owns them.
 
 struct ChunkId {
   ShardId from;
@@ -72,7 +73,7 @@ struct ChunkId {
   std::uint64_t number = 0;  // zero for BeginMove
 };
 
-// The counters of the source's keyspace; see Revisions.
+// The revision counters of the source's keyspace, copied from its Revisions.
 struct MovedRevisions {
   std::uint64_t last = 0;
   std::uint64_t all_changed = 0;
@@ -92,7 +93,7 @@ struct StageMove {
   static constexpr std::string_view kName = "|move-stage";
   ChunkId id = {};
   MovedRevisions revisions;
-  std::string_view records;  // see SlotCopier
+  std::string_view records;  // keys or changes to keys, encoded by SlotCopier
   auto fields() { return std::tie(id, revisions, records); }
 };
 
@@ -101,7 +102,7 @@ struct SealMove {
   ChunkId id = {};
   MovedRevisions revisions;
   std::uint64_t keys = 0;
-  std::string_view metadata;  // see StateMachine::metadata_of()
+  std::string_view metadata;  // the encoded feeds and sessions of the moving slots
   auto fields() { return std::tie(id, revisions, keys, metadata); }
 };
 
@@ -113,7 +114,7 @@ struct DropMove {
   auto fields() { return std::tie(from, step); }
 };
 
-// Makes the shard serve the slots in Moves::lost again, without their keys.
+// Makes a restored shard serve the slots whose keys its backup lacks (Moves::lost). They are empty.
 struct AcceptLoss {
   static constexpr std::string_view kName = "|move-accept";
   static auto fields() { return std::tie(); }
@@ -127,8 +128,9 @@ struct SweepKeys {
   static auto fields() { return std::tie(); }
 };
 
-// After a move has made a shard refuse a node's request, the shard refuses that node's later
-// requests for the slot too. The node ends that with this command; see Moves::fences.
+// Lets the sending node use these slots again. When a shard refuses a request because of a move, it
+// also refuses that node's later requests for the slot, so that they can't overtake the retry
+// (Moves::fences). The node sends this command before it retries.
 struct ResumeSlots {
   static constexpr std::string_view kName = "|move-resume";
   SlotSet slots;

@@ -11,15 +11,14 @@
 
 namespace holdfast::kv {
 
-// A chunk of a slot move consists of records. The first byte of a record is either a kv::Type,
-// followed by a Pair as in a snapshot, or one of the Kind values from kPadding on.
+// One record in a chunk of a slot move. A kPair is encoded as in a snapshot: a kv::Type byte, and
+// then the Pair. Every other record begins with its Kind as a byte.
 struct MoveRecord {
   enum class Kind : std::uint8_t {
     kPair,
-    // kStringChange and kCollectionChange carry the encoded change in pair.value.
     kPadding = 0xfb,           // has no further bytes, and no effect
-    kStringChange = 0xfc,      // see StringSender
-    kCollectionChange = 0xfd,  // see CollectionSender
+    kStringChange = 0xfc,      // pair.value is a change that StringSender has encoded
+    kCollectionChange = 0xfd,  // pair.value is a change that CollectionSender has encoded
     kRemoval = 0xfe,           // followed by the key
     kScript = 0xff,            // followed by the source of a script that EVAL has cached
   };
@@ -44,8 +43,8 @@ void for_each_moved_key(
     std::string_view records,
     absl::FunctionRef<void(std::string_view key, std::size_t record_bytes)> visit);
 
-// Gathers the records of one chunk. It limits their bytes, and the time that the source needs to
-// find them and the target to apply them.
+// Gathers the records of one chunk, and limits its size. It also limits the time that a chunk takes
+// to build at the source (add_effort()) and to apply at the target (charge()).
 class ChunkWriter {
  public:
   explicit ChunkWriter(std::size_t bytes_max) : bytes_max_(bytes_max) {}
@@ -55,7 +54,7 @@ class ChunkWriter {
   bool is_full() const { return room() == 0 || effort_ >= kEffortMax; }
 
   void put(const MoveRecord& record);
-  // Adds a whole string, or part number `piece` of a collection.
+  // Adds a whole string, or one piece of a collection. `piece` is the index of that piece.
   void put_value(const Entry& entry, std::string_view value, std::uint32_t piece = 0);
   void put_change(const Entry& entry, std::string_view change);
   // Counts `bytes` against the size limit without adding data, for records that are slow to apply.

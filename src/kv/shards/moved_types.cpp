@@ -149,9 +149,10 @@ void erase(SortedSet& set, CellRange range, Garbage& garbage) {
   set.erase(range.begin, range.end, garbage);
 }
 
-// Streams. VersionPair::head holds their metadata, beginning with the output of Stream::put_head().
-// Each changed consumer group follows: its name, a u8 that says whether it still exists, and if so
-// its own metadata.
+// Streams. Their metadata is sent in VersionPair::head, in this order:
+//  1. The output of Stream::put_head().
+//  2. For each deleted consumer group: its name, and the byte 0.
+//  3. For each new or changed group: its name, the byte 1, and the output of its put_head().
 
 std::optional<VersionPair> pair_of(const Stream& before, const Stream& after) {
   constexpr std::uint64_t kGroupEffort = 32;
@@ -267,9 +268,9 @@ bool erase_pending(ConsumerGroup& group, CellRange range) {
   return true;
 }
 
-// Erases the consumers in `range`, except those that still have pending entries. Such a consumer
-// was not deleted at the source. Its timestamps have changed, which is sent as an erasure and then
-// an insertion, and the insertion will update it.
+// Erases the consumers in `range`, except those that still have pending entries. The source sends a
+// change of a consumer's timestamps as an erasure followed by an insertion. A consumer with pending
+// entries is such a case, so it is kept, and the insertion updates it.
 bool erase_consumers(ConsumerGroup& group, CellRange range, Garbage& garbage) {
   if (range.end > group.consumers()) return false;
   std::vector<std::string> names;

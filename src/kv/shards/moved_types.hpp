@@ -42,10 +42,9 @@ std::uint64_t moved_count(const Content& content);
 // The next three functions run at the source shard. pair_versions() returns nullopt if `after` must
 // be sent whole.
 std::optional<VersionPair> pair_versions(const Content& before, const Content& after);
-// Encodes as many elements of `range` as fit into the chunk, at least one, and shrinks `range`
-// accordingly. The target must insert them at the index that range.begin had before the call.
-// Elements may be taken from either end of `range`, but always from the front if it extends to the
-// section's last element.
+// Encodes as many elements of `range` as fit into the chunk, at least one, and removes them from
+// `range`. They come from the front of `range`, or from its back if it is a range of a list that
+// ends before the list does. In both cases, the target must insert them at the old range.begin.
 std::string take_elements(const Content& content, ValueSection section,
                           collection::CellRange& range, ChunkWriter& chunk);
 // Whether the time to erase a range hardly depends on its size.

@@ -5,8 +5,8 @@
 namespace holdfast::kv {
 namespace {
 
-// This bit is set in the encoded Moves::held_until_ms if flushing_until_ms and is_flushed follow.
-// Both are zero before feature::kMovedChanges.
+// This bit in the encoded Moves::held_until_ms says that two more fields follow: flushing_until_ms
+// and is_flushed. Rules older than feature::kMovedChanges never set those fields.
 constexpr std::uint64_t kHasFlushFields = std::uint64_t{1} << 63;
 
 template <class Id>
@@ -63,8 +63,8 @@ SlotSet MovePlan::leaving(ShardId shard, SlotSet owned) const {
   return owned;
 }
 
-// pause_ms and may_evict take 32 bits each. This is compatible with release 0.4.0, which has a
-// 64-bit pause_ms in their place, whose upper half was always zero.
+// Release 0.4.0 encodes pause_ms in 64 bits, of which the upper 32 are always zero. may_evict takes
+// those upper bits, so the formats are compatible.
 void MovePlan::encode(Writer& out) const {
   out.put(id);
   out.put(static_cast<std::uint32_t>(pause_ms));

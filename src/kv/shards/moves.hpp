@@ -8,8 +8,8 @@
 
 #include "base/slot_set.hpp"
 
-// The replicated state of the moves of slots; see docs/internals/moves.md. Each decode() fails
-// `in` if the bytes are malformed.
+// The replicated state of the moves of slots; see docs/internals/moves.md. If the bytes are
+// malformed, each decode() marks its Reader as failed.
 namespace holdfast::kv {
 
 // The desired owners of slots. Every shard has a copy of the plan, and gives away those of its
@@ -20,7 +20,8 @@ struct MovePlan {
   std::uint64_t pause_ms = 0;
   std::uint64_t bytes_per_second = 0;
   std::map<ShardId, SlotSet> slots = {};
-  bool may_evict = false;  // needs feature::kMoveRoom
+  // Whether a target shard may evict cached keys to make space. Needs feature::kMoveRoom.
+  bool may_evict = false;
 
   bool gives(SlotSpan span, ShardId to) const {
     return slots.contains(to) && slots.at(to).covers(span);
@@ -72,7 +73,7 @@ struct Moves {
   std::map<NodeId, SlotSet> fences = {};
   // Slots whose keys are lost: this shard got them after the backup from which it was restored.
   SlotSet lost = {};
-  std::uint64_t held_until_ms = 0;      // no slot is frozen before this cluster time
+  std::uint64_t held_until_ms = 0;      // a move must not freeze slots before this cluster time
   std::uint64_t flushing_until_ms = 0;  // no slots start to arrive before this cluster time
 
   bool is_frozen() const { return outgoing && outgoing->phase == Outgoing::Phase::kFrozen; }

@@ -46,9 +46,9 @@ struct Routing {
 // `|open-forwarding node` closes that node's epoch and opens the next one. The reply is an array
 // of the two numbers in Forwarders::Epoch.
 inline constexpr std::string_view kOpenForwarding = "|open-forwarding";
-// A placeholder epoch, for a shard whose rules lack feature::kForwarding and so have no epochs. The
-// host hands it out to forwarding nodes, and logs their requests without a Routing. It never equals
-// a real epoch, so once the rules are raised, those nodes must open a real one.
+// A placeholder epoch for shards whose rules lack feature::kForwarding, and thus have no epochs.
+// The host gives this value to forwarding nodes, and logs their requests without a Routing. No real
+// epoch has this value, so those nodes must open a real epoch once the rules are raised.
 inline constexpr std::int64_t kUnloggedEpoch = INT64_MAX;
 
 // The replicated state with which a shard rejects stale writes forwarded by nodes of other shards.
@@ -57,7 +57,7 @@ class Forwarders {
  public:
   struct Epoch {
     std::uint64_t number = 0;
-    std::uint64_t last_seq = 0;  // no write with a higher Source::seq has had an effect
+    std::uint64_t last_seq = 0;  // upper bound on the Source::seq of writes that took effect
   };
 
   Epoch open(NodeId node);

@@ -44,7 +44,7 @@ ShardGroups get_groups(Reader& in);
 // The catalog is the metadata that all shards share: the list of groups, the users, the functions
 // and the replicated settings. Only the home shard (shard 1) changes it, and the others copy it.
 struct ShardState {
-  // This shard's id. It is zero in an unsharded store, where only `recovery` may be set.
+  // This shard's id. In an unsharded store it is zero, and all fields except `recovery` are unused.
   ShardId own;
   ShardGroups groups = {};
   SlotMap slots = {};
@@ -63,16 +63,18 @@ struct ShardState {
   // Whether the catalog has this shard's cluster id. False after a restore, until the shard has
   // been in contact with another shard.
   bool is_listed() const { return is_sharded() && find_group(own)->cluster != 0; }
-  // Whether the operator has told this shard 1 to serve without the other shards of its former
-  // store; see kResumeShard.
+  // Whether this is a new or restored shard 1 that the operator has told to serve alone, with SHARD
+  // RESUME. It then ignores the other shards of its former store.
   bool has_left_old_store() const {
     return !is_listed() && recovery.stop == StopReason::kNone && recovery.generation != 0;
   }
   // Whether the store has several shards. Becomes false again if only the home shard remains.
   bool has_several() const { return groups.size() > 1 || has_copy_of_catalog(); }
-  // Also finds a removed shard. Returns null if there is none.
+  // Looks up the shard in `groups` and in `removed`. Returns null if it is in neither.
   const ShardGroup* find_group(ShardId shard) const;
-  SlotSet hidden_slots() const;  // see MovingSlots
+  // The slots whose keys no command sees here: this shard does not own them, or has lost their
+  // data.
+  SlotSet hidden_slots() const;
 
   // Called after a restore, so that the new cluster never contacts the nodes of the old store.
   void forget_nodes();

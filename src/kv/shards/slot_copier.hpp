@@ -20,7 +20,8 @@ class SlotCopier {
   SlotCopier(SlotSpan span, std::uint32_t rules)
       : span_(span), sends_changes_(has(rules, feature::kMovedChanges)), next_slot_(span.first) {}
 
-  // See Keyspace::watch().
+  // Records that `key` has changed, so that the next round sends it again. nullopt means that the
+  // database was flushed. To be called by the watcher given to Keyspace::watch().
   void note_change(std::optional<std::string_view> key, ChangedBytes bytes);
   bool was_flushed() const { return was_flushed_; }
 
@@ -32,7 +33,7 @@ class SlotCopier {
   // not be delayed, because the old versions that LargeKeys keeps take more memory with each write.
   bool is_behind() const { return large_.is_refreshing(); }
 
-  // The backlog is what the next round would send. Computing it may take some milliseconds.
+  // The size of the changes that the next round would send. Computing it may take milliseconds.
   struct Backlog {
     std::uint64_t bytes = 0;
     std::string largest_key = {};

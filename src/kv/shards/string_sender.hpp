@@ -31,7 +31,7 @@ class StringSender {
   std::size_t held_ = 0;                          // the length of the string at the target
   std::map<std::size_t, std::uint64_t> changed_;  // page number to bitmask of changed blocks
   std::size_t next_page_ = 0;
-  std::size_t pass_end_ = 0;  // in bytes
+  std::size_t pass_end_ = 0;  // the string's length when the current pass began
 };
 
 // Applies a change from a StringSender at the target shard. Returns false if the change is invalid

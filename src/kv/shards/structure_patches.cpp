@@ -78,9 +78,9 @@ StructurePatches::Patch StructurePatches::next(std::size_t room) {
   return difference_ ? next_splice(*difference_, room) : next_words(room);
 }
 
-// Returns the next patch for a JSON document. The target has only the first held_ bytes of the
-// text. If a change reaches the end of those bytes, the patch just truncates the text where the
-// change begins. No further patch is needed, because the remaining text is sent afterwards anyway.
+// Returns the next patch for a JSON document, of which the first held_ bytes were sent so far. If a
+// change reaches the end of those bytes, the patch just truncates the target's copy where the
+// change begins. That is the last patch, because the rest of the text is sent afterwards anyway.
 StructurePatches::Patch StructurePatches::next_splice(json::Difference& difference,
                                                       std::size_t room) {
   constexpr std::size_t kAddedBytesMin = 256;

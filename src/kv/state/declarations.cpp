@@ -52,13 +52,13 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
     const std::string& value = given->second;
     const bool is_changed = old == before.end() || old->second.value != value;
     Since since = is_changed ? Since::kChange : old->second.since;
-    // If a new member only repeats a value that another member declared earlier, don't count that
-    // as a change. Otherwise adding a member would undo a CONFIG SET.
+    // A changed declaration overrides an earlier CONFIG SET, but adding a member must not. So it is
+    // no change if a new member only repeats a value that another member declared earlier.
     if (is_first && has_line(setting, value, Since::kRestart)) since = Since::kRestart;
     if (has_started) since = std::max(since, Since::kRestart);
-    // If another member declares the default, the default wins, and this value is marked as
-    // overruled. If it stayed pending, it would take effect as soon as that member's declaration is
-    // removed.
+    // If another member declares the setting's default, that blocks this node's value. Forget that
+    // this node has changed the value or restarted. Otherwise the value would suddenly take effect
+    // when the other member's declaration is removed.
     if (has_line(setting, initial, Since::kChange)) since = Since::kNothing;
     record[given->first] = {value, since};
     const bool decides = value == initial;

@@ -24,18 +24,18 @@ bool has_password(const User& user, std::string_view rule);
 //
 // The policy favors the default value, because for eviction the default (off) is the safe choice.
 // It applies to all ClusterSettings:
-//  - One member is enough to restore the default. That happens whenever a member starts with a line
-//    that gives the default. It also happens when the line in force is removed, or the cluster's
-//    last line for the setting. Removing a member removes its lines.
+//  - One member is enough to restore the default: it starts with a line that gives the default, or
+//    it removes its line with the value in force.
+//  - The default also returns when the last line for the setting is gone, for example because its
+//    member was removed.
 //  - Any other new or changed line comes into force once all members have declared their lines, and
 //    none has another value. A member without a line does not object.
 //  - CONFIG SET overrules the lines until one of them changes, or until all members have the same
 //    line and have been restarted.
 //
-// Passwords are recorded once the user `default` is replicated. When all members have changed to
-// the same new password, it replaces the old one, unless ACL SETUSER has already removed the old or
-// added the new password. A shard always records passwords, so that a node whose configuration has
-// lost its password does not open the whole store.
+// Passwords are recorded if the user `default` is replicated, or if the cluster is a shard. When
+// all members have changed to the same new password, it replaces that user's old one. This is
+// skipped if ACL SETUSER has already removed the old password or added the new one.
 class Declarations {
  public:
   using Lines = std::map<std::string, std::string, std::less<>>;  // setting name to value
@@ -45,7 +45,7 @@ class Declarations {
     ClusterSettings& settings;
     Users& users;
     Index index;                  // index of the log entry being applied
-    bool keeps_password = false;  // see keeps_password()
+    bool keeps_password = false;  // record passwords even if `default` is not replicated
   };
 
   // Records all settings that a node was configured with. `members` is that node's view of the
@@ -62,7 +62,8 @@ class Declarations {
   // password, which comes from a node's configuration.
   void inherit_password(std::string_view rule) { password_ = rule; }
 
-  // Whether passwords are recorded even if the user `default` is not replicated.
+  // Whether declared passwords are recorded even if the user `default` is not replicated. A shard
+  // does that, so that a node whose configuration has lost its password can't open the whole store.
   static bool keeps_password(bool is_sharded, std::uint32_t rules) {
     return is_sharded && has(rules, feature::kStoreScope);
   }

@@ -25,7 +25,7 @@ class Eviction {
   // Whether an import has suspended eviction, along with expiry. The import's source may still send
   // changes for any key, so all keys must stay.
   bool is_suspended() const { return databases_[0].holds_expiry(); }
-  // Keys that this object has evicted. The count is not part of the state.
+  // The number of keys that this object has evicted. It is not part of the replicated state.
   std::uint64_t evicted() const { return evicted_; }
 
   // Deletes the batch's keys that are unchanged and still in a cache. Returns the work done.
@@ -38,7 +38,7 @@ class Eviction {
   void index_more(std::uint64_t work = 0);
 
   struct Victims {
-    std::string encoded = {};  // see Evict
+    std::string encoded = {};  // the chosen keys, in the format of Evict::victims
     std::uint64_t bytes = 0;   // bytes that evicting them frees in the cache
   };
   // Chooses keys to evict from a cache to free `bytes`, or as much as one batch can. With

@@ -9,15 +9,15 @@
 
 namespace holdfast::kv {
 
-// Throttles scripts as release 0.5.0 did, to replay its logs and for clusters in which a member
-// still runs it. The behavior must not change. From feature::kMeasuredThrottle on, Throttle is
-// used.
+// Throttles scripts exactly as release 0.5.0 did, so the behavior must not change. This class is
+// needed to replay old logs, and while any member still runs 0.5.0. Throttle replaces it from
+// feature::kMeasuredThrottle on.
 class Runaways {
  public:
   struct Record {
     std::string script;
     std::string user;
-    std::uint64_t library = 0;  // see ScriptRun::library_checksum()
+    std::uint64_t library = 0;  // the checksum of a function's library; zero for a script
     // The number of runs that were aborted at a limit. In a record for kAnyScript or kAnyUser, it
     // counts the different scripts or users that had such a run.
     std::uint32_t stops = 0;

@@ -40,7 +40,8 @@ bool is_stop_for_work(Limit limit, const ScriptRun& run, std::uint64_t work) {
 
 Reply ScriptGuard::run(const Reading& reading, std::string_view script, std::string_view library,
                        absl::FunctionRef<Reply()> execute) {
-  if (reading.budget == nullptr) return execute();  // before feature::kUndo
+  // Rules older than feature::kUndo have no budget, and throttle no script.
+  if (reading.budget == nullptr) return execute();
   const ScriptRun run = script_run_of(reading, script, library);
   const bool is_logged = reading.context.is_replicated;
   if (is_logged && !has(reading.rules, feature::kMeasuredThrottle))
@@ -97,8 +98,8 @@ ScriptGuard::Outcome ScriptGuard::watch(RequestBudget& budget, const ScriptRun& 
   return outcome;
 }
 
-// Only a throttle on this exact library prevents loading it. A throttle on all scripts of the user
-// (kAnyScript) does not, so that the user can load a corrected library.
+// Whether the user may load this library, which is refused if the library itself is throttled. A
+// user whose scripts are all throttled (kAnyScript) may still load a corrected library.
 bool ScriptGuard::may_load(const Execution& execution, std::string_view source) {
   const script::Sha1Hex hash(source);
   const ScriptRun run = script_run_of(reading_of(execution, {}), hash.view(), {});

@@ -23,12 +23,12 @@ class ScriptGuard {
     std::string user;
     std::uint64_t count = 0;
     std::uint64_t last_ms = 0;  // cluster time
-    // The value of full_stops() after this script's last run that was counted there.
+    // The value that full_stops() reached when this script last increased it.
     std::uint64_t last_full_stop = 0;
   };
 
-  // Returns the reply of `execute`, which runs the script within the budget of `reading`. See
-  // ScriptRun for `script` and `library`.
+  // Returns the reply of `execute`, which runs the script within the budget of `reading`. `script`
+  // is a script's SHA-1 hash or a function's name. `library` is the source of a function's library.
   Reply run(const Reading& reading, std::string_view script, std::string_view library,
             absl::FunctionRef<Reply()> execute);
   // Returns false while this library is throttled because earlier attempts to load it reached a

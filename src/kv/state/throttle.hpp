@@ -25,7 +25,7 @@ struct ScriptRun {
 // call. They can't collide with real names, which have no spaces.
 inline constexpr std::string_view kAnyScript = "any script";
 inline constexpr std::string_view kAnyUser = "any user";
-// The minimum work budget of a throttled script, unless max-work-ms itself is very low.
+// A throttled script may do at least this much work, or a tenth of max-work-ms if that is less.
 inline constexpr std::uint64_t kHarmlessWork = 500'000;
 
 // A script and user whose calls are throttled. They may be kAnyScript and kAnyUser.
@@ -45,11 +45,11 @@ struct ThrottledCalls {
 // state, so changing any of its constants needs a new feature in rules.hpp.
 class Throttle {
  public:
-  // Lets time pass: forgets the oldest aborted run for each period of pause_ms_ that has elapsed.
-  // All calls must use the same clock.
+  // Removes the oldest stop from the bucket, once for each pause that has elapsed by `now_ms`. All
+  // calls must use the same clock.
   void advance(std::uint64_t now_ms);
-  // Returns the script and user under which this run is throttled, with left_ms unset. Returns
-  // nullopt if the run is not throttled.
+  // Returns nullopt if the run is not throttled. Otherwise returns the throttled (script, user)
+  // pair that matches the run, which may have wildcards. Its left_ms is not set.
   std::optional<ThrottledCalls> find(const ScriptRun& run) const;
   std::uint64_t work_for(const ScriptRun& throttled) const;
 
@@ -62,8 +62,8 @@ class Throttle {
   // Returns the sequence number of the last stopped run if its duration is not known yet, and
   // otherwise zero. advance() drops nothing until the duration is known.
   std::uint64_t unmeasured_stop() const { return stops_.empty() || pause_ms_ != 0 ? 0 : counted_; }
-  // Records how long the aborted run number `stop` took. The period after which advance() forgets a
-  // run is proportional to that time. Does nothing unless `stop` equals unmeasured_stop().
+  // Records that the last stopped run took `took_ms`, and starts a pause proportional to that time.
+  // `stop` is the run's sequence number. Does nothing unless it equals unmeasured_stop().
   void set_duration(std::uint64_t stop, std::uint64_t took_ms, std::uint64_t now_ms);
 
   // Lists the throttled calls. If the last stopped run is not measured yet, `estimate_ms` is used
@@ -78,7 +78,7 @@ class Throttle {
   struct Stop {
     std::string script;
     std::string user;
-    std::uint64_t library = 0;  // see ScriptRun::library_checksum()
+    std::uint64_t library = 0;  // the checksum of a function's library; zero for a script
 
     auto operator<=>(const Stop&) const = default;
   };

@@ -9,7 +9,8 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::size_t kOwnReadsMax = 1 << 16;  // per cache; further reads are not reported
+// The maximum number of reads per cache that wait to be reported to the other nodes.
+constexpr std::size_t kOwnReadsMax = 1 << 16;
 
 std::uint32_t member_hash(std::string_view key) {
   return static_cast<std::uint32_t>(checksum(key));
@@ -157,8 +158,9 @@ void CacheIndex::add_old(const Entry& entry, std::uint32_t age) {
   insert(*part, {hash, part->cache->clock.used_before(age), &entry});
 }
 
-// Removes a key from the index, and returns its Usage. It can't use part_for(), which skips the
-// streams of feeds: after SWAPDB, a key that is in the index may have the name of such a stream.
+// Removes a key from the index, and returns its Usage. part_for() would be wrong here, because it
+// returns null for a feed's stream. SWAPDB can turn an already indexed key into such a stream, and
+// that key must still be removed.
 Usage CacheIndex::take(const Entry& entry) {
   Part* part = const_cast<Part*>(part_of(entry.key()));
   if (part == nullptr || (part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0))

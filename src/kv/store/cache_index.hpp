@@ -64,7 +64,7 @@ struct Cache {
   CacheRule rule;
   std::uint16_t number = 0;
   std::uint64_t keys = 0;
-  std::uint64_t bytes = 0;  // see cached_bytes_of()
+  std::uint64_t bytes = 0;  // the keys' memory, including the overhead of the index
   UsageClock clock = {};
   std::uint32_t next_sample = 0;          // the hash at which eviction samples next
   std::vector<CacheRead> own_reads = {};  // local reads not yet reported to the other nodes
@@ -105,8 +105,10 @@ class CacheIndex {
 
   bool has_caches() const { return !parts_.empty(); }
   bool has_same_caches(const CacheIndex& other) const;
-  const Cache* cache_of(const Entry& entry) const;     // null: the key must not be evicted
-  const Cache* cache_for(std::string_view key) const;  // like cache_of(), for a key with a TTL
+  const Cache* cache_of(const Entry& entry) const;  // null: the key must not be evicted
+  // Like cache_of(), but goes by the key's name alone, even if the cache takes only keys with a
+  // TTL.
+  const Cache* cache_for(std::string_view key) const;
   const Members* members_of(const Cache& cache) const;
   const Member* member_of(const Entry& entry) const;  // null if the index does not have the key
   std::uint64_t size() const { return size_; }        // number of keys

@@ -16,10 +16,11 @@ namespace holdfast::kv {
 
 // Makes the entries of feeds, in three phases:
 //
-//  1. While a command runs, the keyspaces tell it which keys change, and the command tells it the
-//     names of the events. So no change is missed, even one that has no event in Redis.
+//  1. While a command runs, the keyspaces report each changed key, even if Redis has no event for
+//     that change. The command itself reports the names of its events.
 //  2. After the command, end_command() makes an entry for each of these keys, as the key is then.
-//  3. After the request, append() adds the entries to the streams. An undo calls discard() first.
+//  3. After the request, append() adds the entries to the streams. If the request is undone,
+//     discard() drops them before that.
 //
 // All buffers are reused, and are empty between two requests.
 class FeedWriter {

@@ -94,8 +94,8 @@ class Feeds {
   void forget(SlotSpan span);
   void adopt(std::string_view encoded, std::uint64_t session_time_ms);
 
-  // For snapshots and digests; empty if there has never been a feed. restore() returns false if the
-  // bytes are malformed.
+  // encoded() serializes all feeds for snapshots and digests. It returns "" if there has never been
+  // a feed. restore() returns false if the bytes are malformed.
   std::string encoded() const;
   bool restore(std::string_view encoded);
 

@@ -13,7 +13,7 @@ class Notifier;
 class HeldNotices {
  public:
   void add_message(std::string_view channel, std::string_view text, bool is_sharded,
-                   std::size_t position);                // see Notifier::position
+                   std::size_t position);                // the command's index in its transaction
   void add_change(std::optional<std::string_view> key);  // nullopt: all keys
   // Adds a message's size to message_bytes(). Must be called even if this node has no subscriber
   // for the message, so that the total is equal on all replicas.

@@ -20,9 +20,9 @@ void KeyJournal::count_copied_bytes(const Entry& entry) {
   replaced_bytes_ += last_leaf_bytes_;
 }
 
-// Saves a copy of the entry for the undo, unless the journal has one. An entry that this request
-// has already changed normally has one, so the lookup is skipped. That shortcut is not valid if
-// some changes were recorded as inverse operations, which make no copy.
+// Saves a copy of the entry for the undo, at most once per request. While inverses_ is empty, every
+// entry that the request has changed is saved already, so no lookup is needed. Otherwise the
+// earlier change may have been recorded as an inverse operation, without a copy.
 void KeyJournal::save(const EntryHandle& entry) {
   const bool is_first = !has_changed(*entry);
   if ((!is_first && inverses_.empty()) || saved_.entries.contains(entry->key())) return;

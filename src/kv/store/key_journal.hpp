@@ -52,7 +52,7 @@ class KeyJournal {
   struct Saved {
     Counters counters;
     Entries entries;
-    std::vector<Removal> removals;  // in the order in which they were overwritten
+    std::vector<Removal> removals;  // the arguments of before_removal(), oldest first
     std::vector<Patch> patches;
   };
 
@@ -126,13 +126,14 @@ class KeyJournal {
   // hold their own references to the elements that an undo needs.
   collection::Garbage& garbage();
 
-  // Applies the inverses, so that saved_entries() has all changed keys. An undo begins with this.
+  // The first step of an undo. Rebuilds the old value of each key that has inverses, and saves it.
+  // Afterwards saved_entries() has all changed keys.
   void apply_inverses(KeyTables& keys);
   const Entries& saved_entries() const { return saved_.entries; }
   // Closes the journal. Saved entries that take long to destroy go to `garbage`.
   void commit(collection::Garbage& garbage);
-  // Closes the journal, and restores the patched bytes of the saved strings.
-  // REQUIRES: no entry in any keyspace shares bytes that were patched.
+  // Closes the journal, and writes the overwritten bytes back into the saved strings, in place.
+  // REQUIRES: the live entries that share these strings have been removed from all keyspaces.
   [[nodiscard]] Saved undo_patches();
 
  private:
@@ -158,7 +159,7 @@ class KeyJournal {
   std::vector<InvertibleChange> inverses_;  // in the order of the changes
   std::size_t patch_bytes_ = 0;
   std::uint64_t saved_bytes_ = 0;      // sum of weight_of() over the saved entries
-  std::uint64_t replaced_bytes_ = 0;   // upper bound on saved bytes not shared with the keyspace
+  std::uint64_t replaced_bytes_ = 0;   // at most this many old bytes are held only by the journal
   std::uint64_t last_leaf_bytes_ = 0;  // the last before_change()'s share of replaced_bytes_
   std::uint64_t cleared_bytes_ = 0;
   collection::Garbage garbage_;

@@ -12,7 +12,7 @@ namespace holdfast::kv {
 
 // The revisions that a snapshot of a keyspace contains besides the keys.
 struct Revisions {
-  std::uint64_t last = 0;         // every change has a higher revision than all before it
+  std::uint64_t last = 0;         // the highest revision so far; the next change gets a higher one
   std::uint64_t all_changed = 0;  // revision of the last change to all keys at once, or zero
   // For each slot, the revision of its last key removal. Empty if no key was ever removed.
   std::vector<std::uint64_t> removals = {};

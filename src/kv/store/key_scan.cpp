@@ -25,10 +25,11 @@ void keep_first(std::vector<PositionedKey>& keys, std::size_t begin, std::size_t
 
 enum class ExpiredKeys : bool { kSkip, kInclude };
 
-// Appends the first `count` keys in the order of their hash positions, beginning at `position`, and
-// further ones that share the hash position of the last one. Replicas split a SlotTable into
-// sub-tables (parts) at different points. They still get the same result, because keys with the
-// same hash position are always in the same part.
+// Appends `count` keys in the order of their hash positions, beginning at `position`. If more keys
+// have the same position as the last one, they are appended too.
+//
+// The SlotTable is read one sub-table (`part`) at a time. Replicas have different sub-tables, but
+// get the same result, because keys with the same position are always in one sub-table.
 void add_first(const SlotTable& entries, std::uint64_t position, std::size_t count,
                std::uint64_t now_ms, ExpiredKeys expired_keys, std::vector<PositionedKey>& keys) {
   const std::size_t begin = keys.size();

@@ -23,16 +23,18 @@ struct ScanStep {
   std::size_t count;                  // keys visited, including expired ones
   std::optional<std::uint64_t> next;  // hash position for the next call; nullopt: no more keys
 };
-// Visits `count` keys of the slot (at least one) in the order of their hash positions, beginning at
-// `position`, and further keys that share the hash position of the last one. Appends them to
-// `keys`, leaving out expired ones unless `with_expired` is set. It works even for a slot that this
-// shard does not serve. The run time depends on `count`, not on the size of the slot.
+// Visits `count` keys of the slot (at least one) in hash order, from `position` on, and appends
+// them to `keys`. It visits more if further keys have the same hash position as the last one.
+// Expired keys count, but are appended only if `with_expired` is set.
+//
+// Works even for a slot that this shard does not serve. The run time depends on `count`, not on the
+// size of the slot.
 ScanStep add_keys(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t position,
                   std::size_t count, std::vector<PositionedKey>& keys, bool with_expired = false);
 
-// Returns the first `count` keys that have not expired, in the order of their hash positions and
-// beginning at `position`, and further ones that share the hash position of the last one.
-// Expired keys don't count toward `count`, so a call is slow if it must skip many of them.
+// Returns `count` unexpired keys of the slot in hash order, from `position` on. It returns more if
+// further keys have the same hash position as the last one. Expired keys don't count, so a call is
+// slow if it must skip many of them.
 std::vector<PositionedKey> keys_from(const Keyspace& keyspace, std::uint16_t slot,
                                      std::uint64_t position, std::size_t count);
 

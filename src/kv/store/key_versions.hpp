@@ -12,15 +12,16 @@ namespace holdfast::kv {
 // key of its slot is deleted.
 std::uint64_t version_of(const Keyspace& keyspace, std::string_view key);
 
-// WATCH uses this instead of version_of() from feature::kWatchOfMissingKeys on. For a missing key,
-// the version encodes the keyspace's current revision, so that may_have_changed() can check whether
-// the key was created after that point.
+// Like version_of(), but the version of a missing key encodes the keyspace's current revision. So
+// may_have_changed() can check whether the key was created later. WATCH uses this function if the
+// rules have feature::kWatchOfMissingKeys.
 std::uint64_t exact_version_of(const Keyspace& keyspace, std::string_view key);
 
-// Whether a key may have changed since version_of() or exact_version_of() returned `version`. A key
-// that was missing all along gives a false positive in only two cases: after
-// Keyspace::change_all(), or if more keys were removed than RemovedKeys remembers. Adds the cost of
-// the check to `work`.
+// Whether a key may have changed since version_of() or exact_version_of() returned `version`. Adds
+// the cost of the check to `work`.
+//
+// The result can be true for a key that was missing all along: after a restore, after
+// Keyspace::change_all(), or if more keys were removed than RemovedKeys remembers.
 bool may_have_changed(const Keyspace& keyspace, std::string_view key, std::uint64_t version,
                       std::uint64_t& work);
 

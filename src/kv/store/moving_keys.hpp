@@ -15,8 +15,9 @@ namespace holdfast::kv {
 
 struct Pair;
 
-// These return the share of Keyspace::size() or memory() that belongs to the given slots. As a
-// simplification, if any key is in a cache, all keys are charged the overhead of the CacheIndex.
+// These return the share of Keyspace::size() or memory() that belongs to the given slots. The
+// memory may be overestimated: unless the CacheIndex (of evictable keys) is empty, every key is
+// charged for an entry in it.
 std::size_t size_of_slots(const Keyspace& keyspace, const SlotSet& slots);
 std::uint64_t memory_of_slot(const Keyspace& keyspace, std::uint16_t slot);
 std::uint64_t memory_of_slots(const Keyspace& keyspace, const SlotSet& slots);
@@ -45,8 +46,8 @@ void drop_leftovers(Keyspace& keyspace, std::size_t count);
 
 // Raises the revision counters to at least those of the source shard's keyspace.
 void raise_revisions(Keyspace& keyspace, std::uint64_t last, std::uint64_t all_changed);
-// Records a key removal in each arriving slot, so that a WATCH of a missing key there fails. The
-// key may have been created and removed again while another shard owned the slot.
+// Makes a WATCH of a missing key in the arriving slots fail, by recording a key removal in each
+// slot. The watched key may have been created and removed again while another shard owned the slot.
 void note_arrival(Keyspace& keyspace, SlotSpan span);
 
 }  // namespace holdfast::kv

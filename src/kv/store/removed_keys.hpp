@@ -12,8 +12,8 @@ namespace holdfast::kv {
 // The most recently removed keys of one keyspace. If a key is missing both at WATCH and at EXEC,
 // this list tells whether it was created and removed in between.
 //
-// At least the last kKept keys are kept, and between requests fewer than twice as many. For older
-// keys, only their highest revision is remembered.
+// When the list reaches 2 * kKept keys, it is cut to the newest kKept. During an undoable request
+// it may grow longer. Of the dropped keys, only the highest revision is remembered.
 class RemovedKeys {
  public:
   static constexpr std::size_t kKept = 4096;
@@ -54,7 +54,7 @@ class RemovedKeys {
 
   std::vector<Key> keys_;  // the oldest first
   std::uint64_t unnamed_revision_ = 0;
-  std::size_t size_before_step_ = 0;  // the size that undo_step() restores, or zero
+  std::size_t size_before_step_ = 0;  // the size that undo_step() restores; zero outside a step
   std::uint64_t unnamed_before_step_ = 0;
 };
 

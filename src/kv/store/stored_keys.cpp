@@ -58,8 +58,8 @@ void StoredKeys::follow_caches(std::span<Cache> caches, const Feeds* feeds,
 }
 
 std::vector<DroppedKeys> StoredKeys::take_dropped() {
-  // Destroy a few tree nodes right here. If that is all the garbage, it saves the slower handover
-  // to another thread.
+  // Destroy a few tree nodes right here. For so little garbage, this is faster than a handover to
+  // another thread.
   constexpr std::size_t kFewNodes = 16;
   garbage_.destroy_part(kFewNodes);
   if (!garbage_.empty()) {
@@ -68,9 +68,9 @@ std::vector<DroppedKeys> StoredKeys::take_dropped() {
   return std::exchange(dropped_, {});
 }
 
-// A snapshot stamps its number on each entry that it has written, so no entry may have the new
-// number yet. The numbers have 16 bits and wrap around. An old stamp can equal the new number only
-// if 65,535 snapshots in a row were abandoned. In that case all stamps are reset first.
+// A snapshot stamps its number on each entry that it has written. So a new snapshot needs a number
+// that no entry has yet. The numbers have 16 bits and wrap around: after 65,535 abandoned snapshots
+// in a row, an old stamp could equal the new number. In that case all stamps are reset first.
 void StoredKeys::begin_snapshot(std::uint32_t database) {
   end_snapshot();
   if (static_cast<std::uint16_t>(snapshots_begun_ + 1) == last_complete_snapshot_) {

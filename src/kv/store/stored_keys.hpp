@@ -78,8 +78,8 @@ class StoredKeys {
   const CacheIndex& cache_index() const { return cached_; }
   CacheIndex& cache_index() { return cached_; }
 
-  // Collects memory to be freed later, including readers' copies of values. During an undoable
-  // request, use Keyspace::garbage() instead.
+  // Collects memory to be freed later, such as a slot move's old copy of a collection. During an
+  // undoable request, use Keyspace::garbage() instead.
   collection::Garbage& garbage() const { return garbage_; }
   std::vector<DroppedKeys> take_dropped();
   void keep_dropped(std::vector<DroppedKeys> dropped) { dropped_ = std::move(dropped); }
@@ -111,8 +111,10 @@ class StoredKeys {
   void empty_cache_index();
   void move_entry(const EntryHandle& entry);
 
-  std::uint16_t snapshots_begun_ = 0;           // no entry has a later `done_snapshot`
-  std::uint16_t last_complete_snapshot_ = 0;    // no entry has an earlier `done_snapshot`
+  // The numbers of the last snapshot that began, and of the last that was completed. Each
+  // Entry::done_snapshot lies in the range between these two.
+  std::uint16_t snapshots_begun_ = 0;
+  std::uint16_t last_complete_snapshot_ = 0;
   std::unique_ptr<KeyspaceSnapshot> snapshot_;  // null: no snapshot is in progress
   KeyTables tables_;
   CacheIndex cached_;

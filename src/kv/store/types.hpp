@@ -21,7 +21,7 @@ enum class Makeup : std::uint8_t {
   kBytes,
   kElements,        // the key is deleted with its last element
   kElementsOrNone,  // the key continues to exist when empty
-  kStructure,       // the size is measured by weight_of(), not by count_in()
+  kStructure,       // a JSON document or Bloom filter; measured by weight, not in elements
 };
 // Says whether commands usually change a type's values at their ends, as for lists, or anywhere.
 // KeyJournal uses this to estimate the memory of an undo: repeated changes at the ends hit the same
@@ -35,7 +35,7 @@ struct TypeRow {
   std::string_view name;  // as TYPE replies
   Makeup makeup;
   Edits edits;
-  std::uint64_t overhead_bytes;  // a generous estimate for a small key, on top of weight_of()
+  std::uint64_t overhead_bytes;  // a small key's memory beyond weight_of(), estimated generously
   std::uint64_t leaf_bytes;      // bytes that one change copies while the value is shared
   const Feature& feature;        // a reference, so that a row with too few columns won't compile
 };

@@ -122,8 +122,8 @@ Reply JsonCall::too_costly(std::string_view excess, std::string_view advice) con
   return Reply::error(resp::ErrorCode::kPathTooCostly, {detail});
 }
 
-// Records `error`, unless there is an earlier one. If the work limit was reached, is_ok() records
-// that as the earlier error. Otherwise an aborted path search could be reported as a missing path.
+// Records `error`, unless there is an earlier one. Reaching the work limit counts as an earlier
+// error. So a path search that the limit has cut short is not reported as a missing path.
 void JsonCall::fail(Reply error) {
   if (is_ok()) error_ = std::move(error);
 }

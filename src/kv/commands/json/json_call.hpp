@@ -40,7 +40,8 @@ class JsonCall {
   void allow_words(std::size_t most);
 
   void for_each_match(const json::Document& document, const json::Path& path, Visit visit);
-  // Like for_each_match(), for a write whose reply does not have an item per match.
+  // Like for_each_match(), but allows more matches, because it counts no reply memory for them. It
+  // is for writes whose reply has no item per match.
   void for_each_target(const json::Document& document, const json::Path& path, Visit visit);
   std::optional<json::Value> first_match(const json::Document& document, const json::Path& path);
   // Adds `bytes` to the command's temporary memory, and records an error if the total exceeds the

@@ -32,8 +32,8 @@ class PathEdit : public JsonWrite {
   bool is_legacy() const { return path_.is_legacy(); }
 
   // Calls `change` for each match of the path, stores the result, and returns the command's reply.
-  // If a legacy path matches no value of the right type, `cause` and `spelling` are passed to
-  // missing_path() to build the error.
+  // If a legacy path matches no value of the right type, the error is "Path '…' does not exist or
+  // <cause>". `spelling` says how that error writes the path.
   Reply run(std::string_view cause, Change change, Spelling spelling = Spelling::kDollar) {
     if (document_ == nullptr) return finish(no_json_key());
     json::Edits changes = edits();

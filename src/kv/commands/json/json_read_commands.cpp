@@ -305,7 +305,7 @@ constexpr Work estimated(std::uint64_t (*on_data)(const EstimatedCall&)) {
 }
 
 // JSON.TYPE deliberately has no work estimate, so that it never runs on another thread. Its reply
-// has different forms in RESP2 and RESP3, and that thread would encode it before one is chosen.
+// has a RESP2 and a RESP3 form, and that thread would encode it before the right form is chosen.
 // clang-format off
 constexpr Command kCommands[] = {
     {.name = "json.arrindex", .arity = -4, .keys = one_key(Use::kRead),

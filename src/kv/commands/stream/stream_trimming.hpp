@@ -23,7 +23,7 @@ std::optional<Pending> parse_pending(std::string_view word);
 // and XTRIM.
 class Trimming {
  public:
-  explicit Trimming(std::uint32_t rules) : rules_(rules) {}  // the version in force; see rules.hpp
+  explicit Trimming(std::uint32_t rules) : rules_(rules) {}
 
   // Consumes one trimming option with its values. Returns false if the next word is no such option.
   // REQUIRES: `in` has another word.
