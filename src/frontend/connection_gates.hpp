@@ -9,7 +9,7 @@
 
 namespace holdfast::frontend {
 
-// The parts of a connection from which make_gates() gives each gate what it needs.
+// The parts of a connection that make_gates() needs to construct the gates.
 struct GateParts {
   ConnectionContext& context;
   Subscriber& subscriber;

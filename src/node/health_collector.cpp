@@ -284,8 +284,8 @@ health::Settings HealthCollector::shared_settings() const {
   // Look at the default user, because ACL SETUSER may have replaced the configured password.
   if (node_.replica.is_current()) {
     const auto user = frontend::find_user(kv::kDefaultUser, settings_, services_);
-    // A node without a configured password may use the one that its shard has recorded. That is
-    // still reported as "not set".
+    // In a shard, a node without a configured password falls back to the last password that the
+    // nodes had in common. Report such an inherited password as "not set".
     const bool is_given = !node_.options.password.empty() ||
                           node_.replica.machine().users().find(kv::kDefaultUser) != nullptr;
     values["password"] = is_set(is_given && user && !user->needs_no_password());
@@ -296,8 +296,8 @@ health::Settings HealthCollector::shared_settings() const {
     values[std::string(row.name)] =
         row.secret == config::Secret::kNo ? text : is_set(!text.empty());
   }
-  // These values serve to find nodes whose settings differ. `read-mode local` is cluster-wide and
-  // can't differ, so only the choice between the other two modes is reported.
+  // These values serve to find nodes whose settings differ. The read mode "local" is cluster-wide
+  // and can't differ, so report only this node's choice between "lease" and "read-index".
   values[std::string(kv::kReadModeSetting)] = options.has_leader_lease() ? "lease" : "read-index";
   return values;
 }
@@ -335,9 +335,9 @@ health::PortFacts HealthCollector::port_facts() const {
           .shard = own.shard_address ? own.shard_address->to_string() : ""};
 }
 
-// Returns how far this node's wall clock is ahead of the median of the members' clocks. With an
-// even number of clocks, the median is the middle one that is further from this node's. So if there
-// are only two nodes and they disagree, both report it.
+// Returns how far this node's wall clock is ahead of the median of the members' clocks. An even
+// number of clocks has two middle values, and the one further from this node's clock is used. So if
+// the clocks of a two-node cluster disagree, both nodes report it.
 std::int64_t HealthCollector::clock_ahead_ms(Instant now) const {
   std::vector<std::int64_t> aheads{0};
   for (const raft::Member& member : node_.raft().membership().members) {
@@ -391,7 +391,8 @@ health::View HealthCollector::with_other_shards(health::View view) const {
     auto told = health::decode_shard_health(status.health);
     health::ShardHealth shard = told ? std::move(*told) : health::judge_from_outside(row);
     shard.cluster = status.group.cluster;
-    // Prefer the addresses in status.group: they are never wildcards, and include down nodes.
+    // Overwrite the addresses in the shard's health report with those in status.group, which are
+    // never wildcards and also cover the nodes that are down.
     for (const kv::ShardNode& voter : status.group.nodes) {
       auto node = std::ranges::find(shard.nodes, voter.id, &health::ShardHealth::Node::id);
       if (node == shard.nodes.end()) {

@@ -49,7 +49,8 @@ class HealthCollector {
   LeaseWatch lease_{node_};
   // The cluster time of the import's last progress, and when this node first saw that value.
   std::pair<std::uint64_t, Instant> import_step_;
-  bool has_been_current_ = false;  // see replica::Replica::is_current()
+  // Whether this node has ever known a leader and applied all entries from before its start.
+  bool has_been_current_ = false;
   Instant due_;
   Instant measured_at_ = node_.started;
   health::LoadFacts load_;  // only the request rates and latencies are filled in

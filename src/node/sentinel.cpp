@@ -11,9 +11,10 @@ constexpr std::size_t kSentinelWordBytesMax = 4 << 10;
 constexpr std::size_t kSentinelCommandBytesMax = 64 << 10;
 constexpr std::int64_t kSentinelClientsBytesMax = 16 << 20;
 
-// After a leader's death, events for ioredis clients are delayed by this time. ioredis closes a
-// client for good if +switch-master arrives while it is asking a sentinel for the master, which it
-// does right after the master dies. A client that reconnects meanwhile never gets the events.
+// After a leader's death, events for ioredis clients are delayed by this time. When its master
+// dies, ioredis asks a sentinel for the new one. If +switch-master arrives during that query,
+// ioredis closes the client for good. A client that reconnects during the delay never gets the
+// events.
 constexpr Duration kIoredisReconnectTime = std::chrono::seconds(2);
 
 frontend::Settings sentinel_settings(const Options& options) {
@@ -100,7 +101,8 @@ void Sentinel::end_turn(Instant now) {
     clients_.tell(now, client, &frontend::Connection::wake<frontend::LoginDelayGate>);
   }
   clients_.flush(now);
-  shared_.subscriptions.take_changes();  // discarded: no other node counts these subscribers
+  // Discard the changed subscriber counts, because no other node counts this port's subscribers.
+  shared_.subscriptions.take_changes();
 }
 
 Instant Sentinel::next_deadline() const {

@@ -11,9 +11,8 @@ namespace holdfast::node {
 
 // The port at which a node speaks the protocol of Redis Sentinel.
 //
-// Its connections are of the same class as those of the port for data, but they have their own
-// settings, commands, channels and clients. Their state machine is an empty one, and they can
-// submit neither reads nor writes.
+// It reuses the connection code of the data port, with separate settings, commands, channels and
+// clients. Its connections see an empty state machine, and can submit neither reads nor writes.
 class Sentinel final : private frontend::LocalReplica {
  public:
   // REQUIRES: the arguments outlive this object.

@@ -71,7 +71,8 @@ class Services final : public frontend::LocalReplica,
   void shutdown() override { shutdown_.request(); }
   void sleep(Duration duration) override;
 
-  std::function<void(const config::Change&)> change_options;  // see Node::change_options()
+  // Applies changed settings to the running node.
+  std::function<void(const config::Change&)> change_options;
 
  private:
   static std::string run_id_of(std::uint64_t seed);

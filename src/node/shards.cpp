@@ -73,9 +73,9 @@ void Shards::end_turn(Instant now, bool clients_are_behind) {
   requests_.end_turn(now);
 }
 
-// Invalidates all client-side caches if a slot has left this shard. This is called before a turn's
-// replies are delivered, since some may be newer than the move. It is called again afterwards,
-// since others may be older, and would put keys of that slot back into a cache.
+// Invalidates all client-side caches if a slot has left this shard. It is called twice in a turn:
+// 1. Before the replies are delivered, so that no reply from after the move meets a stale cache.
+// 2. Afterwards, because replies from before the move put keys of that slot back into the caches.
 void Shards::maybe_empty_caches() {
   const kv::ShardState& state = node_.replica.machine().shards();
   if (state.slots == slots_) return;

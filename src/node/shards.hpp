@@ -13,7 +13,7 @@
 namespace holdfast::node {
 
 // Holds all of a node's components for a store with several shards; see docs/internals/shards.md.
-// It does nothing while the store is not sharded.
+// They are mostly idle while the store is not sharded.
 class Shards {
  public:
   Shards(Context& node, Clients& clients, frontend::SharedState& shared, Channels& channels,
@@ -46,7 +46,7 @@ class Shards {
   void take_output(replica::Output& output);
   // `clients_are_behind` means that some results of applied entries are not delivered yet.
   void end_turn(Instant now, bool clients_are_behind);
-  // Must be called after the clients were flushed.
+  // Must be called after Clients::flush().
   void flush(Instant now);
   void forget_client(std::uint64_t client) { forwarder_.forget_client(client); }
   bool is_congested() const { return host_.is_congested(); }

@@ -21,8 +21,8 @@ class Hints {
   // Reports that a follower is alive in the current term, although it has answered no heartbeat
   // because it or this leader is busy. This counts for check-quorum, but not for reads or leases.
   void follower_is_alive(Instant now, NodeId peer);
-  // Restarts the leader's timeouts Config::disk_stall_max and Config::commit_stall_max, for example
-  // because a long command explains why nothing was written or committed.
+  // Restarts the leader's timeouts Config::disk_stall_max and Config::commit_stall_max. Call this
+  // if writes or commits were delayed for a harmless reason, such as a long command.
   void excuse_delay(Instant now);
   // Names the peers that lag in applying their logs. When the core itself picks the target of a
   // leadership transfer, it avoids them.

@@ -28,8 +28,9 @@ std::uint64_t DataLimit::own_bytes() const {
 }
 
 kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
-  // Copies of a key share their memory, but each takes its full size once a node loads them from a
-  // snapshot. So that the data still fits then, count at least its estimated size without sharing.
+  // The data must still fit after a node loads it from a snapshot. It may need more heap then,
+  // because copies of a key no longer share their memory. So count at least machine_.memory(),
+  // which estimates the size without sharing.
   if (limits_.heap_bytes_max != 0 && kv::has(machine_.rules(), kv::feature::kStateMemory))
     heap_bytes = std::max(heap_bytes, machine_.memory());
   const std::uint64_t footprint = machine_.footprint();

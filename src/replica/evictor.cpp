@@ -10,8 +10,8 @@ namespace {
 constexpr std::size_t kEvictionsUnderWayMax = 16;  // batches
 // A small key takes about four times as much memory as its SET takes in the log.
 constexpr std::uint64_t kGrowthPerLogByte = 4;
-// This many bytes of writes may be in flight however little space a cache has left. The limit
-// applies to all writes, so a small cache would otherwise slow down the whole store.
+// Even a nearly full cache allows this many bytes of writes in flight. write_room() limits all
+// writes of the store, so without this minimum a small cache would slow them all down.
 constexpr std::uint64_t kWriteRoomMin = 256 << 10;
 // Minimum interval between two reports to the peers about the keys that clients have read.
 constexpr Duration kReadsPause = std::chrono::milliseconds(2);
@@ -26,9 +26,9 @@ void Evictor::receive(Instant now, NodeId from, const wire::Report& report) {
 void Evictor::end_turn(std::uint64_t work) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty()) return;
-  // While existing keys are being added to a cache's index, its size rises without any write.
-  // Forget the earlier sizes, so that write_room() does not take that for growth and hold writes
-  // back. A cache that covers the whole store is measured without the index, so it is not affected.
+  // A cache's size is measured by its index, so the cache seems to grow while existing keys are
+  // being indexed. Forget the earlier sizes, so that write_room() does not hold writes back for
+  // that. A cache that covers the whole store is measured without the index, and is not affected.
   if (eviction.is_indexing() && !eviction.caches().front().rule.is_whole_store())
     bytes_before_.clear();
   eviction.index_more(work);
@@ -129,8 +129,9 @@ std::string Evictor::next_batch(Index index) {
   return {};
 }
 
-// Stops writes only for a cache that is over its ceiling and has not shrunk since the last batch of
-// writes. Otherwise, lowering a budget would block all writes until the whole excess is evicted.
+// Returns how many bytes of writes may be proposed now. A cache over its ceiling blocks writes only
+// if it has not shrunk since the last batch of writes. If it always blocked them, lowering its
+// budget would stop all writes until the whole excess is evicted.
 std::size_t Evictor::write_room() {
   std::uint64_t room = SIZE_MAX;
   if (machine_.eviction().caches().empty()) return room;

@@ -14,10 +14,13 @@ namespace holdfast::replica {
 
 // Keeps the declared caches within their budgets.
 //
-// On the leader, it gives the Proposer batches of keys to evict (victims) once a cache reaches 90 %
-// of its budget or, with maxmemory-policy, once the data exceeds its DataLimit. Victims can only be
-// chosen among applied keys. So that writes can't outrun eviction, it limits the bytes that are
-// proposed but not yet applied, and holds writes back while a cache is over budget and growing.
+// On the leader, it gives the Proposer batches of keys to evict (victims). Eviction starts when a
+// cache reaches 90 % of its budget. With maxmemory-policy, it also starts when the data exceeds its
+// DataLimit.
+//
+// A key can be evicted only after its write is applied, so writes could outrun eviction. To prevent
+// that, the Evictor limits the bytes that are proposed but not yet applied. It also holds writes
+// back while a cache is over budget and growing.
 //
 // All nodes tell each other their clients' reads, so a new leader knows which keys are in use.
 class Evictor {
@@ -30,7 +33,9 @@ class Evictor {
   void receive(Instant now, NodeId from, const wire::Report& report);
   // Adds more keys to the eviction index. `work` limits the effort in this event-loop turn.
   void end_turn(std::uint64_t work);
-  void add_to(wire::Report& report, Instant now, bool is_complete);  // see Replica::take_report()
+  // Adds this node's cache reads and its data limit to the report for the other members. Without
+  // `is_complete`, adds them only if there is news.
+  void add_to(wire::Report& report, Instant now, bool is_complete);
   std::vector<CacheStatus> describe() const;
 
   // The remaining functions are for the leader.
@@ -39,7 +44,8 @@ class Evictor {
   bool is_due();
   // Returns a kv::Evict batch, which must become the entry at `index`. Empty if none is needed.
   std::string next_batch(Index index);
-  // Returns how many bytes of writes may be proposed now. The last batch may overshoot this limit.
+  // Returns how many bytes of writes may be proposed now. The limit is soft: the Proposer adds
+  // whole batches of writes until it is reached.
   std::size_t write_room();
   void proposed_writes(Index index, std::size_t bytes);
 

@@ -6,9 +6,8 @@
 
 namespace holdfast::replica {
 
-// Postpones the deadlines of requests while a node executes a long command, and a little beyond.
-// The requests that wait behind that command are not lost, so they should get their replies even if
-// it takes longer than Config::request_timeout.
+// Postpones the deadlines of requests that wait behind a long command, until some time after that
+// command ends. They thus get their replies even if it takes longer than Config::request_timeout.
 struct Extension {
   Instant until;    // deadlines are postponed to this time
   Duration most{};  // the maximum by which a deadline is postponed

@@ -9,7 +9,7 @@ namespace {
 
 constexpr Duration kProbationMin = std::chrono::seconds(5);
 constexpr Duration kProbationMax = std::chrono::minutes(1);
-// A recorded stall is forgotten gradually: one of 10 ms, for example, over 100 * 10 ms.
+// Recorded stall time is forgotten at a rate of 1 ms per 100 ms.
 constexpr int kDrainDivisor = 100;
 
 }  // namespace
@@ -19,8 +19,8 @@ void FollowerPace::note_progress(Instant now, Index stored, Index received) {
   if (debt_) {
     if (is_stalled(now)) distrust(now, Fault::kStalls);
     if (received_ >= debt_->index) {
-      // Stalls count only if the follower has ever held a lease. Otherwise it has delayed no
-      // commit, and may just have been catching up.
+      // Record the stall only if the follower has ever held a lease. A follower that never had one
+      // has delayed no commit, and may just have been catching up.
       const bool has_held = is_holder_ || probation_ > Duration();
       if (has_held && open_stall(now) > Duration())
         drained_at_ = now + std::min(stalls(now), stall_max()) * kDrainDivisor;
@@ -38,7 +38,7 @@ Duration FollowerPace::open_stall(Instant now) const {
   return late > lateness_max() ? late : Duration();
 }
 
-// Returns the stall time in the leaky bucket, including the current stall.
+// Returns the past stall time that is not forgotten yet, plus the current stall.
 Duration FollowerPace::stalls(Instant now) const {
   return std::max(drained_at_ - now, Duration()) / kDrainDivisor + open_stall(now);
 }
@@ -47,9 +47,9 @@ bool FollowerPace::is_stalled(Instant now) const {
   return stalls(now) > stall_max() || (debt_ && now - debt_->since > stall_max());
 }
 
-// Records a lease request. If the follower has no lease, a long gap since its previous request
-// counts as a stall. For a lease holder it does not, because a busy leader may have caused the gap,
-// and the holder's real stalls show in the commits that it delays.
+// Records a lease request. A long gap since the previous request counts as a stall, but only for a
+// follower without a lease. A lease holder is judged by the commits that it delays instead, because
+// the gap may be the fault of a busy leader.
 void FollowerPace::note_request(Instant now, Duration round_trip) {
   const Duration silence = now - std::exchange(asked_at_, now);
   if (!is_holder_ && silence > config_.heartbeat_interval + stall_max())
@@ -57,9 +57,9 @@ void FollowerPace::note_request(Instant now, Duration round_trip) {
   round_trip_ = round_trip;
 }
 
-// Denies the follower a lease if its round trips exceed twice the quorum's by more than
-// lateness_max(). The excess is capped and averaged, so that one late answer does not cost the
-// lease.
+// Denies the follower a lease if its round trips are too slow. A round trip may take twice as long
+// as the quorum's (`usual_trip`), and any time beyond that is lateness. The average lateness must
+// not exceed lateness_max(). Each sample is capped, so that one outlier does not cost the lease.
 void FollowerPace::judge(Instant now, Duration usual_trip) {
   if (round_trip_ <= Duration()) return;
   usual_trip_ = usual_trip;

@@ -59,8 +59,9 @@ class FollowerPace {
   Instant asked_at_;
   Duration round_trip_{};
   Duration usual_trip_{};
-  std::optional<Duration> lateness_;  // a moving average
-  bool is_holder_ = false;            // a lease was granted since the last distrust()
+  // A moving average of the time by which round_trip_ exceeds twice usual_trip_.
+  std::optional<Duration> lateness_;
+  bool is_holder_ = false;  // a lease was granted since the last distrust()
   Duration probation_{};
   Instant trusted_from_;
   std::optional<Loss> loss_;

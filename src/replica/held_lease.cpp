@@ -77,8 +77,9 @@ std::uint64_t HeldLease::earliest_ms(Instant now) const {
   return tenure_.grant.cluster_ms + static_cast<std::uint64_t>(passed.count());
 }
 
-// The elapsed time is increased by 25 %: the leader's clock may run 10 % faster than this node's,
-// and the leader may correct the cluster time by another 10 %.
+// Returns an upper bound on the leader's cluster time: the time in the grant, plus 125 % of the
+// time since the lease was requested. The extra 25 % cover two effects: the leader's clock may run
+// 10 % faster than this node's, and the leader may correct the cluster time by another 10 %.
 std::uint64_t HeldLease::latest_ms(Instant now) const {
   CHECK(now < end());
   const Duration passed = (now - Instant(tenure_.grant.asked_at)) * 5 / 4;

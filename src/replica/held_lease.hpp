@@ -19,11 +19,11 @@ class HeldLease {
 
   // While this is off, the node asks for no lease, and returns the one that it has.
   void set_on(bool is_on) { is_on_ = is_on; }
-  // Makes the next step() request a lease. Right after a heartbeat is the best time: the response
-  // to it extends the leader's own lease, which limits how long a lease the leader can grant.
+  // Makes the next step() request a lease. This is the best time to ask: a granted lease can't
+  // outlast the leader's own, and the responses to a heartbeat extend the leader's lease.
   void heartbeat_arrived() { has_heartbeat_ = true; }
   void receive(Instant now, NodeId from, const wire::LeaseGrant& grant);
-  // To be called after the core's effects were taken.
+  // Call this after raft::Core::take_effects().
   void step(Instant now);
 
   Instant end() const;  // in the past if there is no valid lease

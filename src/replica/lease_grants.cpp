@@ -140,9 +140,9 @@ void LeaseGrants::limit_commits() {
   control_.limit_commits(limit);
 }
 
-// Checks that this leader has committed no entry that a lease holder lacks, and can't help to elect
-// another leader during a lease. Either would let the holder serve stale reads. The commit index
-// may exceed commit_max_ only if installing a snapshot has raised it.
+// Checks two conditions that keep lease holders from serving stale reads:
+// 1. This leader commits no entry that a holder lacks. Entries in a snapshot are exempt.
+// 2. While a lease lasts, this node neither votes nor hands over its leadership.
 void LeaseGrants::check_invariants() const {
   CHECK(!commit_max_ || core_.commit_index() <= std::max(*commit_max_, core_.snapshot().index));
   CHECK(leases_.empty() || !control_.is_lease_void());

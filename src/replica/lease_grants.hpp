@@ -11,8 +11,8 @@
 
 namespace holdfast::replica {
 
-// The leases that this node has given to its followers as the leader. It keeps the core from
-// committing an entry that a holder lacks. See docs/internals/local-reads.md.
+// Manages the read leases that a leader grants to its followers. This class keeps the Raft core
+// from committing an entry until every lease holder has it. See docs/internals/local-reads.md.
 class LeaseGrants {
  public:
   // The arguments must outlive this object.

@@ -34,8 +34,8 @@ std::optional<Freshness> LocalReads::freshness(Instant now) {
   if (!is_on() || now >= lease_end()) return std::nullopt;
   if (core_.is_leader())
     return Freshness{core_.commit_index(), now, clock_.read(now, machine_.cluster_time_ms())};
-  // A follower must reflect its whole log, because the leader may have committed any of these
-  // entries without the follower knowing yet.
+  // A read at a follower must see the effects of the follower's whole log, because the leader may
+  // have committed any of these entries without the follower knowing yet.
   return Freshness{core_.log().last_index(), now, held_.earliest_ms(now)};
 }
 
@@ -53,8 +53,8 @@ std::optional<std::uint64_t> LocalReads::admit(Instant now, const kv::Call& read
   const std::uint64_t earliest_ms = fresh->cluster_ms;
   const std::uint64_t latest_ms =
       std::max(leads ? earliest_ms : held_.latest_ms(now), unapplied_.time_ms());
-  // Don't read locally if one of the read's keys may be due to expire. For a barrier, check all
-  // keys, because it promises that the cache invalidations for all expired keys have been sent.
+  // Don't read locally if one of the read's keys may be due to expire. With `is_barrier`, no key at
+  // all may be due: such a read promises that client-side caches were told of all expired keys.
   const bool may_see_expiry = is_barrier
                                   ? machine_.next_expiry_ms().value_or(UINT64_MAX) <= latest_ms
                                   : machine_.may_see_due_key(read, latest_ms);

@@ -12,15 +12,16 @@
 
 namespace holdfast::replica {
 
-// Decides which reads this node may answer without asking another one, with `read-mode local`. See
-// docs/internals/local-reads.md.
+// Implements `read-mode local`: decides which reads this node may answer without asking another
+// node. See docs/internals/local-reads.md.
 class LocalReads {
  public:
-  // The references must outlive this object. `nonce` is that of the Replica.
+  // The references must outlive this object. `nonce` is the Replica's nonce, which distinguishes
+  // this process from earlier runs of the node.
   LocalReads(raft::Core& core, const kv::StateMachine& machine, ClusterClock& clock, Output& output,
              std::uint64_t nonce);
 
-  void set_leader_lease(bool is_on) { has_leader_lease_ = is_on; }  // `read-mode lease`
+  void set_leader_lease(bool is_on) { has_leader_lease_ = is_on; }  // on with `read-mode lease`
   // Makes this node give its lease back, so that writes need not wait for the lease to expire.
   void stop() { is_stopping_ = true; }
 
@@ -43,9 +44,9 @@ class LocalReads {
   // Returns the index and cluster time that an up-to-date read must reflect, according to this
   // node's lease. Returns nullopt without a lease for local reads.
   std::optional<Freshness> freshness(Instant now);
-  // Decides whether `read` is linearizable if executed locally, now or later. If so, returns the
-  // cluster time at which to execute it. A read with `is_barrier` is admitted only if this node has
-  // also applied all committed entries.
+  // Decides whether this node can answer `read` linearizably from its own state. If so, returns the
+  // cluster time at which to execute it. The decision stays valid if the read is executed later.
+  // With `is_barrier`, this node must also have applied all committed entries.
   // REQUIRES: `now` was taken after the read arrived.
   std::optional<std::uint64_t> admit(Instant now, const kv::Call& read, bool is_barrier);
 

@@ -10,7 +10,8 @@
 namespace holdfast::replica {
 
 // Detects that log syncs are much slower than usual, for example because a snapshot competes for
-// the disk. The usual time is measured while no snapshot is being written, one entry at a time.
+// the disk. It times one entry at a time, until that entry is durable. The usual time is a moving
+// average of the samples taken while no snapshot is being written.
 class LogDelay {
  public:
   // To be called in each event-loop turn, with the log's last index and its last durable index.

@@ -8,8 +8,8 @@
 namespace holdfast::replica {
 
 // Computes the log's size limits from the size of the state and the available disk space. A longer
-// log means fewer snapshots, and lets followers and archives lag further. With the lowest limits,
-// the log and two snapshots take four times the size of the state.
+// log means fewer snapshots, and lets followers and archives lag further. Even on a small disk, the
+// log may grow to twice the state's size. With two snapshots, that makes four times in total.
 class LogLimits {
  public:
   explicit LogLimits(const Config& config) : config_(config) {}

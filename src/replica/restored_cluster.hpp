@@ -9,15 +9,15 @@
 // cluster. The id is a safe place for this flag, because every later leader has it, whichever
 // version of Holdfast has made or restored the backup.
 //
-// The id of a restored cluster ends with 24 zero bits, or with 25 for Floor::kShort. All other ids
-// are odd, except for those of the first release, which are checksums.
+// The id of a restored cluster ends with 24 zero bits, or with 25 for Floor::kShort. Any other new
+// cluster gets an odd id. The first release used checksums as ids, so those may be even or odd.
 
 namespace holdfast::replica {
 
 inline constexpr std::uint64_t kRestoredIdFactor = std::uint64_t{1} << 24;
 
-// Selects the floor above which a new cluster's numbers, such as revisions, begin; see
-// kv/core/number_floor.hpp.
+// A restored cluster's counters, such as revisions, start above a floor. kShort aims to keep them
+// within the 14 digits that Lua prints, and kLong below 2^53; see kv/core/number_floor.hpp.
 enum class Floor : std::uint8_t { kNone, kLong, kShort };
 
 constexpr std::uint64_t new_cluster_id(std::uint64_t random, Floor floor) {

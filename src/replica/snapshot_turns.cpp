@@ -18,9 +18,10 @@ constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
 bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& membership) {
   const auto voters = std::ranges::count_if(membership.members, &raft::Member::votes);
-  // Only voters in a cluster with at least three take turns. A learner's snapshot never delays
-  // commits, and with fewer voters every snapshot does. A node that takes no turns starts at once,
-  // unless a member is joining. It then waits, so that the new member catches up sooner.
+  // Voters take turns so that snapshots don't delay commits. That needs at least three voters: with
+  // fewer, each is part of every quorum. A learner is in no quorum, and needs no turn.
+  //
+  // A node without turns waits only while a member is joining, to let that member catch up sooner.
   const bool has_turns = voters >= 3 && membership.is_voter(self_);
   if (!has_turns && std::ranges::none_of(membership.members, &raft::Member::joins)) return true;
   if (!is_waiting()) {

@@ -14,7 +14,8 @@ namespace holdfast::replica {
 //
 // Each node reports its place in a queue: the index at which its snapshot became due, or kMaking.
 // Ties go to the lower id. A node first gives the others time to report their places. It then
-// begins as soon as it and the nodes ahead of it are so few that the other voters form a majority.
+// begins once it is among the first (voters - 1) / 2 in the queue: one of three voters, or two of
+// five.
 //
 // No guarantee depends on the order. A node that is down or runs an older version has no place, and
 // SnapshotMaker limits the wait for a slow one.
@@ -25,15 +26,17 @@ class SnapshotTurns {
 
   explicit SnapshotTurns(NodeId self) : self_(self) {}
 
-  // Joins the queue, if not yet in it, for a snapshot that is due at index `applied`. Returns true
-  // if the snapshot may begin. To be called again at least every wire::kReportInterval.
+  // Returns whether this node may begin its snapshot now. The first call joins the queue, with
+  // `applied` as the node's place. While waiting, call it at least every wire::kReportInterval.
   bool ask(Instant now, Index applied, const raft::Membership& membership);
   // Stops waiting in the queue. `is_making` says whether this node is now writing a snapshot.
   void leave(bool is_making) { place_ = is_making ? kMaking : kNone; }
   bool is_waiting() const { return place_ != kNone && place_ != kMaking; }
 
   void receive(Instant now, NodeId peer, const wire::Report& report);
-  void add_to(wire::Report& report, bool is_complete);  // see Replica::take_report()
+  // Adds this node's place to the report if the place has changed. With `is_complete`, an unchanged
+  // place is repeated too, so that it does not expire at the peers.
+  void add_to(wire::Report& report, bool is_complete);
 
  private:
   struct PeerPlace {

@@ -10,7 +10,7 @@
 namespace holdfast::replica {
 
 // Tells whether the log entries that this node has not applied yet may change the reply to a read.
-// False positives are possible. Entries are examined lazily, when a read needs them, and only once.
+// False positives are possible. Entries are examined lazily, when a read needs them.
 class UnappliedWrites {
  public:
   // The arguments must outlive this object.
@@ -33,7 +33,7 @@ class UnappliedWrites {
   const kv::StateMachine& machine_;
   Term term_;
   Index examined_;
-  Index unbounded_;                // the last entry that may change any key
+  Index unbounded_;                // the last entry that may change arbitrary keys
   std::vector<Index> last_write_;  // the last entry that writes a key, indexed by place_of(key)
   std::uint64_t time_ms_ = 0;
   std::vector<std::string_view> words_;  // a scratch buffer

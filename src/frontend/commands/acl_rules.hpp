@@ -10,9 +10,9 @@
 
 namespace holdfast::frontend {
 
-// Validates the ACL SETUSER rules in `args` for `user`, and returns them in a form that all
-// replicas accept. `version` is the version of the rules for log entries. Command names are checked
-// here and not by the replicas, which may each know different commands.
+// Validates `args`, the rules of an ACL SETUSER for `user`, and returns them in the form for the
+// log. Command names are checked here, before logging, because replicas may each know different
+// commands. `version` tells which features of the log are enabled (see kv::has()).
 std::expected<std::vector<std::string>, kv::Reply> rules_for_log(kv::Args args, kv::User user,
                                                                  std::uint32_t version);
 

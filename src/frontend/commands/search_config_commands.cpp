@@ -18,9 +18,9 @@ struct SearchOption {
   enum class Takes : std::uint8_t {
     kNumber,  // an integer >= `least`
     kChoice,
-    // The option limits the size of results in Redis, but Holdfast has no such limit. A value of at
-    // least `least` is accepted, because the application only wants complete results. A lower value
-    // is rejected, because the application would expect results to be cut off.
+    // The option limits the size of results in Redis, but Holdfast has no such limit. A value >=
+    // `least` is accepted: an application that sets a high limit just wants complete results. A
+    // lower value is rejected, because the application would expect results to be cut off.
     kHigherLimit,
     kSameValue,  // only `initial` is accepted, because another value would change results
     kNothing,    // can't be set, because Redis accepts the option only at startup

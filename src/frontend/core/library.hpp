@@ -6,7 +6,8 @@
 
 namespace holdfast::frontend {
 
-// The client libraries that choose their mode by what a node says about itself.
+// The client libraries that need special care, because they adapt to what a node says about itself:
+// for example, whether it is part of a Redis Cluster.
 enum class Library : std::uint8_t { kOther, kStackExchange, kRueidis };
 
 // Some versions of StackExchange.Redis send no CLIENT SETINFO, so the client name is checked too.

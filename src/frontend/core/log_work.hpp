@@ -20,9 +20,9 @@ class LogWork {
 
   // Whether further requests must wait until the pending ones are answered.
   bool is_full() const { return work_ > kv::kWorkAtOnce; }
-  // Whether the read must wait for the pending requests, instead of following them into the log.
-  // The read's estimate can't see their results, and a request that is expensive or moves a value
-  // may create a large collection.
+  // Whether the read may be too expensive for the log, and must wait for the pending requests.
+  // Their work is added to the read's estimate, because they may create the collection that it
+  // reads. For example, SMEMBERS after a pending SUNIONSTORE looks cheap while the set is missing.
   bool keeps_out(const kv::StateMachine& machine, const kv::Call& read) const {
     return read.is_valid() && read.row->work.may_be_long() &&
            work_ + machine.estimate_work(read) >= kv::kShortReadWorkMax;

@@ -31,11 +31,12 @@ struct FarRequest {
   std::string_view command = {};  // kv::LoggedWords, encoded by kv::put_command()
   bool may_write = false;
   Duration max_stale = {};
-  // Unless this is zero, the shard must have exactly these slots; see kv::SlotMap::digest_of().
+  // If not zero, a checksum of the slots that the sender expects the shard to own, from
+  // kv::SlotMap::digest_of(). The shard refuses the request if its slots differ.
   std::uint64_t slots = 0;
   // The client's position in the queue of Waiters, or zero if it has none yet.
   std::uint64_t place = 0;
-  // The protocol for the reply of a LongRead. Without it, the request must not run as a LongRead.
+  // If set, the request may run as a LongRead, which encodes its reply in this protocol.
   std::optional<resp::Protocol> long_read_protocol = {};
   bool is_no_touch = false;
   bool is_cached = false;  // the client caches the reply; see CLIENT TRACKING
@@ -50,7 +51,8 @@ struct FarRequest {
 struct FarWait {
   std::vector<std::string> words;  // the command to send for retries; see kv::waiting_of()
   std::uint64_t place = 0;
-  // If this is false, elements may exist that are reserved for clients ahead in the queue.
+  // True if the owner is sure that the keys had no element for the command. Otherwise they may have
+  // elements that are reserved for clients ahead in the queue.
   bool has_found_nothing = false;
 
   static auto fields(auto& m) { return std::tie(m.words, m.place, m.has_found_nothing); }
@@ -61,7 +63,9 @@ struct WakeUp {
     kTry,
     kTryEarly,   // a pending write is expected to add an element
     kWaitAgain,  // the owner has removed the client from its queue
-    kReply,      // the owner has executed the command, because XREAD removes nothing
+    // The owner has retried the command itself, and `reply` is the result. It does so for commands
+    // that remove nothing, such as XREAD.
+    kReply,
   };
 
   Kind kind = Kind::kTry;
@@ -80,8 +84,8 @@ class ShardEvents {
   virtual void woken(std::uint64_t request, WakeUp&& wake_up) = 0;
   // Any key of the shard may have changed, or moved to another shard.
   virtual void keys_dropped(ShardId shard) = 0;
-  // From shard_lost() until shard_is_back(), the shard's invalidations may be lost, and its
-  // messages may be late.
+  // From shard_lost() until shard_is_back(), the shard's cache invalidations may be lost, and its
+  // Pub/Sub messages may be late.
   virtual void shard_lost(ShardId shard) = 0;
   virtual void shard_is_back(ShardId shard) = 0;
 };
@@ -99,12 +103,14 @@ class Router {
   // The newest slot map that this node knows, and a number that changes whenever the map does.
   virtual const kv::SlotMap& owners() const = 0;
   virtual std::uint64_t owners_version() const = 0;
-  // Returns a lower bound of the shard's current kv::Forwarders::refusals().
+  // How many requests in its log the shard has refused, as far as this node knows. The true count,
+  // kv::Forwarders::refusals(), may be higher.
   virtual std::uint64_t refusals(ShardId shard) const = 0;
   // Whether a write that got UNKNOWN at this node may still be executed by the shard.
   virtual bool is_in_doubt(ShardId shard) const = 0;
-  // Whether this node's own shard may still execute a write that got UNKNOWN, although a later
-  // write has succeeded at another shard.
+  // Whether reads at this node's own shard must go through the log. They must while both hold:
+  // - A write at this shard got UNKNOWN, and may still be executed.
+  // - A later write has succeeded at another shard.
   virtual bool must_read_through_log() const = 0;
 
   // Whether forward() may be called now. If not, the client is woken when that changes.
@@ -116,17 +122,17 @@ class Router {
   // attempt is already in the log.
   virtual void end_wait(std::uint64_t client) = 0;
 
-  // The client is about to subscribe to these names, so the other shards must send their messages.
-  // settle_subscriptions() withdraws the announced names that the client did not subscribe to.
+  // Asks the other shards to send the messages for `names`, to which the client is about to
+  // subscribe. Afterwards, settle_subscriptions() withdraws the names that it did not subscribe to.
   virtual void announce(std::uint64_t client, Subscriptions::Kind kind, kv::Args names) = 0;
   virtual void settle_subscriptions(std::uint64_t client) = 0;
   virtual void subscriptions_changed(std::uint64_t client, Subscriptions::Kind kind,
                                      kv::Args names) = 0;
   virtual void tracking_changed() = 0;
 
-  // Begins a barrier, and returns its number. The barrier has passed when this node has delivered
-  // the messages and invalidations of all writes that the shards have acknowledged by now, or has
-  // reported a shard as lost. The client is woken then.
+  // Begins a barrier, and returns its number. The barrier covers all writes that `shards` have
+  // acknowledged by now. It passes, and wakes the client, once this node has delivered the messages
+  // and invalidations of these writes. It does not wait for a shard that is reported as lost.
   virtual std::uint64_t begin_barrier(std::uint64_t client, ShardSet shards) = 0;
   virtual bool has_passed(std::uint64_t barrier, ShardSet shards) const = 0;
 

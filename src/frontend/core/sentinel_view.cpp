@@ -103,7 +103,8 @@ SentinelView view_as_sentinel(const NodeServices& services) {
   return view;
 }
 
-// As in Sentinel, all replicas are announced again when the master has changed.
+// Returns the Sentinel events that announce the changes from `before` to `after`. As in Sentinel,
+// all replicas are announced again when the master has changed.
 SentinelEvents events_between(const SentinelView& before, const SentinelView& after,
                               const std::string& name) {
   SentinelEvents events;

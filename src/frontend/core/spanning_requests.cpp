@@ -9,7 +9,7 @@
 namespace holdfast::frontend {
 namespace {
 
-// Returns the valid commands of a transaction, or else the call itself.
+// If `call` is a transaction, returns its valid commands. Otherwise returns just `call`.
 std::vector<kv::Call> commands_in_request(const kv::Call& call) {
   const auto transaction = kv::parse_transaction(call.args);
   if (!transaction) return {call};

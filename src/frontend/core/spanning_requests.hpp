@@ -14,7 +14,7 @@ namespace holdfast::frontend {
 // a script, only the declared keys are checked.
 class SpanningRequests {
  public:
-  // Counts the call and returns true if a store with several shards would refuse it.
+  // If a store with several shards would refuse the call, counts it and returns true.
   bool note(const kv::Call& call);
 
   std::uint64_t count() const { return count_; }

@@ -32,7 +32,7 @@ void Output::drop() {
   common_bytes = 0;
   note_sent();
   early.clear();
-  std::exchange(bytes, {}).clear();  // frees the text
+  std::exchange(bytes, {}).clear();  // also frees the buffer's memory
   std::exchange(held, {}).clear();
 }
 

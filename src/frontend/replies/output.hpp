@@ -19,12 +19,15 @@ struct Output {
   std::size_t common_sending = 0;  // the shared part of `sending_bytes`
   // The bytes that were queued behind an unfinished send at the end of the last event-loop turn.
   std::size_t left_over = 0;
-  // The size of `bytes` when it held only the OK and QUEUED replies before a pending EXEC, or zero.
+  // If a whole transaction arrives at once, its OK and QUEUED replies are delayed, to be sent
+  // together with the reply to EXEC. This is their size, or zero.
   std::size_t before_exec = 0;
-  std::size_t allowance = 0;          // see Connection::allow_more_output()
-  std::optional<Instant> slow_since;  // see OutputLimit::bytes_slow
+  std::size_t allowance = 0;          // added to output_bytes_pause until the next take()
+  std::optional<Instant> slow_since;  // since when unread() has been above the soft limit
   bool overflowed = false;            // nobody will read the output; see drop()
-  // The client gets `early` first, then `held`, then `bytes`; see CacheOrder.
+  // For CLIENT TRACKING across shards; see CacheOrder. `held` has replies that wait for other
+  // shards' invalidations, and `early` has the invalidations that arrive meanwhile. The client gets
+  // `early` first, then `held`, then `bytes`.
   std::string early;
   SplicedText held;
   bool is_holding = false;  // take() returns nothing while this is set
@@ -35,10 +38,10 @@ struct Output {
   // Returns the next bytes, which count as unread until note_sent().
   SplicedText take();
   void note_sent() { sending_bytes = common_sending = left_over = 0; }
-  // Frees `bytes` and the replies that are due, and sets `overflowed`. Pending requests go on.
+  // Discards all output that is ready to send, and sets `overflowed`. Pending requests still run.
   void drop();
-  // Whether the unread output is above the client's limits. A subscriber does not choose how many
-  // messages it gets at once, so its hard limit counts only `left_over`.
+  // Whether the unread output is above the client's limits. For a subscriber, the hard limit counts
+  // only `left_over`. Otherwise one large burst of messages could disconnect even a fast reader.
   bool exceeds(Instant now, const config::OutputLimits& limits, bool is_subscriber);
 };
 

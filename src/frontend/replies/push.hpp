@@ -16,7 +16,8 @@ namespace holdfast::frontend {
 class Push {
  public:
   using Bytes = std::shared_ptr<const std::string>;
-  // Returns one copy of an encoded message for all its receivers, or null if each gets its own.
+  // Puts an encoded message into a buffer that all receivers share. Returns null if each receiver
+  // should copy the message instead.
   using Share = std::function<Bytes(const std::string&)>;
 
   // REQUIRES: the parts outlive this object.

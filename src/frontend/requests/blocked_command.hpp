@@ -11,14 +11,15 @@ namespace holdfast::frontend {
 // A blocking request: BLPOP and the like (see kv/commands/waiting.hpp), WAIT or WAITAOF. It is
 // always the client's last request, because no further command is parsed until it is answered.
 //
-// Each attempt to execute the command is a "try". A try goes through the log only if it may find
-// something. Otherwise it is a "look": a read that confirms that this node's state is current. So a
-// wait that times out writes nothing.
+// Each attempt to execute the command is a "try". A try of a write such as BLPOP has three forms:
+// - If it may find an element, it goes through the log.
+// - If this node's state shows no element, the try is a "look": a read that confirms that the state
+//   is current. So waiting on an idle key writes nothing to the log.
+// - If a pending write is expected to add an element, an "early try" goes through the log without
+//   waiting for that write to be applied; see Waiters.
 //
-// An early try (see Waiters) goes through the log although this node's state has nothing yet.
-//
-// If another shard has the keys, the client still waits at this node. That shard queues the client
-// and makes the looks, but removes no element before this node sends a try.
+// If another shard owns the keys, the client still waits at this node. The owner queues the client
+// and makes the looks. It removes an element only when this node sends a try.
 //
 // If a function returns a reply, the caller must complete request() with that reply.
 class BlockedCommand {
@@ -28,11 +29,12 @@ class BlockedCommand {
   bool exists() const { return wait_.has_value(); }
   bool has_found_nothing() const { return wait_ && !wait_->is_trying; }
   std::uint64_t request() const { return wait_->request; }
-  // Estimates the bytes that the command's arguments and its keys in Waiters take.
+  // Estimates the memory that the wait takes, in bytes, from the command's keys.
   std::size_t memory() const { return wait_ ? wait_->bytes : 0; }
 
   static bool may_wait(const kv::Call& call);
-  // Called before a data command is submitted. Returns true if it must not be submitted now.
+  // Called before a data command is submitted, and starts a wait if the command may block. Returns
+  // true if this class has taken the command over, so that the caller must not submit it.
   bool begin(std::uint64_t request, const kv::Call& call);
   // Runs WAIT or WAITAOF.
   void begin(const LocalCommand& command, kv::Args args);
@@ -43,8 +45,9 @@ class BlockedCommand {
   std::optional<kv::Reply> end(kv::Reply reply);
   void client_is_gone();
 
-  // These two take the answers of another shard. note_far_wait() is called before a null reply.
+  // Called when the shard that owns the keys has queued the client. The try's null reply follows.
   void note_far_wait(FarWait far);
+  // Called when that shard wakes the client, for example because an element has arrived.
   std::optional<kv::Reply> wake(WakeUp wake_up);
 
  private:
@@ -55,16 +58,17 @@ class BlockedCommand {
     kv::Call call = {};                   // its views are stale; rebuild them from `words`
     std::vector<std::string> words;       // a copy of the command, for retries
     Instant since;
-    std::uint64_t place = 0;            // the position in the queue of Waiters
-    std::size_t bytes = 0;              // see memory()
-    bool is_trying = true;              // a try is in flight
-    bool is_looking = false;            // the try is only a read, outside the log
-    bool is_early = false;              // the try is for an element that a pending write adds
-    bool has_tried = true;              // at least one try was sent
-    bool is_far = false;                // see FarTries
-    bool is_rejoining = false;          // the try is only a FarRequest::Kind::kWait
-    bool has_moved = false;             // the slot has left this shard during the try
-    std::optional<kv::Reply> end = {};  // the reply if the next try finds nothing
+    std::uint64_t place = 0;  // the position in the queue of Waiters
+    std::size_t bytes = 0;
+    bool is_trying = true;      // a try is in flight
+    bool is_looking = false;    // the try is only a read, outside the log
+    bool is_early = false;      // the try is an early try, as defined above
+    bool has_tried = true;      // if false, the client must still try before it times out
+    bool is_far = false;        // another shard owns the keys
+    bool is_rejoining = false;  // the try only puts the client back in that shard's queue
+    bool has_moved = false;     // the slot has left this shard during the try
+    // Set by end(), for example at the timeout. The client gets it if the last try finds nothing.
+    std::optional<kv::Reply> end = {};
   };
 
   bool follows_slots() const { return c_.far_tries != nullptr && !c_.client.takes_one_shard(); }

@@ -32,8 +32,8 @@ CloseOrder::~CloseOrder() {
   }
 }
 
-// A script may touch any slot, except in the sharded database, where it is confined to the slot of
-// its declared keys.
+// Adds kAnySlot for a script, which may use keys that it has not declared. The exception is
+// database 0 of a store with several shards, where a script is confined to its declared keys' slot.
 void CloseOrder::add_slots_of_command(const kv::Call& call, Uses uses,
                                       std::optional<std::uint32_t> database) {
   if (!call.is_valid() || (uses == Uses::kWrites && !call.row->writes(call.args))) return;
@@ -68,10 +68,11 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
     slots_.push_back(key_slot(watched.key));
 }
 
-// Whether the log alone keeps the call behind the writes that were already submitted. Without
-// shards, a node's writes enter the log in order, and one that got UNKNOWN is settled before the
-// next. This does not hold with shards, where a refused write is retried later, or for a blocking
-// command, which may begin with a read.
+// Whether `call` can't overtake the writes that were already submitted, and so need not wait for
+// them. This is true for a write, because a node's writes are executed in the order of submission,
+// even after an UNKNOWN. There are two exceptions:
+// - With shards, an earlier write may be refused, and be retried after `call`.
+// - A blocking command may begin with a read, which bypasses the log.
 bool CloseOrder::is_ordered_by_log(const ClientCall& call) const {
   if (settings_.shard_listen || is_of_shards(settings_, machine_)) return false;
   if (executes_transaction(call)) return !only_reads(machine_, client_, call);
@@ -87,8 +88,8 @@ Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
   slots_.clear();
   add_slots(call, Uses::kAll, client_.database);
 
-  // A closed connection would never see a timeout error, so its timeout restarts whenever an
-  // abandoned write is executed.
+  // If this connection is closed too, a timeout would drop its command with nobody to read the
+  // error. So restart its timeout whenever an abandoned write is executed.
   Instant since = waits_since_.value_or(now_);
   if (close_ != 0) since = std::max(since, abandoned_.progress_at());
   const Instant deadline = since + settings_.replica.request_timeout;
@@ -106,7 +107,8 @@ Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
 }
 
 Verdict CloseOrder::give_up(const ClientCall& call) {
-  // Wait for a pending WATCH, whose reply would otherwise count for the next transaction.
+  // Let a pending WATCH finish before the transaction is reset below. Otherwise its keys would be
+  // watched for the client's next transaction.
   if (earlier_.watches > 0) return earlier_.hold_for_all();
   follows_ = {};
   if (call.is(LocalCommand::Kind::kWatch)) client_.transaction.fail_watch();
@@ -149,7 +151,8 @@ void CloseOrder::note_answer(const replica::Completion& completion) {
   while (!pending_.empty() && pending_.front().is_answered) pending_.pop_front();
 }
 
-// Only a blocking command can be dropped, and it is always the connection's last request.
+// A blocking command such as BLPOP may be dropped without a reply when its client disconnects. It
+// is always the connection's last request, so only the end of pending_ is checked.
 void CloseOrder::forget_dropped() {
   while (!pending_.empty() && pending_.back().request >= replies_.next_number()) {
     if (close_ != 0) abandoned_.remove({Stage::kSubmitted, pending_.back().slot, close_});
@@ -157,8 +160,8 @@ void CloseOrder::forget_dropped() {
   }
 }
 
-// Finds the writes in the unexecuted input with a copy of the parser. The copy has default limits,
-// because a login among the commands may lift the limits for unauthenticated clients.
+// Finds the writes in the unexecuted input with a copy of the parser. The copy does not apply the
+// stricter limits for unauthenticated clients, because the input may contain an AUTH.
 void CloseOrder::add_slots_of_input(const Input& input) {
   constexpr std::size_t kExaminedBytesMax = 16 << 20;
   if (!input.has_held_command && input.backlog.empty() && input.parser.unread_bytes() == 0) return;
@@ -177,8 +180,8 @@ void CloseOrder::add_slots_of_input(const Input& input) {
     if (event == kTooLarge) continue;
     const ClientCall call = resolve(parser.args());
     if (same_word(call.args[0], "select")) database.reset();
-    // Only the first EXEC runs the commands that are already queued. This loop sees the commands of
-    // later transactions one by one.
+    // For an EXEC, add_slots() adds the commands that client_.transaction has queued. These belong
+    // to the first EXEC, so skip later ones. Their commands pass through this loop one by one.
     if (!executes_transaction(call) || !std::exchange(has_seen_exec, true))
       add_slots(call, Uses::kWrites, database);
   }

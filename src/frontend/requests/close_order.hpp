@@ -15,8 +15,8 @@
 
 namespace holdfast::frontend {
 
-// Keeps the writes of a closed connection before the requests that arrive after its close; see
-// docs/internals/closes.md. Each connection plays both parts:
+// Ensures that a request that arrives after a connection was closed can't overtake the unfinished
+// writes of that connection; see docs/internals/closes.md. Each connection has two duties:
 //   - When it is closed, it enters the slots of its unfinished writes in the node's
 //     AbandonedWrites, and removes them as these writes end.
 //   - Its own requests are held while an earlier close has left a write for one of their slots.
@@ -54,8 +54,8 @@ class CloseOrder final : public HoldReason {
       note_submitted(admitted_.request);
     if (outcome.is_done()) follows_ = {};
   }
-  // Only admit() can tell whether the command must still wait. The node wakes the connections that
-  // AbandonedWrites::take_woken() names.
+  // Always true, because only another admit() can tell whether the command must still wait. That
+  // attempt is made when AbandonedWrites::take_woken() returns this connection.
   bool is_released() const override { return true; }
 
   void note_answer(const replica::Completion& completion);
@@ -63,7 +63,7 @@ class CloseOrder final : public HoldReason {
   // newly received commands a full timeout.
   void restart_timeout() { waits_since_.reset(); }
 
-  // The input that a connection has received and not executed, in this order.
+  // The input that a connection has received and not executed. The fields go from oldest to newest.
   struct Input {
     bool has_held_command;  // the parser's current command is held
     const resp::RequestParser& parser;

@@ -15,19 +15,20 @@
 namespace holdfast::frontend {
 
 // The state of a connection that all of its parts use, and the steps that most commands share. A
-// function that returns Verdict::hold() has not executed its command, and is called again later.
+// command's handler can postpone the command by returning Verdict::hold(). The handler is then
+// called again later.
 struct ConnectionContext {
   using Path = ReplyQueue::Path;
 
   // The command that the parser has found last.
   ClientCall parsed_call() { return resolve_at(services, parser.args()); }
-  // Appends the reply to a command that is complete.
+  // Queues the reply of a command that has already finished.
   void add_reply(kv::Reply reply) { out.replies.put(std::move(reply), next_form()); }
   // Counts the command as rejected and appends the reply.
   void reject(std::string_view name, kv::Reply reply);
   // Replies with this error, and closes the connection.
   void fail(const std::string& protocol_error);
-  // Adds a message that no request has asked for.
+  // Queues output that is already encoded, such as a Pub/Sub message.
   void send(const std::string& message);
   void write_replies() {
     if (out.overflowed) return out.drop();
@@ -45,7 +46,7 @@ struct ConnectionContext {
   }
   // Sends a read whose reply only tells that this node has applied all acknowledged writes.
   void read_anything(std::uint64_t request);
-  // Passes if the next request may enter the log now.
+  // Returns Verdict::pass() if the next request may enter the log now, and otherwise a hold.
   Verdict hold_for_log();
   void note_work(const kv::Call& call) { log_work.add(services.machine, call); }
   // Notes the keys that a client with its own cache reads; see CLIENT TRACKING.
@@ -70,11 +71,11 @@ struct ConnectionContext {
   Output out = {};
   EarlierRequests earlier = EarlierRequests(out.replies);
   const HoldReason* hold = nullptr;  // why the parsed command waits; null if none does
-  std::size_t backlog_bytes = 0;     // see Connection::set_backlog()
+  std::size_t backlog_bytes = 0;     // input not yet given to Connection::receive()
   LogWork log_work = {};
   std::unique_ptr<Executor> executor = {};
   FarTries* far_tries = nullptr;      // is set while the store has several shards
-  bool is_blocked = false;            // see BlockedCommand
+  bool is_blocked = false;            // a blocking command such as BLPOP is under way
   bool has_pipelined = false;         // several requests were pending at once
   bool is_caching_announced = false;  // the last command was CLIENT CACHING
 };

@@ -21,7 +21,8 @@ class CursorRequests {
  public:
   CursorRequests(ConnectionContext& context, IndexSteps& steps) : c_(context), steps_(steps) {}
 
-  // These two hold the command for each internal request, and are called again if it succeeds.
+  // open() runs FT.AGGREGATE, and read() runs FT.CURSOR. Both need several internal requests. While
+  // one is pending, the client's command is held. When it succeeds, the function is called again.
   Verdict open(const ClientCall& call, const search::CursorOptions& options);
   Verdict read(const ClientCall& call, bool is_in_force);
 

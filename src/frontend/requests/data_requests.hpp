@@ -9,11 +9,11 @@ namespace holdfast::frontend {
 // REQUIRES: call.is_on_data().
 bool may_write(const kv::StateMachine& machine, const kv::Call& call);
 
-// Submits a connection's commands on data. A pipeline gives the same results as one command at a
-// time, because all requests that are pending together use the same path:
-//   - A read that follows a pending write also goes through the log. A long one is held instead.
-//   - So does a read that has arrived together with a later write, which then need not wait.
-//   - Any other write that follows pending reads is held until they are answered.
+// Submits a connection's commands on data. A pipeline must give the same results as one command at
+// a time. So the pending requests either all go through the log, or all bypass it:
+//  - A read after a pending write goes through the log. If the read is long, it waits instead.
+//  - A read also goes through the log if a write has already arrived behind it.
+//  - A write waits for any pending reads that bypass the log.
 class DataRequests {
  public:
   DataRequests(ConnectionContext& context, BlockedCommand& blocked, const Producer& producer)
@@ -21,7 +21,8 @@ class DataRequests {
 
   Verdict run(ClientCall& call) { return run(call, nullptr); }
   Verdict run_watch(kv::Args args);
-  // Whether a transaction that only reads would keep its order without the log.
+  // Whether a read-only transaction may bypass the log. It may not if the log is needed to order it
+  // with the connection's earlier or later requests.
   bool may_bypass_log() const;
 
  private:

@@ -8,7 +8,8 @@
 
 namespace holdfast::frontend {
 
-// A connection's pending requests as its next command sees them, and the two ways to wait for them.
+// Describes a connection's pending requests. The next command can wait for all of them, or only for
+// the reads.
 class EarlierRequests {
  public:
   explicit EarlierRequests(const ReplyQueue& replies) : all_(replies), reads_(replies) {}
@@ -16,7 +17,8 @@ class EarlierRequests {
   bool exist() const { return !all_.is_released(); }
   Verdict hold_for_all() const { return Verdict::hold(all_); }
   Verdict hold_for_reads() const { return Verdict::hold(reads_); }
-  // A read that follows a pending WATCH must not return older data than the version WATCH records.
+  // Returns how stale the next read may be. Zero while a WATCH is pending, because the read must
+  // not see older data than the WATCH does.
   Duration max_stale(const ClientState& client) const {
     return watches == 0 ? client.max_stale : Duration();
   }

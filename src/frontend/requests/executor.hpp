@@ -17,19 +17,20 @@ class Executor : public HoldReason {
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
-  // A request passes through these functions, in this order.
+  // A request passes through the functions from here to next_reply(), in this order.
   virtual bool reads_through_log() const { return false; }
   // If this returns false, the command is held until is_released(), and is then offered again.
   virtual bool admits(const ClientCall& /*call*/) { return true; }
   bool is_released() const override { return true; }
   // Returns an error if this command on data must not be executed.
   virtual std::optional<kv::Reply> refuse(const ClientCall& call) const;
-  // Returns false if the caller must submit the call, which may have changed, to the replica.
+  // Returns true if this executor takes over the request, for example to forward it to another
+  // shard. If it returns false, the caller must submit `call` to the replica. It may modify `call`.
   virtual bool take(std::uint64_t /*request*/, kv::Call& /*call*/, bool /*may_write*/) {
     return false;
   }
-  // Is offered each completion of the replica. Returns false if the caller must pass the completion
-  // on to the client.
+  // Called for each request that the replica has completed. Returns true if this executor takes
+  // over the reply. If it returns false, the caller must pass the reply on to the client.
   virtual bool take_back(replica::Completion& /*completion*/) { return false; }
   // Returns the next reply to a request for which take() or take_back() has returned true.
   virtual std::optional<replica::Completion> next_reply() { return std::nullopt; }
@@ -37,11 +38,13 @@ class Executor : public HoldReason {
   virtual void go_on() {}     // is called when replies were completed or written
   virtual void end_turn() {}  // is called before the output is taken
 
-  // Reports that the command has changed the client's subscriptions to `names`, or CLIENT TRACKING.
+  // Called after `command` has subscribed to `names`, unsubscribed from them, or changed the
+  // client's CLIENT TRACKING mode.
   virtual void listening_changed(const LocalCommand& /*command*/, kv::Args /*names*/) {}
-  // Returns false if the client must not get a message from this shard. Zero is the node's shard.
+  // Whether the client may get a pub/sub message from the shard `from` (zero: this node's shard).
   virtual bool admits_message(ShardId /*from*/) { return true; }
-  // Returns true if the invalidation must also come before the output that has not been sent yet.
+  // Called before the client is sent a cache invalidation from the shard `from`. Returns true if it
+  // must be sent twice: before and after the replies that are still unsent. CacheOrder says why.
   virtual bool note_invalidation(ShardId /*from*/) { return false; }
 
  protected:
@@ -57,8 +60,8 @@ class FarTries {
   virtual bool is_far(const kv::Call& call) const = 0;
   virtual void forward_try(std::uint64_t request, const kv::Call& call, FarRequest::Kind kind,
                            std::uint64_t place) = 0;
-  // Cancels the wait. Returns false if an attempt may already have removed an element, in which
-  // case its reply will still arrive.
+  // Cancels the blocked request at the other shard. Returns false if an attempt is in flight that
+  // may have popped an element. The reply to that attempt will still arrive.
   virtual bool withdraw(std::uint64_t request) = 0;
 };
 

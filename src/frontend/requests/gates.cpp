@@ -18,8 +18,8 @@ Verdict PauseGate::hold_if_paused(const ClientCall& call) {
   return Verdict::hold(*this);
 }
 
-// An operator can always log in, ask the doctor and send CLIENT UNPAUSE. In Redis, nobody can end a
-// pause of all commands.
+// Unlike in Redis, CLIENT PAUSE ALL lets logins, health checks and CLIENT UNPAUSE through, so that
+// an operator can find and end the pause.
 bool PauseGate::is_paused(const ClientCall& call) const {
   if (!pause_ || pause_->until <= now_) return false;
   if (!pause_->only_writes) {
@@ -44,8 +44,8 @@ bool PauseGate::counts_as_write(const kv::Call& call) const {
                           : spec->keys.use == kv::Use::kReadAndCache;
 }
 
-// The right password must wait as well. Otherwise, somebody could tell from a missing answer that a
-// password is wrong, and try the next one on another connection at once.
+// Delays a login even if its password is right. Otherwise the delay itself would reveal a wrong
+// password, and an attacker could try the next one on another connection at once.
 Verdict LoginDelayGate::admit(const ClientCall& call) {
   if (!call.is(LocalCommand::Kind::kBeforeAuth) || !credentials_in(call.args))
     return Verdict::pass();

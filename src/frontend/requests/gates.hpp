@@ -12,8 +12,9 @@
 #include "frontend/requests/shard_checks.hpp"
 #include "frontend/requests/subscriber.hpp"
 
-// The small gates, in the order of make_gates(). A gate keeps the references that it is given, so
-// `now` is always the time of the connection's current event.
+// A gate checks a command before it runs, and may hold or refuse it. This file has the small gates,
+// in the order of make_gates(). Their `now_` is a reference to the time of the connection's current
+// event.
 
 namespace holdfast::frontend {
 
@@ -27,9 +28,11 @@ class OverlapGate {
       : machine_(machine), transaction_(transaction), earlier_(earlier), subscriber_(subscriber) {}
 
   Verdict admit(const ClientCall& call) {
-    // A pending SELECT chooses the command's database, and a pending SUBSCRIBE may forbid it.
+    // Wait for a pending SELECT or SUBSCRIBE. SELECT decides this command's database, and after
+    // SUBSCRIBE this command may be forbidden.
     if (earlier_.changes_context) return earlier_.hold_for_all();
-    // A request for other shards does not keep its place in this shard's log.
+    // A command in which other shards take part must run alone, because this shard's log can't keep
+    // it in order with the rest of the pipeline.
     const bool is_for_shards = involves_other_shards(machine_, call) && !transaction_.is_open();
     if ((is_for_shards || earlier_.runs_alone) && earlier_.exist()) return earlier_.hold_for_all();
     earlier_.runs_alone = is_for_shards;
@@ -125,8 +128,8 @@ class ValidityGate {
   Refusals refusals_;
 };
 
-// Keeps a local command behind the earlier requests of its pipeline; see LocalCommand::AtOnce.
-// REQUIRES: the call has passed ValidityGate.
+// Holds a LocalCommand until the connection's earlier requests are answered, unless its row says
+// that it may run at once. REQUIRES: the call has passed ValidityGate.
 class LocalOrderGate {
  public:
   static constexpr CallKinds kGuards = calls::kLocal | calls::kWatch;
@@ -168,7 +171,8 @@ class LoginDelayGate final : public HoldReason {
   std::optional<Instant> login_at_;  // when the current login may be tried
 };
 
-// Holds a login that would fail until this node knows all acknowledged changes of users.
+// Holds a login that is about to be refused, because the user or password may be too new for this
+// node. The login goes on once the node has applied all acknowledged changes.
 class NewestUsersGate {
  public:
   static constexpr CallKinds kGuards = calls::kLocal;

@@ -56,8 +56,9 @@ Verdict IndexRequests::delete_documents(ClientCall& call) {
 }
 
 Verdict IndexRequests::prepare_search(const ClientCall& call) {
-  // A page that skips more documents than this is selected first and loaded by a second query. For
-  // smaller offsets, the second query would cost more than it saves.
+  // A search of several shards with a LIMIT offset above this value is split up. The first query
+  // finds the keys on the requested page, and the second loads only their documents. For smaller
+  // offsets, the second query would cost more than it saves.
   constexpr std::uint64_t kSkippedDocumentsMax = 64;
   const bool is_in_force = kv::has(c_.services.machine.rules(), kv::feature::kSearchSteps);
   if (call.row->name == "ft.cursor") return cursors_.read(call, is_in_force);

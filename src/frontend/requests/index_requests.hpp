@@ -4,17 +4,18 @@
 
 namespace holdfast::frontend {
 
-// Prepares a connection's commands on search indexes. These take several IndexSteps:
-// - FT.CREATE of a known index is answered by a read, because libraries repeat it often.
+// Handles a connection's search commands that take several internal requests (IndexSteps):
+// - FT.CREATE of a known index is rejected after a mere read, because libraries repeat it often.
 // - FT.DROPINDEX with DD reads and deletes batches of keys, and drops the definition last.
-// - With shards, a page at a large offset is selected first and then loaded; see search::Paging.
+// - With shards, a search with a large offset first selects its page, and then loads the documents.
 // - Cursors are opened and read by CursorRequests.
 class IndexRequests {
  public:
   IndexRequests(ConnectionContext& context, IndexSteps& steps)
       : c_(context), steps_(steps), cursors_(context, steps) {}
 
-  // Passes if the call, which may have changed, must now run like any other command on data.
+  // Returns Verdict::pass() if the caller must now run `call` like any other command on data. May
+  // change `call`: for example, it removes DD once the documents are deleted.
   // REQUIRES: the call is valid, and kv::is_of_indexes().
   Verdict prepare(ClientCall& call);
 

@@ -7,8 +7,8 @@
 
 namespace holdfast::frontend {
 
-// If another reply was queued after the step, the step belongs to an earlier command and is
-// dropped.
+// `step_` may be left over from an earlier command, and is then dropped. That is the case if
+// another reply was queued after the step.
 IndexSteps::Step* IndexSteps::last() {
   if (step_ && step_->request + 1 != c_.out.replies.next_number()) step_.reset();
   return step_.get();
@@ -66,7 +66,7 @@ void IndexSteps::answered(replica::Completion& completion) {
 }
 
 Verdict IndexSteps::finish(const ClientCall& held, kv::Reply reply) {
-  // The slow log must not show an internal command.
+  // Make the slow log show the client's command instead of the internal step's.
   replica::Timings timings = step_ ? std::move(step_->timings) : replica::Timings();
   timings.command = replica::CommandBytes(kv::encoded_command(held.words));
   step_.reset();

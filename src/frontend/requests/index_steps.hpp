@@ -20,14 +20,14 @@ class IndexSteps {
 
   explicit IndexSteps(ConnectionContext& context) : c_(context) {}
 
-  // Returns the held command's last step, which has its reply, or null before the first one.
+  // Returns the held command's last step, including the reply. Null if no step was sent yet.
   Step* last();
-  // Passes if the command may send a step now. Otherwise the command is held or refused.
+  // Returns Verdict::pass() if the command may send a step now. Otherwise holds or refuses it.
   Verdict begin(const ClientCall& held);
   // Sends a step, and holds the command. If the step can't be sent yet, it only holds the command.
   // `words` may point into the reply of the last step.
   Verdict send(kv::Args words, int stage = 0, kv::SearchForm form = {});
-  // REQUIRES: no reply is pending.
+  // Like send(), but the step is a question to other nodes. REQUIRES: no reply is pending.
   Verdict ask(const AskPeers& question, const kv::Command& row, int stage);
   Verdict finish(const ClientCall& held, kv::Reply reply);
 

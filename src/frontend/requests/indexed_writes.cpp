@@ -10,13 +10,14 @@
 namespace holdfast::frontend {
 namespace {
 
-// Writers wait when this many bytes may be unindexed. Indexing them takes about 200 ms.
+// Writers wait when the estimated backlog of an index reaches this size: about 200 ms of indexing.
 constexpr std::uint64_t kUnreadBytesMax = 512 << 10;
 // Each write counts as at least this many bytes, because a short command may change a long
 // document.
 constexpr std::uint64_t kBytesPerWriteMin = 256;
 
-// Only writes that may produce a hash or a JSON document count. Deletions are cheap for an index.
+// Whether the command may produce a hash or a JSON document. Other writes, such as DEL, are cheap
+// for an index, so they are not slowed down.
 bool may_add_document(const kv::Command& row) {
   using namespace kv::group;
   if (row.group == &kGeneric) return row.has(kv::flag::kDenyOom | kv::flag::kMovesValue);
@@ -61,8 +62,9 @@ std::optional<IndexedWrites::Written> IndexedWrites::find_written(const ClientCa
   return written;
 }
 
-// Holds the write for one internal request if the indexes are too far behind. The write then goes
-// on even if that request has failed, so an index never makes a write fail.
+// If the indexes are too far behind, holds the write and sends kv::kIndexHasRead, which is answered
+// when they have caught up. Even an error reply releases the write, so an index never makes a write
+// fail.
 Verdict IndexedWrites::await_indexes(const Written& written) {
   IndexDebts::Debt& debt = *written.debt;
   if (steps_.last() != nullptr) {

@@ -6,17 +6,19 @@
 
 namespace holdfast::frontend {
 
-// Keeps a client's login valid while users change at other nodes.
+// Checks a client's login and rights against changes of users, which this node may learn of late.
 class LoginGuard {
  public:
   explicit LoginGuard(ConnectionContext& context) : c_(context) {}
 
-  // Called before each command of a client whose login is unconfirmed; see ClientState.
+  // Checks a login again that was accepted while this node may not have known the newest users.
+  // Called before each command while ClientState::is_unconfirmed is set.
   Verdict confirm(const ClientCall& call);
-  // Called before AUTH and HELLO.
+  // Holds an AUTH or HELLO that would fail, until this node has caught up with changes of users.
   Verdict hold_for_login(kv::Args args);
   void read_answered(const ReplyQueue::LoginRead& read, const kv::Reply& reply);
-  // A failed confirmation refuses the rest of the pipeline, but new input gets another attempt.
+  // If the read of confirm() has failed, the commands already received get the same error. This
+  // call lets new commands try the read again.
   void input_arrived() {
     if (confirmation_ && confirmation_->is_error()) confirmation_.reset();
   }

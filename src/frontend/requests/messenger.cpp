@@ -17,7 +17,8 @@ bool Messenger::send_monitor_line(std::string_view line) {
 
 // The message is that of Redis Enterprise: ["MOVING", number, seconds, "host:port" or null].
 bool Messenger::announce_move(const Address& address, std::int64_t seconds, std::int64_t number) {
-  // A client keeps the address in the message, and never returns to its DNS name or load balancer.
+  // An address is sent only if the setting announce-moves allows it, because the client then keeps
+  // that address, and never returns to its DNS name or load balancer.
   const bool can_be_told = c_.client.wants_moves && c_.client.protocol == resp::Protocol::kResp3 &&
                            (c_.client.wants_no_address || c_.settings.announces_moves);
   if (!can_be_told || c_.client.closing || c_.out.overflowed) return false;

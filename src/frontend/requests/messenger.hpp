@@ -21,9 +21,11 @@ class Messenger {
   // Sends a line of MONITOR's output to the client. Returns false if the client did not send
   // MONITOR, or if the connection is closing.
   bool send_monitor_line(std::string_view line);
-  // Tells the client to connect to `address` within `seconds`. `number` identifies the message.
-  // Returns false if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS), or if
-  // it wants an address and Settings::announces_moves is off.
+  // Tells the client to reconnect within `seconds`. `number` identifies the message. Returns false
+  // if the client did not ask for such messages (CLIENT MAINT_NOTIFICATIONS).
+  //
+  // The client chooses whether the message includes `address`. A message with an address is sent
+  // only if Settings::announces_moves is on.
   bool announce_move(const Address& address, std::int64_t seconds, std::int64_t number);
   // Sends a published message. `from` is the shard whose log has it, or zero for this node's shard.
   void push(Instant now, Push& message, ShardId from = {});
@@ -33,7 +35,8 @@ class Messenger {
   // Tells the client that these keys may have changed, or any key if `keys` is empty. With
   // `is_redirected`, the message is for another client's cache (CLIENT TRACKING REDIRECT).
   void invalidate(Instant now, kv::Args keys, bool is_redirected, bool is_also_early = false);
-  // Must precede an invalidation for this client's cache. Returns the value for `is_also_early`.
+  // Call this before each invalidation for this client's cache, and pass the result on as
+  // `is_also_early`. If true, a copy of the invalidation goes ahead of the output not yet sent.
   bool note_invalidation(ShardId from) { return c_.executor->note_invalidation(from); }
   // The slot of this channel has moved, so the client must subscribe at another shard.
   void leave_shard_channel(Instant now, std::string_view channel);

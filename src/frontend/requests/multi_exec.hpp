@@ -5,10 +5,11 @@
 namespace holdfast::frontend {
 
 // MULTI and EXEC. Commands after MULTI are checked and queued in ClientState::transaction. EXEC
-// combines them into a single command, which the replicas execute as a whole. A command that this
-// node answers without the log, such as PING, runs at EXEC; its reply takes its place in the
-// transaction. SUBSCRIBE and its relatives run when the transaction is answered, and so do
-// commands such as INFO if they follow a write.
+// combines them into a single command, which the replicas execute as a whole.
+//
+// Local commands, which this node answers without the log, run at one of two times:
+// - Most, such as PING, run at EXEC. The combined command contains only their replies.
+// - SUBSCRIBE and the like run when EXEC is answered. So do reports such as INFO after a write.
 
 inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
   return c.client.transaction.is_open() && (call.first == nullptr || !call.first->is_never_queued);
@@ -23,7 +24,8 @@ Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path 
 void run_reports(ConnectionContext& c, const ReplyQueue::Exec& exec, kv::Reply::Array& replies);
 // Answers an EXEC that was refused. As in Redis, this ends the transaction.
 Verdict abort_exec(ConnectionContext& c, const kv::Reply& refusal);
-// Takes the versions of the keys from the reply, and returns the reply to WATCH.
+// Completes a WATCH. Stores the keys' versions, which are in `reply`, in the client's transaction.
+// Returns the reply for the client: OK, or the error if the versions could not be read.
 kv::Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, kv::Reply reply);
 
 }  // namespace holdfast::frontend

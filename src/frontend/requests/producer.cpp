@@ -25,8 +25,9 @@ bool needs_waiters_served(const Waiters& waiters, const kv::Command& row, kv::Ar
 
 }  // namespace
 
-// Lets blocked clients retry before the call. Returns false if the call must be held, because it
-// could see elements that a pending opaque write adds for them.
+// Lets blocked clients retry before the call. Returns false if the call must wait for a pending
+// opaque write, which is one whose arguments don't show what it adds, such as a script. The call
+// could otherwise see elements that the blocked clients should get first.
 bool Producer::let_waiters_go_first(const ClientCall& call) {
   if (waiters_.expects_elements() && has_writes()) clients_.let_waiters_try(now_);
   return !has_opaque_write() ||

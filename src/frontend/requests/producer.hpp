@@ -7,13 +7,15 @@
 
 namespace holdfast::frontend {
 
-// Lets the clients that are blocked at this node, as in BLPOP, take the elements that a connection
-// has added, before the next command of that connection is executed.
+// When a connection adds elements, lets this node's blocked clients (as in BLPOP) take them before
+// the connection's next command runs. A blocked client takes an element by retrying its command.
 //
-// The arguments of a push show how many clients it serves, so their retries follow it in the same
-// batch. Other writes, such as scripts and RENAME, are opaque: only their execution shows what they
-// add. After an opaque write, a command that could see or remove the elements is held until the
-// retries are submitted. Further pushes and scripts are not held, so they can share a commit.
+// For a push, the arguments show how many elements it adds. So the retries are submitted right
+// behind the push, in the same batch.
+//
+// Other writes, such as scripts and RENAME, are opaque: only their execution shows what they add.
+// After an opaque write, a command that could see or remove the elements is held until the retries
+// are submitted. Further pushes and scripts are not held, so they can share a commit.
 class Producer final : public HoldReason {
  public:
   static constexpr CallKinds kGuards = calls::kData | calls::kExec;
@@ -40,7 +42,7 @@ class Producer final : public HoldReason {
 
   // Whether a read must go through the log, so as not to overtake the retries of blocked clients.
   bool follows_tries() const { return opaque_ == Opaque::kApplied && waiters_.has_due_tries(); }
-  // REQUIRES: the waiting clients have seen the changes of all writes that were answered.
+  // REQUIRES: Waiters has been told of the keys that the answered writes have changed.
   void end_turn() {
     if (has_opaque_write() && !has_writes()) opaque_ = Opaque::kApplied;
   }

@@ -9,7 +9,8 @@ namespace holdfast::frontend {
 
 struct ConnectionContext;
 
-// Lets a gate answer a command with an error, without access to the rest of the connection.
+// Lets a gate answer a command with an error, without access to the rest of the connection. Gates
+// are the checks that each command must pass; see docs/internals/gates.md.
 class Refusals {
  public:
   explicit Refusals(ConnectionContext& context) : c_(context) {}

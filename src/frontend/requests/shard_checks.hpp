@@ -29,8 +29,9 @@ inline bool is_routed(const ConnectionContext& c, const kv::Call& call) {
          (call.is_valid() && !call.once && kv::is_of_indexes(*call.row) &&
           kv::covers_all_shards(*call.row, call.database) && c.far_tries != nullptr);
 }
-// Real cluster clients move on to the shard ports. A connection that stays at --listen after asking
-// for the topology may belong to any client's pool, so it is treated as a plain client again.
+// A client that asks for the topology is marked as a cluster client. This function removes the mark
+// if the connection then sends more commands to --listen. A real cluster client would have moved to
+// the shard ports, so this may be a pooled connection of a plain client.
 inline void leave_cluster_mode(ConnectionContext& c) {
   if (c.client.cluster_aware && is_routed(c)) c.client.cluster_aware = false;
 }
@@ -38,14 +39,16 @@ inline bool covers_all_shards(const kv::Call& call, std::uint32_t database) {
   return kv::covers_all_shards(*call.row, database);
 }
 
-// Refuses a command that needs all shards inside a transaction or ONCE, which one shard executes.
+// Checks a command inside a transaction or ONCE. Both run on a single shard, so the command is
+// refused if it needs all shards.
 std::optional<kv::Reply> refuse_as_part(const ConnectionContext& c, const kv::Call& call);
 // Checks a command on data. Set `checks_slot` only if the call's database is known, because the
 // database decides which shard has the keys.
 std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const kv::Call& call,
                                                bool checks_slot);
 std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c, const ClientCall& call);
-// Whether other shards take part in the command, so that it must not overlap with others.
+// Whether other shards take part in the command. Such a command must not overlap with other
+// commands of its pipeline.
 inline bool involves_other_shards(const kv::StateMachine& machine, const ClientCall& call) {
   if (!machine.shards().is_sharded()) return false;
   const kv::Command* spec = call.spec();
@@ -53,9 +56,10 @@ inline bool involves_other_shards(const kv::StateMachine& machine, const ClientC
          (spec->reach == kv::Reach::kCatalog || spec->reach == kv::Reach::kScripts ||
           spec->reach == kv::Reach::kSessions);
 }
-// Completes a MOVED of kv::SlotGuard with an address, and its CROSSSLOT with advice for a client
-// that knows no slots. Leaves all other replies as they are.
-// `is_splittable` says whether `cross-slot-commands split` would serve the request.
+// Adds details to two errors of kv::SlotGuard, and leaves all other replies unchanged:
+// - MOVED gets the address of the slot's owner.
+// - CROSSSLOT gets advice, if the client is unaware of shards.
+// `is_splittable` says whether the setting `cross-slot-commands split` would allow the request.
 void complete_refusal(const ConnectionContext& c, kv::Reply& reply, bool is_splittable);
 
 }  // namespace holdfast::frontend

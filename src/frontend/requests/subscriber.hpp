@@ -9,8 +9,8 @@
 
 namespace holdfast::frontend {
 
-// The messages that no request has asked for: those of channels (SUBSCRIBE) and those for the
-// client's own cache (CLIENT TRACKING).
+// Handles one connection's subscriptions (SUBSCRIBE) and the invalidations for its client-side
+// cache (CLIENT TRACKING).
 class Subscriber {
  public:
   explicit Subscriber(ConnectionContext& context) : c_(context) {}
@@ -18,15 +18,17 @@ class Subscriber {
   // Runs SUBSCRIBE, UNSUBSCRIBE or one of their relatives.
   void run(const LocalCommand& command, kv::Args args);
   static std::optional<kv::Reply> refuse_long_pattern(const LocalCommand& command, kv::Args args);
-  // These two finish a request that changes subscriptions. They send its answer as messages,
-  // because its place in the ReplyQueue is silent.
+  // These two finish a request that changes subscriptions. The ReplyQueue writes no reply for such
+  // a request, so they send the reply themselves, in the same way as a published message.
   void finish(const ReplyQueue::Subscribe& subscribe, const kv::Reply& reply);
   void finish(const ReplyQueue::Exec& exec, kv::Reply reply);
-  // See Messenger::subscription_changes().
+  // How the last transaction changed the subscriptions. Null if it did not, or if the client has
+  // sent another command since.
   const SubscriptionChanges* changes() const { return changes_.get(); }
   void forget_changes() { changes_.reset(); }
 
-  // See Messenger for the next three functions.
+  // These three tell the client that a shard channel's slot has moved, that cached keys are stale,
+  // or that its REDIRECT target has disconnected. Messenger describes the parameters.
   void leave_shard_channel(std::string_view channel);
   void invalidate(kv::Args keys, bool is_redirected, bool is_also_early);
   void redirect_broke();

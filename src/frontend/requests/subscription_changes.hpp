@@ -12,27 +12,30 @@
 
 namespace holdfast::frontend {
 
-// How a transaction has changed the subscriptions of its client. The messages that the transaction
-// itself has published are delivered after its reply. The client must get those to which it was
-// subscribed when they were published. A position is the number of a command in the transaction.
+// Records how a transaction has changed its client's subscriptions. A "position" is the number of a
+// command in the transaction.
+//
+// Messages that the transaction publishes are delivered only after its reply, but must match the
+// subscriptions at their position. So after PUBLISH c 1, SUBSCRIBE c, PUBLISH c 2, the client gets
+// only message 2.
 class SubscriptionChanges {
  public:
   using Kind = Subscriptions::Kind;
 
-  // The command at `position` has begun this subscription, or has ended it.
-  // REQUIRES: positions do not decrease. A pattern is valid.
+  // Records that the command at `position` has begun or ended a subscription.
+  // REQUIRES: positions do not decrease. If `name` is a pattern, it is a valid one.
   void add(std::size_t position, Kind kind, std::string_view name, bool begins);
   bool has(Kind kind, std::string_view name) const;
 
-  // Returns an element for each changed subscription that was in force at `position` and matches
-  // the channel: its pattern, or null if it names the channel itself.
+  // Returns the recorded subscriptions that match a message published to `channel` at `position`.
+  // Each element points to the subscription's pattern, or is null for a subscription by name.
   std::vector<const std::string*> matching(std::size_t position, std::string_view channel,
                                            bool is_sharded) const;
 
  private:
   struct History {
     bool was_subscribed = false;        // before the transaction
-    std::vector<std::size_t> switches;  // the positions of the changes
+    std::vector<std::size_t> switches;  // the positions at which the subscription began or ended
     std::optional<kv::Glob> pattern;
     bool is_subscribed_at(std::size_t position) const;
   };

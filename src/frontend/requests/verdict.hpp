@@ -3,16 +3,18 @@
 namespace holdfast::frontend {
 
 // A reason why a parsed command can't run yet. The connection keeps the command in its parser, and
-// runs no later one. After each of its events it asks is_released(), and then offers the command to
-// all gates again. An event outside the connection must be reported by Connection::wake().
+// runs no later one. Whenever the connection has handled an event, it calls is_released(). If that
+// returns true, the command is offered to all gates again. Code that ends a hold from outside the
+// connection must call Connection::wake().
 class HoldReason {
  public:
   virtual ~HoldReason() = default;
 
   // Whether another attempt is worthwhile. That attempt may hold the command again.
   virtual bool is_released() const = 0;
-  // Whether the node delays the client on purpose. If such a client has closed its connection, its
-  // input is dropped as soon as another client waits for a write in that input.
+  // Whether the node delays the client on purpose, as with CLIENT PAUSE. This matters if the client
+  // disconnects with writes left in its input. Other clients normally wait for such writes (see
+  // CloseOrder). During a deliberate delay, the input is dropped instead of making them wait.
   virtual bool is_deliberate() const { return false; }
   // Whether the client counts as blocked, as it does in BLPOP.
   virtual bool blocks_client() const { return false; }

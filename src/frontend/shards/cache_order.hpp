@@ -11,15 +11,18 @@ namespace holdfast::frontend {
 //
 // A shard orders its invalidations only with its own replies. So a reply of shard A is held until
 // the pending invalidations have arrived from every other shard whose keys the client may have
-// cached (a barrier; see Router). An invalidation that arrives meanwhile is sent twice: before the
-// held reply, which may depend on the change, and after it, because it may contain the old value.
+// cached. This wait is called a barrier. An invalidation that arrives during it is sent twice:
+//  - before the held reply, because that reply may depend on the change;
+//  - after the held reply, because that reply may contain the key's old value.
 class CacheOrder {
  public:
   explicit CacheOrder(ConnectionContext& context);
 
-  // Notes that the client may have cached keys of this node's shard while it was the only shard.
+  // Notes that a tracking client may have cached keys of this node's shard. This covers reads that
+  // were made while the store had only one shard.
   void note_own_keys();
-  // A reply or a message of these shards is about to be added to the output.
+  // Call this before a reply or message from these shards is added to the output. `is_cached` means
+  // that the client may cache the reply.
   void note_output(ShardSet from, bool is_cached);
   // To be called at the start and the end of a request that is split across shards, such as MGET. A
   // key that one part has read may change before the merged reply is sent, and the client would
@@ -29,7 +32,8 @@ class CacheOrder {
   void end_parts(const replica::Completion& completion);
   void tracking_changed();
 
-  // See Executor and ShardEvents for the following functions.
+  // The next six functions implement the callbacks of the same names in Executor and ShardEvents.
+  // note_invalidation() returns true if the invalidation must also precede the unsent output.
   bool note_invalidation(ShardId from);
   void keys_dropped(ShardId shard);
   void shard_lost(ShardId shard);
@@ -52,7 +56,6 @@ class CacheOrder {
   kv::KeyNames doubtful_;  // keys to invalidate after the latest reply
 };
 
-// Returns the shards of the store.
 ShardSet all_shards(const ConnectionContext& c);
 
 }  // namespace holdfast::frontend

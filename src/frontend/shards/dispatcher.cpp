@@ -300,9 +300,9 @@ void Dispatcher::note_refusal(Dispatch& dispatch, replica::Completion& completio
     }
     dispatch.how.kind = FarRequest::Kind::kLog;
   }
-  // A script that declares no keys has no slot yet, so its retry uses the slot named by MOVED. If
-  // MOVED points to the home shard, the retry uses kHomeSlot, which never moves: for a database
-  // other than 0, the slot in MOVED is an arbitrary one.
+  // A script that declares no keys has no slot yet, so its retry uses the slot named by MOVED. But
+  // a MOVED to the home shard may name an arbitrary slot, as it does for databases other than 0. So
+  // a retry at the home shard uses kHomeSlot, which never moves.
   const auto moved = kv::moved_slot(completion.reply);
   if (moved && dispatch.route.slot.value_or(kHomeSlot) == kHomeSlot)
     dispatch.route.slot = moved->owner == kHomeShard ? kHomeSlot : moved->slot;
@@ -321,8 +321,9 @@ void Dispatcher::note_executed(const Dispatch& dispatch, const kv::Reply& reply)
   note_overtaking(dispatch.id.request, *slot, dispatch.how.may_write);
 }
 
-// Marks the earlier, unsent requests that conflict with `request` as overtaken. For a split
-// request, the flag goes on its first unsent part, so that try_send() fails all remaining parts.
+// `request` was executed while earlier requests may still wait for their retry. Those that conflict
+// with it would now run out of order, so they are marked for try_send() to fail. A split request is
+// marked on its first unsent part, so that all its remaining parts fail.
 void Dispatcher::note_overtaking(std::uint64_t request, std::uint16_t slot, bool may_write) {
   for (auto at = unsent_.begin(); at != unsent_.end() && at->request < request; ++at) {
     const Dispatch& earlier = open_.at(*at);

@@ -31,7 +31,8 @@ struct Dispatch {
   ShardId shard = {};   // where it was last sent; never changes if how.slots is set
   ShardSet needs = {};  // shards that must also be up before the request is sent
   std::uint64_t flush_id = 0;
-  bool has_scripts = false;  // names scripts by hash, so a shard that lacks one refuses it
+  // The request names scripts by hash. A shard refuses it if any of these scripts is missing there.
+  bool has_scripts = false;
   bool brings_scripts = false;
   // A later request for the same slot was executed, so this request must not be retried.
   bool is_overtaken = false;
@@ -44,9 +45,9 @@ struct Dispatch {
 // These rules keep the order that Route::Ordering demands:
 //   - All requests in flight were routed by the same slot map, so those for a slot share one path.
 //   - After a refusal, nothing is sent until all requests are answered. The refused ones go first.
-//   - A kAfterWrites request waits for the writes in flight at other shards. It need not wait for
-//     those at the shard that it goes to: if that shard refuses one of them, it refuses this
-//     request too; see kv::Routing::refusals_max.
+//   - A kAfterWrites request waits for the writes in flight at other shards. Writes to its own
+//     target shard need no wait: a shard that refuses an earlier write refuses this request too
+//     (kv::Routing::refusals_max), so both are retried in order.
 class Dispatcher {
  public:
   struct Done {
@@ -61,8 +62,8 @@ class Dispatcher {
 
   bool empty() const { return open_.empty(); }
   bool may_add(const Route& route) const;
-  // Whether the request is ordered after a write that got UNKNOWN, and that another shard may still
-  // execute.
+  // Whether the request could overtake an earlier write that it must follow: the write went to
+  // another shard and got UNKNOWN, and that shard may still execute it.
   bool follows_doubt(const Route& route) const;
   // Whether another request may be forwarded to `shard`. Once max-pending-bytes is reached, that is
   // allowed only for shards that use less than an equal share of this limit.
@@ -77,8 +78,7 @@ class Dispatcher {
   void wake() { retry_at_ = {}; }
   // Backs off: sends nothing for a delay that grows with the time elapsed after `since`.
   void pause(Instant since);
-  // Cancels the request and returns true. A write that is already in flight can't be cancelled, so
-  // the result is false for it.
+  // Tries to cancel the request. Returns false if it is a write that is already in flight.
   bool withdraw(Dispatch::Id id);
 
   // Takes a shard's answer. Returns false, leaving `completion` intact, if the request is unknown.
@@ -97,8 +97,10 @@ class Dispatcher {
   struct Line {
     std::size_t requests = 0;
     std::size_t writes = 0;
-    std::uint64_t refusals = 0;  // Router::refusals() when the first of the requests was sent
-    bool is_ordered = false;     // later requests must not overtake the ones in flight
+    // The shard's count of refusals when the first of these requests was sent. Later requests that
+    // must keep their order carry it as kv::Routing::refusals_max.
+    std::uint64_t refusals = 0;
+    bool is_ordered = false;  // later requests must not overtake the ones in flight
     std::optional<Instant> down_since;
   };
 

@@ -77,8 +77,8 @@ std::optional<Gathering::Whole> Gathering::add(Dispatcher::Done part) {
 }
 
 // Takes one shard's reply to a command on all keys, and returns the merged reply once it is
-// complete. Even a refusal sets may_have_written, because a shard checks its slots again after
-// executing the command, and replies with a refusal if they have changed.
+// complete. A shard that replies with a refusal may still have written: it also sends one if it
+// finds, after executing the command, that its slots have changed.
 std::optional<kv::Reply> Gathering::add_of_shard(Open& open, const Dispatch& part,
                                                  kv::Reply reply) {
   auto& whole = std::get<WholeStoreRequest>(open.request);

@@ -35,9 +35,10 @@ bool hands_work_over(const kv::Command& row) {
 }
 
 // Returns the route of one command. A route without a slot sends the command to this node's own
-// shard first. That is the case for a command that every shard would reject, for a change of the
-// catalog (which is passed on to the home shard later), and for a script without keys, whose slot
-// is known only when it runs.
+// shard first. Such a route is used for:
+//  - a command that every shard would reject;
+//  - a change of the catalog, which is passed on to the home shard later;
+//  - a script without keys, whose slot is known only when it runs.
 Route route_of(const ConnectionContext& c, const kv::Call& call) {
   using enum Route::Ordering;
   if (!is_routed(c, call) || !call.is_valid()) return {};

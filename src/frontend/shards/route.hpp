@@ -16,11 +16,12 @@ struct Route {
   };
   enum class Parts : std::uint8_t {
     kOne,
-    kByShard,  // see WholeStoreRequest
-    kBySlot,   // see SplitRequest
+    kByShard,  // the request covers all shards, like DBSIZE; see WholeStoreRequest
+    kBySlot,   // the request is split into one command per slot; see SplitRequest
   };
 
-  // The slot may be kHomeSlot. Without a slot, the request is first tried at this node.
+  // The pseudo-slot kHomeSlot means shard 1. Without a slot, the request is first tried at this
+  // node's own shard.
   std::optional<std::uint16_t> slot = {};
   Ordering ordering = Ordering::kAfterWrites;
   Parts parts = Parts::kOne;

@@ -90,8 +90,8 @@ bool ShardedExecutor::admits(const ClientCall& call) {
   return is_released();
 }
 
-// Returns true if EXEC must wait while the shards are asked for missing scripts. That query is a
-// separate request, whose reply is not sent to the client.
+// Returns true if EXEC must wait, because the transaction has an EVALSHA whose script this node
+// lacks. The node asks all shards for the script in an extra request, which the client never sees.
 bool ShardedExecutor::awaits_scripts() {
   ReplyQueue& replies = c_.out.replies;
   const std::vector<std::string_view> words = scripts_.question();

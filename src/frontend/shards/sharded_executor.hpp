@@ -68,7 +68,7 @@ class ShardedExecutor final : public Executor, public FarTries, public ShardEven
   SubscriptionStart subscriptions_{c_};
   ScriptSearch scripts_{c_};
   std::optional<Route> route_;                // the route of the last command passed to admits()
-  std::string routing_;                       // see Dispatcher::add_submitted()
+  std::string routing_;                       // owns the bytes that kv::Call::routing points to
   std::vector<replica::Completion> replies_;  // finished replies that bypass the Dispatcher
   ShardId waits_at_;                          // the shard where the blocked client may be queued
   std::optional<std::uint64_t> merging_;      // the request whose LongMerge is running

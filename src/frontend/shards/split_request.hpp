@@ -17,7 +17,8 @@ class SplitRequest {
     std::vector<std::size_t> keys;  // the indexes of this part's keys among the command's keys
   };
 
-  // Returns an error if the arguments alone show that a part would fail, so that none is sent.
+  // Returns an error if the arguments alone show that a part would fail. The caller can then reject
+  // the command before any part is executed.
   static std::optional<kv::Reply> find_error(const kv::Call& call);
   explicit SplitRequest(const kv::Call& call);  // REQUIRES: find_error(call) returns nullopt
 

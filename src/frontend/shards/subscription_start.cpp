@@ -47,9 +47,12 @@ void SubscriptionStart::go_on() {
   c_.services.router->settle_subscriptions(c_.client.id);
 }
 
-// Whether a pub/sub message from this shard may be delivered. If the client subscribed while the
-// shard was unreachable, the message may predate the subscription, so the client is disconnected.
-// That can't happen while SUBSCRIBE is still held, because only older subscriptions match then.
+// Whether a Pub/Sub message from shard `from` may be delivered. If the client subscribed while that
+// shard was unreachable, the message might be older than the subscription. The client is then
+// disconnected instead.
+//
+// While is_waiting(), the new subscription is not active yet. The message then belongs to an
+// earlier subscription, and is safe to deliver.
 bool SubscriptionStart::admits_message(ShardId from) {
   if (!unconfirmed_[from.value()] || is_waiting()) return true;
   c_.services.audit.report_closed_client(

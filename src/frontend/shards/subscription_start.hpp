@@ -14,7 +14,8 @@ class SubscriptionStart {
  public:
   explicit SubscriptionStart(ConnectionContext& context) : c_(context) {}
 
-  // See Executor::admits(). REQUIRES: `call` is a local command, or EXEC.
+  // Returns false if the command subscribes and must still be held. It is then offered again later.
+  // REQUIRES: `call` is a local command, or EXEC.
   bool admits(const ClientCall& call);
   bool is_waiting() const;
   bool admits_message(ShardId from);
@@ -26,8 +27,10 @@ class SubscriptionStart {
 
  private:
   ConnectionContext& c_;
-  std::uint64_t barrier_ = 0;  // zero unless a subscribing command is held or running
-  std::uint64_t held_ = 0;     // the subscribing command's number in the ReplyQueue
+  // The Router barrier that tells when all shards know the new subscriptions. It is zero unless a
+  // subscribing command is held or running.
+  std::uint64_t barrier_ = 0;
+  std::uint64_t held_ = 0;  // the subscribing command's number in the ReplyQueue
   ShardSet unconfirmed_;
 };
 

@@ -13,8 +13,8 @@ namespace holdfast::frontend {
 // One attempt at a command on all keys; see kv::Reach::kAllKeys. Each shard answers only if it has
 // exactly the slots that `owners` gives it, so the replies together cover each slot once.
 //
-// SCAN asks only the owner of its cursor's slot, and its page ends where another owner begins. A
-// cursor means the same at all shards, so a scan misses no key that moves.
+// SCAN asks only the shard that owns the cursor's slot. The page stops before the next slot of a
+// different shard. A cursor means the same at all shards, so a scan misses no key that moves.
 class WholeStoreRequest {
  public:
   WholeStoreRequest(std::string_view command, kv::SlotMap owners);
@@ -36,7 +36,7 @@ class WholeStoreRequest {
   kv::SlotMap owners_;
   std::string_view name_;        // the command's name in the command table
   std::uint16_t scan_slot_ = 0;  // the slot at which the page of SCAN begins
-  std::string search_;           // the encoded command, if it reads an index
+  std::string search_;           // the encoded command, if it queries a search index
   std::vector<ShardId> shards_;
   std::vector<kv::Reply> parts_;
   std::vector<ShardId> senders_;  // the shard that sent each element of parts_

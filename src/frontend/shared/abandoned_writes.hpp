@@ -36,12 +36,12 @@ class AbandonedWrites {
   // Each add() needs one remove(). `client` is the one that has sent the write.
   void add(Write write, std::uint64_t client);
   void remove(Write write);
-  // Like remove(), for a write that got UNKNOWN and so may still be executed. The write stays until
-  // end_doubt(), which is called once the log rejects this node's older writes (a new epoch).
+  // Like remove(), but takes effect only at end_doubt(). It is for a write that got UNKNOWN, and so
+  // may still be executed. The node calls end_doubt() once no such write can be executed any more.
   void remove_after_doubt(Write write) { in_doubt_.push_back(write); }
   void end_doubt();
   void note_progress(Instant now) { progress_at_ = now; }
-  // Returns when an abandoned write was last executed.
+  // The last time at which an abandoned write was executed.
   Instant progress_at() const { return progress_at_; }
 
   // Returns true if `client` must wait for an abandoned write that is in `stage` and uses one of

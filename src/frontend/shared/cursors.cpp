@@ -8,7 +8,7 @@
 namespace holdfast::frontend {
 namespace {
 
-// A cursor is kept at least this long while its next page is loaded, whatever its idle timeout.
+// The time allowed for loading a page. Even a cursor with a shorter idle timeout is kept this long.
 constexpr Duration kPageTimeMax = std::chrono::minutes(1);
 
 }  // namespace
@@ -52,7 +52,8 @@ kv::Reply Cursors::answer(Instant now, kv::Args request) {
     close(id);
     return kv::Reply::ok();
   }
-  // Reject `pass` if the offset has changed: another client has read the page since the `peek`.
+  // The request is `pass`, which advances the cursor past a page that `peek` has returned. Reject
+  // it if another client has advanced the cursor in between.
   if (number(4) != cursor.offset) return kv::Reply::null();
   cursor.offset = number(5);
   const bool has_more = cursor.offset < cursor.row_bytes().size();

@@ -16,8 +16,9 @@ namespace holdfast::frontend {
 // The cursors that FT.AGGREGATE has opened at this node. Clients of any node can read them, so all
 // access goes through these internal requests, which CursorRequests sends:
 //
-//   |cursor peek ID OWNER COUNT     Replies with the command, the next page, and two offsets.
-//   |cursor pass ID OWNER FROM TO   Advances the offset. Replies 0 at the end, otherwise 1.
+//   |cursor peek ID OWNER COUNT     Replies with Cursor::command, the next page, and the offsets
+//                                   FROM and TO at which that page begins and ends.
+//   |cursor pass ID OWNER FROM TO   Moves past that page. Replies 1 if more rows follow, else 0.
 //   |cursor close ID OWNER          Replies with OK.
 //
 // The reply is null if there is no such cursor. A page counts as read only after `pass`, so an
@@ -28,8 +29,8 @@ class Cursors {
 
   struct Cursor {
     std::string owner;    // the database and the user
-    std::string command;  // see kv::encoded_command()
-    kv::Reply rows;       // a bulk string; see search::Paging::Kind::kOpenCursor
+    std::string command;  // the FT.AGGREGATE that opened the cursor, encoded as in the log
+    kv::Reply rows;       // all rows of the result, encoded in one bulk string
     std::uint64_t count = 0;
     Duration idle_max = {};
     std::size_t offset = 0;  // where the next page begins in `rows`, in bytes

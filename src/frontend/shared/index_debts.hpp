@@ -13,8 +13,8 @@ class IndexDefinitions;
 namespace holdfast::frontend {
 
 // For each key prefix of a search index, counts the bytes that this node's clients have written,
-// and how many of them are known to be indexed. The counts are cumulative, and are reset when the
-// index definitions change.
+// and how many of them are known to be indexed (`read_bytes`). The counts are cumulative, and are
+// reset when the index definitions change.
 class IndexDebts {
  public:
   struct Debt {

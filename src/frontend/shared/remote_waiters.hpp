@@ -32,7 +32,7 @@ class RemoteWaiters {
   using Places = std::vector<std::uint64_t>;
   static constexpr Duration kPatience = std::chrono::milliseconds(500);
 
-  // Returns false if nothing has changed.
+  // Replaces the queue positions that `node` has reported. Returns whether they have changed.
   bool set(NodeId node, const kv::Awaited& awaited, Places places);
   std::vector<kv::Awaited> awaited_at(NodeId node) const;
 
@@ -46,8 +46,8 @@ class RemoteWaiters {
   // Returns how many remote waiters are ahead of `place` in the queue.
   std::size_t ahead_of(const kv::Awaited& awaited, std::uint64_t place) const;
 
-  // Starts or stops the kPatience timer. `is_yielding` means that a client of this node would take
-  // an element now if there were no remote waiters.
+  // Records whether a client of this node leaves an available element to a remote waiter. If that
+  // lasts for kPatience, the key's remote waiters are overdue.
   void set_yielding(Instant now, const kv::Awaited& awaited, bool is_yielding);
   // Forgets the remote waiters that have not taken their element in time, and returns their keys.
   std::vector<kv::Awaited> take_overdue(Instant now);

@@ -110,7 +110,6 @@ void Channels::receive_in_session(NodeId from, const wire::ChannelFrame& frame) 
     frames_.push_back(
         {from, wire::ChannelFrame{.from = frame.to, .to = frame.from, .has_ended = true}});
   }
-  // Only a frame with wants_answer can begin a new session.
   if (!is_known && !frame.wants_answer) return;
   ChannelSession& session = session_with(from);
   session.receive(peers_[from].heard_at, frame,

@@ -59,10 +59,11 @@ class Channels {
   // long time means that the link fails in one direction, or loses large frames.
   Duration stuck_for(NodeId peer) const;
   // The bytes that the peer has not acknowledged. Bulk senders must use this for flow control. The
-  // acknowledgement of the last 64 KiB may be delayed by 200 ms.
+  // peer may wait with an acknowledgement until 64 KiB have arrived or 200 ms have passed.
   std::size_t unconfirmed_bytes(NodeId peer) const;
 
-  // See PeerEvents. receive() must get all of a peer's messages, since each shows that it is alive.
+  // These functions take the network's PeerEvents. receive() must also get the messages that are
+  // not for channels, because each shows that the peer is alive.
   void introduced(const wire::Hello& hello);
   void receive(NodeId from, const wire::PeerMessage& message);
   void heard(NodeId peer);

@@ -7,8 +7,8 @@ namespace holdfast::node {
 struct QuestionMessage {
   static constexpr MessageType kType = MessageType::kQuestion;
   enum class Kind : std::uint8_t {
-    kForNode,   // see PeerQuestions
-    kForShard,  // see ShardCalls
+    kForNode,   // a client's command for the receiving node, like CLIENT LIST; see PeerQuestions
+    kForShard,  // a write or a query for the receiver's shard; see ShardCalls
   };
 
   std::uint64_t number = 0;

@@ -29,7 +29,7 @@ class SendWindow {
   }
 
   bool can_send() const;
-  // Puts a lost or a new fragment into the frame. REQUIRES: can_send(); the frame has its serial.
+  // Puts a lost or a new fragment into the frame. REQUIRES: can_send(), and frame.serial is set.
   void fill(wire::ChannelFrame& frame);
   // Processes the acknowledgements in `frame`, and detects lost fragments. Returns true if new
   // fragments were acknowledged.

@@ -11,7 +11,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::size_t kLargeUploadBytes = 16 << 10;
-// A client sends about this much before the node stops reading.
+// A client that must wait with its upload has sent about this much before the node stops reading.
 constexpr std::size_t kFirstUploadBytes = 128 << 10;
 // If an upload takes longer than this, the next waiting client may upload at the same time.
 constexpr Duration kUploadPatience = std::chrono::milliseconds(250);
@@ -94,8 +94,10 @@ std::optional<std::uint64_t> BufferLimit::slow_reader(Instant now) const {
     }
   }
   if (slowest == nullptr) return std::nullopt;
-  // Output can grow during a congestion, because other shards still send replies and messages. If
-  // the output is far above the limit, the slowest reader is closed without a grace period.
+  // Output can grow during a congestion, because other shards still send replies and messages. So
+  // there is no grace period if one of these exceeds about twice the limit:
+  // - the output without that of the client with the most;
+  // - that client's output, if it may consist of shared messages only.
   const bool has_grown_on = (output_ - std::min(output_, most)) / 2 > limit() ||
                             (most / 2 > limit() + options_.value_bytes_max && *common_ >= most);
   const Instant since = std::min(slowest->usage.sending_since, congested_since_.value_or(now));

@@ -21,8 +21,8 @@ namespace holdfast::node {
 //
 // Output: when unread output exceeds its share of the limit, the port is congested, and the node
 // delivers no further replies and messages until the clients have read. That delays all clients, so
-// slow readers are closed after a grace period. The period is kLeastPatience plus a reserve of up
-// to one second, which longer congestions use up and which takes ten seconds to refill.
+// slow readers are closed after a grace period: kLeastPatience plus a reserve of up to one second.
+// Congestion beyond kLeastPatience drains the reserve. An empty reserve refills in ten seconds.
 //
 // Input: when input takes half of the limit, large requests (uploads) are read one at a time.
 // Subscriptions count as input only beyond the allowance set by lend_to_subscriptions().
@@ -93,8 +93,8 @@ class BufferLimit {
   std::size_t output_ = 0;  // without `kept_output_`
   std::size_t kept_output_ = 0;
   std::size_t common_unread_ = 0;  // the sum of Usage::common, without NO-EVICT clients
-  // The bytes of all shared messages. The counter is shared too, because a stream may free a
-  // message after this object is destroyed.
+  // The bytes of all messages from share(). This is a shared_ptr because a message subtracts its
+  // bytes when it is freed, which may be after this object is destroyed.
   std::shared_ptr<std::size_t> common_ = std::make_shared<std::size_t>();
 
   std::optional<Instant> congested_since_;

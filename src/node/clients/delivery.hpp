@@ -14,14 +14,14 @@ class Delivery {
   Delivery(Context& node, frontend::SharedState& shared, Clients& clients)
       : node_(node), shared_(shared), clients_(clients) {}
 
-  // Passes on the completions and the notices, in the order in which they arose. While the
-  // clients are congested, the rest waits for a later call.
+  // Delivers the completions and notices of `output`, in the order in which they arose. If the
+  // clients have too much unread output, it stops, and a later call delivers the rest.
   void tell_clients(replica::Output& output);
   bool is_behind() const { return !undelivered_.empty(); }
   // The events that the replica must report in its next turn.
   kv::ApplyEvents::Interest interest() const;
-  // Resumes the clients whose wait is over. They may wait in a command such as BLPOP, for the end
-  // of CLIENT PAUSE or of a login delay, or for the writes of closed connections.
+  // Resumes the clients whose wait is over. A client may be waiting because of a command such as
+  // BLPOP, CLIENT PAUSE, a login delay, or the unfinished writes of a closed connection.
   void serve_waiting_clients();
   // Retries the blocked commands for which this turn's writes will add elements, so that the
   // retries share a batch with those writes.
@@ -53,11 +53,12 @@ class Delivery {
   frontend::SharedState& shared_;
   Clients& clients_;
   std::deque<Results> undelivered_;
-  bool awaits_shard_ = false;  // see FarClients::may_publish()
+  // Delivery is paused until the pub/sub messages from a moved slot's former owner are delivered.
+  bool awaits_shard_ = false;
   kv::ApplyEvents::KeyTest wakes_reader_ = [this](std::optional<std::string_view> key) {
     return shared_.waiters.wakes_reader(key, node_.replica.machine());
   };
-  Index users_known_;  // kv::Users::changed_at() when the clients were last told
+  Index users_known_;  // kv::Users::changed_at() at the last Connection::users_changed()
   // If no leader is known by this time, clients that wait in commands such as BLPOP get an error,
   // so that they ask another node.
   Instant waiting_ends_at_ = Instant::max();

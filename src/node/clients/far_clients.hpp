@@ -20,7 +20,8 @@ class FarClients {
   virtual void note(const replica::Notice& notice) = 0;
   virtual void add_interest(kv::ApplyEvents::Interest& interest) const = 0;
   virtual bool is_idle() const = 0;
-  // Whether this node's next message, or reply to a subscriber, may be delivered; see MoveOrder.
+  // Whether this shard's next Pub/Sub message, or reply to a subscriber, may be delivered. After a
+  // slot has moved here, the messages of its former owner must go first; see MoveOrder.
   virtual bool may_publish() = 0;
 };
 

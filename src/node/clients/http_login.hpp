@@ -13,8 +13,9 @@ namespace holdfast::node {
 struct HttpUser {
   std::string address;                                                  // HOST:PORT
   std::optional<std::pair<std::string, std::string>> credentials = {};  // user and password
-  std::optional<std::string> certificate_name = {};                     // see Node::accept()
-  // If this is set, a login as a user without a password fails.
+  // The common name in the client's TLS certificate, if it has shown one.
+  std::optional<std::string> certificate_name = {};
+  // Whether to refuse ACL users that need no password (`nopass`).
   bool needs_password = false;
 };
 

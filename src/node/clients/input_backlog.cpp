@@ -4,7 +4,7 @@
 
 namespace holdfast::node {
 
-// Short reads are joined, because the overhead of a chunk is not counted.
+// Joins short reads into one chunk. Many tiny chunks would take far more memory than bytes() shows.
 void InputBacklog::push(std::string_view bytes) {
   constexpr std::size_t kJoinedBytesMax = 16 << 10;
   if (chunks_.empty() || chunks_.back().size() + bytes.size() > kJoinedBytesMax) {

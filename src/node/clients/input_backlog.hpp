@@ -10,13 +10,14 @@
 
 namespace holdfast::node {
 
-// The bytes that were read from a client while its connection could not take them.
+// Buffers the bytes that were read from a client, but that its connection can't process yet.
 //
-// A connection is stalled while it waits for something that may never happen, above all for the
-// client to read its replies. Many clients read nothing before they have sent their whole pipeline,
-// so the node must go on reading, or both would wait for ever. But a client that reads and writes
-// at the same time stalls too, for moments, and may have more to send than the node can hold. So
-// the backlog stays small until a stall has lasted for a while.
+// A connection is "stalled" while it waits for something that may never happen, usually for the
+// client to read its replies. Many clients read nothing until they have sent their whole pipeline.
+// So the node must keep reading during a stall, or both would deadlock.
+//
+// A client that reads while it writes causes short stalls too, and may have more to send than the
+// node can hold. So the node reads only kEagerBytes until a stall has lasted for kPatience.
 class InputBacklog {
  public:
   static constexpr std::size_t kEagerBytes = 8 << 20;
@@ -37,7 +38,7 @@ class InputBacklog {
   Instant patience_ends_at() const {
     return stalled_since_ ? *stalled_since_ + kPatience : Instant::max();
   }
-  // Whether the node must read from the client although the connection takes nothing.
+  // Whether the connection is stalled, and the node must read more input into this backlog.
   bool wants_more(Instant now) const {
     return stalled_since_ && (bytes_ < kEagerBytes || now >= patience_ends_at());
   }

@@ -14,8 +14,8 @@ constexpr Duration kTimeToAskForRole = std::chrono::milliseconds(500);
 
 }  // namespace
 
-// A node that is cut off reports itself as a replica at all ports. So clients must ask for its role
-// again when it reconnects, as they must when it is elected.
+// Makes clients ask for this node's role again when the node is elected, or is no longer cut off.
+// While it was cut off, it reported itself as a replica at all ports.
 void RoleNews::end_turn(Instant now) {
   const frontend::Cluster& cluster = clients_.services().cluster;
   const bool leads = cluster.leader() == clients_.settings().node;
@@ -30,8 +30,8 @@ void RoleNews::end_turn(Instant now) {
   }
 }
 
-// Only subscribers of the exact channel get the message, not those of a pattern. The text is "*",
-// so that the message names no particular node.
+// Sends a message to the subscribers of kMasterChangedChannel, but not to those of a matching
+// pattern. The text is "*", so that the message names no particular node.
 void RoleNews::publish(Instant now) {
   const auto& channels =
       clients_.services().shared.subscriptions.topics(frontend::Subscriptions::Kind::kChannel);
@@ -44,7 +44,7 @@ bool RoleNews::close_misled() {
   const frontend::Settings& settings = clients_.settings();
   std::vector<std::uint64_t> misled;
   clients_.for_each([&](const frontend::ClientState& client, const frontend::ConnectionLoad& load) {
-    // A subscriber in RESP2 sends no writes, and would only miss messages.
+    // Leave a RESP2 subscriber open. It can't send writes, and closing it would lose messages.
     const bool only_listens = client.protocol == resp::Protocol::kResp2 &&
                               load.subscriptions != frontend::Subscriptions::Counts();
     if (client.was_told_replica && !only_listens &&

@@ -7,10 +7,10 @@ namespace holdfast::node {
 // Makes StackExchange.Redis ask for this node's role again when the node has become a master.
 // Otherwise the library sends no write here for up to a minute.
 //
-// 1. The node sends a message on the library's channel.
-// 2. The library ignores it while it waits for a dead node, or if it has a prefix for channels. So
-//    a moment later, the node closes those of its connections that still take it for a replica, as
-//    Redis Sentinel does. It spares a connection as long as that is in use.
+// 1. The node publishes a message on the library's channel. The library misses this message while
+//    waiting for a dead node, or if it is configured with a channel prefix.
+// 2. So a moment later, the node closes the library's connections that still take it for a replica,
+//    as Redis Sentinel does. A connection that is in use is closed only once it is idle.
 //
 // The clients of other libraries notice nothing.
 class RoleNews {

@@ -16,17 +16,16 @@
 
 namespace holdfast::node {
 
-// A node starts with this information.
 struct Start {
   Address client_address;           // where clients reach this node
   Address peer_address;             // where peers reach this node
   std::uint64_t directory = 0;      // the id of the data folder
-  bool may_begin_cluster = false;   // see Recovered
-  bool has_data_set_aside = false;  // see storage::DataFolder::was_set_aside()
+  bool may_begin_cluster = false;   // false if the data folder has ever belonged to a cluster
+  bool has_data_set_aside = false;  // storage::DataFolder::set_aside() has moved old data away
   raft::Restored restored;          // read from the data folder
   replica::InitialState initial;
   std::uint64_t seed = 0;  // random, and different at each start
-  // See wire::Hello.
+  // The addresses of the node's optional ports. Peers learn them from wire::Hello.
   std::optional<Address> sentinel_address = {};
   std::optional<Address> replica_address = {};
   std::optional<Address> shard_address = {};
@@ -35,17 +34,18 @@ struct Start {
 // The state that all parts of a Node work on. A test of one part needs only this and an
 // Environment.
 struct Context {
-  // Takes `start.restored` and `start.initial.state`. REQUIRES: the references outlive this object.
+  // Moves from `start.restored` and `start.initial.state`.
+  // REQUIRES: the references outlive this object.
   Context(const Options& settings, Start& start, Environment& machine);
 
   Instant now() const { return environment.now(); }
   std::uint64_t unix_ms() const { return environment.unix_time_us() / 1000; }
   const raft::Core& raft() const { return replica.core(); }
   std::uint32_t rules() const { return replica.machine().rules(); }
-  // Returns `address` with a wildcard host, such as 0.0.0.0, replaced by the host at which peers
-  // reach `node`, or nullopt if that host is unknown. A node reports a wildcard if it listens on
-  // all interfaces and advertises no address. If all members are on one machine, the wildcard is
-  // kept.
+  // Replaces a wildcard host in `address`, such as 0.0.0.0, with the host at which peers reach
+  // `node`. Returns nullopt if `node` is a peer whose host is unknown. If all members are on one
+  // machine, the wildcard is kept.
+  // A node reports a wildcard if it listens on all interfaces and advertises no address.
   std::optional<Address> reachable(NodeId node, std::optional<Address> address) const;
   std::optional<Address> client_address(NodeId node) const {
     return reachable(node, peers.client_address(node));
@@ -59,12 +59,14 @@ struct Context {
   // Whether this node follows a leader, but lags so far behind that a read would wait long.
   bool is_catching_up() const;
   const wire::ServingState* serving_state_of(NodeId peer) const;  // null if not reported
-  // Whether this node and `peer` both run versions that send serving states and answer questions.
+  // Whether this node and `peer` are both new enough for kv::feature::kPeerReports. Such nodes
+  // report their wire::ServingState, and answer each other's queries (frontend::AskPeers).
   bool knows_reports(NodeId peer) const;
   wire::OlderPeer as_older_peer(NodeId peer) const;
   // Appends the report to `messages`, in a form that the peer understands.
   void add_report(std::vector<replica::Outgoing>& messages, NodeId peer, wire::Report report) const;
-  // Returns the timestamp for a request to the replica, which requires that these never decrease.
+  // Returns the timestamp for a request to the replica. The replica requires that timestamps never
+  // decrease.
   Instant submission_time(std::optional<Instant> known = {}) {
     return submitted_at = std::max(submitted_at, known ? *known : now());
   }
@@ -73,7 +75,7 @@ struct Context {
     return replica.work_patience() + 2 * options.replica.request_timeout;
   }
   void connect_to_peers();  // to the members of this cluster, and to `far_peers`
-  // Queues the messages until the end of the event-loop turn, when it is safe to send them.
+  // Queues the messages. They are sent at the end of the event-loop turn.
   void send_later(std::vector<replica::Outgoing> messages);
   template <class... Args>
   void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) const {
@@ -88,26 +90,30 @@ struct Context {
   Environment& environment;
   const Instant started;
   Peers peers;
-  std::map<NodeId, std::vector<Address>> far_peers;  // see ShardLinks
+  std::map<NodeId, std::vector<Address>> far_peers;  // the nodes of other shards; set by ShardLinks
   replica::Replica replica;
   OwnWrites own_writes{*this};
   PeerReports reports;
   Payload facts;             // for this node's reports; see HealthCollector
   std::string shard_health;  // for this node's reports to other shards
   std::string lost_files;    // what is gone from the data folder; see storage::DiskRoom::kLost
-  health::SpanFacts spans;   // see SpanWatch
-  kv::Sending sending;       // see MoveMeter
+  health::SpanFacts spans;   // counts the client requests that span slots; set by SpanWatch
+  kv::Sending sending;       // the progress of moving slots to other shards; set by MoveMeter
   frontend::Activities activities{.not_loading_at = started, .not_saving_at = started};
   frontend::Link link = frontend::Link::kNoCluster;
-  std::vector<replica::Outgoing> outbox;   // see send_later()
-  Instant submitted_at;                    // see submission_time()
-  bool has_work = false;                   // work is pending, so another turn must follow
-  bool is_far_behind = false;              // see HealthCollector
-  bool accepts_clients = true;             // see Shutdown
-  bool is_asking_shards = false;           // client requests are held; see ShardGate
+  std::vector<replica::Outgoing> outbox;  // is sent at the end of the turn
+  Instant submitted_at;                   // the last result of submission_time()
+  bool has_work = false;                  // work is pending, so another turn must follow
+  bool is_far_behind = false;             // applying the log lags by health::kBehindMsMax or more
+  bool accepts_clients = true;            // false once the node begins to shut down
+  // Set while this shard starts, and asks the other shards whether its data is outdated. ShardGate
+  // holds client requests meanwhile.
+  bool is_asking_shards = false;
   std::optional<kv::Reply> shard_refusal;  // the reply to requests while the shard is stopped
-  kv::StopReason shard_stop = kv::StopReason::kNone;  // see ShardJudge
-  ShardId claiming_shard;                             // see ShardJudge
+  kv::StopReason shard_stop = kv::StopReason::kNone;  // why ShardJudge has stopped this shard
+  // A shard of another store that expects a different cluster at this node's address, or zero.
+  // ShardJudge sets it as a warning for the operator.
+  ShardId claiming_shard;
   std::optional<Exit> exit;
 };
 

@@ -17,7 +17,7 @@ struct PeerReport {
   std::optional<wire::ServingState> serving = {};
   Payload health = {};
   std::optional<bool> can_serve = {};  // releases up to 0.4.0 don't send this
-  Payload moves = {};                  // see own_move_report()
+  Payload moves = {};                  // its free space, and its progress in moving slots
 };
 using PeerReports = std::map<NodeId, PeerReport>;
 

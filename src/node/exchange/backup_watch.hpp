@@ -32,7 +32,8 @@ class BackupWatch {
   Context& node_;
   std::uint64_t saved_ms_ = 0;
   Mark archived_;
-  Mark awaited_;  // the next Mark that the archiver reading from this node will reach
+  // An earlier commit index. Once an archiver has stored it, the log is archived up to its time.
+  Mark awaited_;
   bool has_read_record_ = false;
   // The times that were last saved in the data folder.
   std::uint64_t kept_saved_ms_ = 0;

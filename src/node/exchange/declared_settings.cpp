@@ -22,9 +22,9 @@ std::string id_list(const std::set<NodeId>& ids) {
 
 }  // namespace
 
-// Fills to_configure_ with the settings to write as by CONFIG SET, in case the cluster's rules are
-// too old for declarations. Settings that turn eviction on are left out, because in such a cluster
-// this node can't know whether the other members agree to evicting keys.
+// Prepares the fallback for a cluster whose rules lack feature::kDeclaredSettings. There, the node
+// writes the settings in to_configure_ as CONFIG SET would. Settings that turn eviction on are left
+// out, because without declarations the node can't know whether the other members agree.
 DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users)
     : node_(node),
       topic_(node.own_writes.add({.needs = kv::feature::kCaches,
@@ -78,8 +78,9 @@ void DeclaredSettings::write_missing() {
   const kv::Declarations& declared = machine.declarations();
   const bool is_awaited =
       declared.members().contains(node_.options.id) && !declared.has_declared(node_.options.id);
-  // A sharded cluster also records the configured password. So check the declaration as soon as the
-  // cluster becomes sharded, before this node can be restarted without that setting.
+  // In a sharded cluster, a node's declaration includes its configured password. So becoming
+  // sharded may outdate the declaration. Check it at once, so that the password is recorded before
+  // anyone restarts this node without it.
   const bool is_sharded = machine.shards().is_sharded();
   may_be_outdated_ |= std::exchange(was_sharded_, is_sharded) != is_sharded;
   if (!std::exchange(may_be_outdated_, false) && !owes_start_ && !is_awaited) return;

@@ -10,10 +10,11 @@
 
 namespace holdfast::node {
 
-// Writes ("declares") this node's values for cluster-wide settings to the Raft log, where
-// kv::Declarations decides which apply. It also logs warnings if this node's values differ from
-// those in effect. After a start or reload it logs every difference, and later only new differences
-// that are problems.
+// Writes ("declares") this node's values for cluster-wide settings to the Raft log.
+// kv::Declarations then decides which values apply.
+//
+// This class also warns the operator if this node's values differ from those in effect. After a
+// start or reload it reports every difference, and later only new differences that are problems.
 class DeclaredSettings {
  public:
   // `log_changes_users` says that the log found at startup may contain changes to ACL users.

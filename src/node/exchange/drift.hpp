@@ -10,18 +10,18 @@
 
 namespace holdfast::node {
 
-// If a node has found no leader this long after its start, it compares its configured members with
-// its stored membership anyway. The delay gives it time to read its own log.
+// find_drift() compares the configured members with the Raft membership once the node is up to
+// date. A node without a leader never gets there, so it compares them this long after its start.
+// The delay gives it time to read its own log.
 inline constexpr Duration kTimeToFindLeader = std::chrono::seconds(5);
 
-// Returns the node's values for cluster-wide settings, as written to the log. It omits settings
-// that need a newer version of the rules for log entries than `rules`.
+// Returns the node's values for cluster-wide settings, as written to the log. Settings that are too
+// new for `rules` are omitted.
 kv::Declarations::Lines own_lines(const Options& options, bool with_password,
                                   std::uint32_t rules = kv::kRules);
 // Whether this node must write own_lines() to the log, because the replicated state lacks them.
 // Nothing has to be declared until some member has a cluster-wide setting.
 bool must_declare(const Context& node);
-// Whether this node's declaration of its settings includes the password.
 bool declares_password(const Context& node);
 
 // Returns the differences between the node's settings and its cluster's state. Until the node is up

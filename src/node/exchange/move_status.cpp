@@ -18,7 +18,7 @@ std::uint64_t bytes_beyond(std::uint64_t bytes, std::uint64_t used) {
   return bytes - std::min(bytes, used);
 }
 
-// One member's free capacity, measured when the size of its data was `data_bytes`.
+// One member's free capacity, and the size of its data at the same moment.
 struct MemberRoom {
   kv::Room room;
   std::uint64_t data_bytes = 0;

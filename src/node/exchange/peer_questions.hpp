@@ -13,7 +13,7 @@ namespace holdfast::node {
 // taken too long.
 class PeerQuestions {
  public:
-  // Questions of other nodes are answered with these settings and services.
+  // `settings` and `services` are used to answer the questions that other nodes ask.
   PeerQuestions(Context& node, Questions& questions, const frontend::Settings& settings,
                 frontend::NodeServices& services);
 

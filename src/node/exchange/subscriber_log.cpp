@@ -27,7 +27,7 @@ SubscriberLog::SubscriberLog(Context& node, frontend::Subscriptions& own)
 void SubscriberLog::submit_changes() {
   if (!own_.has_changes()) return;
   auto changes = own_.take_changes();
-  // Without the feature the changes are dropped, and repair() makes up for them later.
+  // Older rules can't log subscriber counts. Drop the changes; repair() makes up for them later.
   if (!kv::has(node_.rules(), kv::feature::kSubscriberCounts)) return;
   if (node_.own_writes.under_way(topic_) == 0) {
     const kv::Subscribers& logged = node_.replica.machine().subscribers();

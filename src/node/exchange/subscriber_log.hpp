@@ -8,12 +8,13 @@
 
 namespace holdfast::node {
 
-// Keeps this node's counts in the replicated kv::Subscribers equal to its clients' subscriptions,
-// by background writes. On the leader, it also removes the counts of nodes that are gone.
+// Replicates how many of this node's clients subscribe to each channel and pattern. Background
+// writes store these counts in kv::Subscribers. The leader also removes the counts of nodes that
+// are gone.
 //
-// Writes set absolute counts, so they are idempotent. If none is in flight and the digests of the
-// local and the replicated counts differ, all counts are written again. That covers a failed write,
-// a restart, and a leader that took this node for dead.
+// Writes set absolute counts, so they are idempotent. While no write is in flight, the local and
+// the replicated counts should have the same digest. If not, all counts are written again. This
+// repairs them after a failed write, a restart, or a leader that took this node for dead.
 class SubscriberLog {
  public:
   SubscriberLog(Context& node, frontend::Subscriptions& own);
@@ -31,7 +32,9 @@ class SubscriberLog {
   Context& node_;
   frontend::Subscriptions& own_;
   OwnWrites::TopicId topic_;
-  Instant paced_until_;  // for the rate limit: each write advances it by kLastingPace
+  // Limits the rate of writes. Each write in end_turn() advances this time by kLastingPace, and the
+  // next write waits while this time is too far in the future.
+  Instant paced_until_;
 };
 
 }  // namespace holdfast::node

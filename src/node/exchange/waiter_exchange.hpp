@@ -7,10 +7,11 @@
 
 namespace holdfast::node {
 
-// Exchanges the queue positions ("places") of blocked clients with the other members, for
-// frontend::Waiters. It also announces to peers the elements that this node's writes will add to
-// keys on which their clients are blocked. Only fairness and speed depend on these messages: the
-// log decides who gets an element.
+// Exchanges two kinds of messages with the other members, for frontend::Waiters:
+// - The queue positions ("places") of blocked clients.
+// - Announcements that a write is about to push elements to a key on which a peer's client waits.
+//
+// Only fairness and speed depend on these messages: the log decides who gets an element.
 class WaiterExchange {
  public:
   WaiterExchange(Context& node, frontend::Waiters& waiters) : node_(node), waiters_(waiters) {
@@ -19,10 +20,9 @@ class WaiterExchange {
 
   void receive(NodeId from, const wire::Waiters& message);
   void write_submitted(const kv::Call& call) { waiters_.expect(call); }
-  // Sends this node's announcements of coming pushes, and passes those of peers to
-  // frontend::Waiters. An announcement makes a blocked client send its pop, which must reach the
-  // log after the push. So this does nothing while writes still wait here to be forwarded or
-  // proposed.
+  // Sends this node's announcements, and hands the received announcements to frontend::Waiters.
+  // Does nothing while this node still has writes to forward or propose. An announcement triggers a
+  // blocked client's pop, which could otherwise reach the log before the announced push.
   void pass_on_announcements();
   // Messages to the peer may have been lost, so it will be sent all queue positions again.
   void link_reset(NodeId peer) { informed_.erase(peer); }

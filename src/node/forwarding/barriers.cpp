@@ -18,9 +18,9 @@ void read_for_barrier(Context& node, std::uint64_t stream, std::uint64_t barrier
   node.has_work = true;
 }
 
-// Makes the client wait for a barrier at each of the shards, and returns the barrier's number. The
-// timeout is not restarted for a shard that is already lost. Otherwise each new barrier would wait
-// a full timeout for a shard that is down.
+// Makes the client wait for a barrier at each of the shards, and returns the barrier's number. If a
+// shard already counts as unreachable (is_lost), its timeout is not restarted. Otherwise each new
+// barrier would wait a full timeout for a shard that is down.
 std::uint64_t Barriers::begin(std::uint64_t client, frontend::ShardSet shards) {
   for (std::size_t number = 1; number <= kShardsMax; ++number) {
     if (!shards[number]) continue;

@@ -9,18 +9,19 @@
 
 namespace holdfast::node {
 
-// A barrier is a linearizable read, whose completion shows that all earlier writes of the shard are
-// applied. It is submitted with the client id `stream` + kBarrierClient, where `stream` is the id
-// of the asking node's Downstream, or frontend::kFirstFarClient if this node itself asks.
+// A barrier is a linearizable read. When it completes, all earlier writes of the shard are applied.
+//
+// The read's client id is `stream` + kBarrierClient. If another node asks for the barrier, `stream`
+// is the id of its Downstream. If this node asks, `stream` is frontend::kFirstFarClient.
 inline constexpr std::uint64_t kBarrierClient = Downstream::kClientsMax - 1;
 void read_for_barrier(Context& node, std::uint64_t stream, std::uint64_t barrier);
 
-// Tracks the barriers for which this node's clients wait. A barrier passes when the messages and
-// invalidations of a shard's earlier writes have arrived; see frontend::Router::begin_barrier().
-// Barriers that begin in the same turn share a number.
+// Tracks the barriers for which this node's clients wait. A barrier passes when this node has
+// received the Pub/Sub messages and cache invalidations of a shard's earlier writes; see
+// frontend::Router::begin_barrier(). Barriers that begin in the same turn share a number.
 //
-// A shard counts as lost when its stream of results ends or a barrier times out, and as back when a
-// later barrier passes.
+// A shard counts as unreachable ("lost") when its stream of results ends or a barrier times out. It
+// counts as reachable again when a later barrier passes.
 class Barriers {
  public:
   Barriers(Context& node, Clients& clients) : node_(node), clients_(clients) {}

@@ -24,8 +24,9 @@ class Downstream {
   void add(forwarded::Result result);
   void add_if_new(forwarded::Published message);
   void note_barrier(std::uint64_t number) { barrier_ = std::max(barrier_, number); }
-  // Notes that all pub/sub messages up to `at` were added. Queues a forwarded::Progress if a
-  // barrier has passed, or if `is_due` and the position has advanced.
+  // Called once all pub/sub messages up to `at` were added. Queues a forwarded::Progress if:
+  //  - note_barrier() has got a new number, which the peer is waiting for, or
+  //  - the periodic report `is_due`, and `at` has advanced.
   void note_progress(forwarded::Position at, bool is_due);
 
   void flush(Instant now, Channels& channels, const kv::Forwarders& forwarders);

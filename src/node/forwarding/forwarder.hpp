@@ -78,10 +78,13 @@ class Forwarder final : public frontend::Router {
   kv::SlotMap owners_;
   std::uint64_t owners_version_ = 1;
   std::set<std::pair<Instant, std::uint64_t>> wakes_;
-  std::map<ShardId, std::set<std::uint64_t>> unready_;  // see prepare()
+  // For each shard, the clients to wake once requests can be forwarded to it.
+  std::map<ShardId, std::set<std::uint64_t>> unready_;
   Instant look_at_;
-  bool has_news_ = false;    // owners_ has changed, so all clients must be woken
-  bool has_probed_ = false;  // see must_read_through_log()
+  bool has_news_ = false;  // owners_ has changed, so all clients must be woken
+  // A write has succeeded at another shard, while this node's own shard may still execute an
+  // earlier write that got UNKNOWN.
+  bool has_probed_ = false;
 };
 
 }  // namespace holdfast::node

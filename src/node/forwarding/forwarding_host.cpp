@@ -12,9 +12,9 @@ namespace holdfast::node {
 namespace {
 
 constexpr Duration kStreamProgressInterval = std::chrono::milliseconds(200);
-// Too many unsent results pause the replica. So that one peer can't stall the shard, its stream is
-// then dropped if it is silent for kCongestedSilenceMax, or takes no results for
-// kCongestedPauseMax.
+// The replica pauses while too many results are unsent, so one peer could stall the whole shard.
+// During such a pause, a stream with unsent results is dropped if its peer has been silent for
+// kCongestedSilenceMax, or has taken no results for kCongestedPauseMax.
 constexpr Duration kCongestedSilenceMax = std::chrono::seconds(1);
 constexpr Duration kCongestedPauseMax = MoveOrder::kPatience + std::chrono::seconds(1);
 
@@ -39,10 +39,11 @@ void withhold_forbidden_read(const kv::Users& users, replica::Completion& comple
   }
 }
 
-// Handles a forwarded request while the rules are too old for forwarding epochs
-// (kv::feature::kForwarding). Returns the reply, or nullopt if the request should be executed
-// without its kv::Routing. A request that does carry an epoch from the log is refused, to be
-// retried: the shard must have enabled the feature in an entry that this node has yet to apply.
+// Handles a forwarded request while this node's rules lack kv::feature::kForwarding, and thus have
+// no epochs (see kv::Forwarders). Returns the reply, or nullopt if the caller should execute it.
+// - A request to open an epoch gets the placeholder kUnloggedEpoch.
+// - A request with that placeholder, or with no epoch, is executed.
+// - A request with a real epoch is refused, to be retried: this node has yet to apply newer rules.
 std::optional<kv::Reply> answer_without_epochs(const kv::Call& call, std::string_view routing) {
   if (call.words[0] == kv::kOpenForwarding)
     return kv::Reply::array({kv::Reply::integer(kv::kUnloggedEpoch), kv::Reply::integer(0)});
@@ -153,7 +154,7 @@ void ForwardingHost::complete(replica::Completion&& completion) {
   }
 }
 
-// Adds a forwarded request to the statistics and the slow log here, as the client's node also does.
+// Adds a forwarded request to this node's statistics and slow log. The client's node counts it too.
 void ForwardingHost::count(const replica::Completion& completion) {
   const auto [client, request] = completion.key;
   const auto stream = streams_.find(Downstream::id_of(client));
@@ -218,9 +219,10 @@ void ForwardingHost::flush(Instant now) {
   }
 }
 
-// Whether the stream should be dropped because its peer is silent or takes no results. A silent
-// peer gets the whole request-timeout only if it has pending requests or results, whose replies
-// would be lost with the stream.
+// Whether the stream should be dropped. Normally that happens once its peer has been silent long
+// enough to count as down. If requests or results are pending, the silence must also exceed
+// request-timeout, because dropping the stream loses their replies. While the replica is paused by
+// unsent results, kCongestedSilenceMax and kCongestedPauseMax apply as well.
 bool ForwardingHost::is_hopeless(Instant now, std::uint64_t id, const Downstream& stream) const {
   const Duration silence = channels_.silence(stream.peer());
   const bool has_unsent = stream.unsent_bytes() > 0;

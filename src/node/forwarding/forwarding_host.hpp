@@ -58,8 +58,10 @@ class ForwardingHost final : public FarClients {
   HostedRequests requests_{streams_, listeners_, clients_.settings(), clients_.services()};
   HostedWaits waits_{node_, streams_, listeners_, clients_.services()};
   frontend::ConnectionContext counted_{
-      clients_.settings(), clients_.services(), {}};  // see count()
-  kv::SlotMap begun_, passed_;                        // see forwarded::NewSlots
+      clients_.settings(), clients_.services(), {}};  // a stand-in connection for count()
+  // The slot map as of the last begin_results(), and as of the last end_results(). Changes of
+  // either are sent to the peers as forwarded::NewSlots.
+  kv::SlotMap begun_, passed_;
   Instant progress_due_;
   std::vector<std::string_view> words_;  // a scratch buffer
 };

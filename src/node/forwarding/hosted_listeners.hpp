@@ -9,7 +9,8 @@ namespace holdfast::node {
 // Sends this shard's pub/sub messages and cache invalidations to the nodes of other shards whose
 // clients want them. Each is sent once per node, however many clients that node has.
 //
-// Remote subscribers are added to this node's Subscriptions, so that the whole shard counts them.
+// Far subscribers are added to this node's Subscriptions, so this shard's subscriber counts include
+// them.
 class HostedListeners {
  public:
   HostedListeners(Context& node, Downstreams& streams, frontend::Subscriptions& subscriptions);

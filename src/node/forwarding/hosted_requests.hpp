@@ -16,8 +16,9 @@ forwarded::Answer answer_of(replica::Completion&& completion);
 // that, because the cost depends on the data.
 //
 // A pipeline that reads many large values could exhaust the memory of the client's node, which
-// needs a copy of each. So after kSharedPortionBytes of such values, further ones are refused. The
-// client's node retries those reads when the client has consumed the earlier replies.
+// needs a copy of each value. So once the replies have kSharedPortionBytes of large values, further
+// reads of large values are refused. The client's node retries those reads when the client has
+// consumed the earlier replies.
 class HostedRequests {
  public:
   HostedRequests(Downstreams& streams, HostedListeners& listeners,

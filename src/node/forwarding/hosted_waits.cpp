@@ -150,8 +150,8 @@ void HostedWaits::await_try(std::uint64_t client, Wait& wait) {
   called_.emplace(*wait.due, client);
 }
 
-// Does nothing for a client whose command is being executed right now. That command's own reply
-// will tell the client's node of the problem, for example that the slot has moved.
+// Dequeues a blocked client, and tells its node to queue it again. Skips a client whose command is
+// being executed right now, because that command's reply will report a moved slot or the like.
 void HostedWaits::send_back(std::uint64_t client) {
   const auto found = waits_.find(client);
   if (found == waits_.end() || found->second.answer_id != 0) return;

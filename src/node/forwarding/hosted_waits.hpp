@@ -8,12 +8,14 @@ namespace holdfast::node {
 // Queues far clients that block in commands such as BLPOP, in the same queues as this node's own
 // blocked clients; see frontend::BlockedCommand.
 //
-// When an element is available for a far client, this class does not pop it. It notifies the
-// client's node, which must send a non-blocking attempt (a "try"). So no element is lost to a
-// stalled node. If no try arrives in time, that node's clients are dequeued until it asks again.
+// When an element arrives for a far client, this class does not pop it, because the client's node
+// may hang and never deliver it. Instead, it asks that node to send the command again, as a
+// non-blocking attempt (a "try"). If no try arrives in time, that node's clients are dequeued, and
+// the node is told to queue them again.
 class HostedWaits {
  public:
-  // The completions for this class have this bit in the number of their request.
+  // This bit is set in the number of each request that this class submits to the replica. It shows
+  // which completions must be passed to complete().
   static constexpr std::uint64_t kRequestBit = std::uint64_t{1} << 63;
 
   HostedWaits(Context& node, Downstreams& streams, HostedListeners& listeners,
@@ -35,7 +37,7 @@ class HostedWaits {
 
  private:
   struct Wait {
-    std::uint64_t number = 0;  // see forwarded::Request
+    std::uint64_t number = 0;  // the client's own number for the blocking command
     std::string command;       // the last attempt, encoded with its kv::Routing
     frontend::FarRequest how;
     std::uint64_t request = 0;  // the request in flight at the replica; zero if there is none
@@ -44,7 +46,9 @@ class HostedWaits {
     std::uint64_t answer_id = 0;
     bool is_reader = false;  // the command removes nothing, like XREAD
     bool is_looking = false;
-    bool may_try = false;             // the command may run after the read-only check (is_looking)
+    // While is_looking, a read-only EXISTS is in flight in place of the command. If may_try is set,
+    // the command itself follows, unless it would find nothing.
+    bool may_try = false;
     bool is_ended = false;            // the client's node cancelled while a write was in flight
     std::optional<Instant> due = {};  // the deadline for the woken client's next attempt
   };

@@ -7,7 +7,7 @@ namespace holdfast::node {
 using Upstreams = std::map<ShardId, Upstream>;
 
 // Tells the other shards which channels and patterns this node's clients have subscribed to, and
-// which key prefixes they track. See frontend::Router for the functions.
+// which key prefixes they track. Most methods implement a similarly named one of frontend::Router.
 class ListenerMirror {
  public:
   using Kind = frontend::Subscriptions::Kind;
@@ -36,7 +36,8 @@ class ListenerMirror {
   Clients& clients_;
   Upstreams& upstreams_;
   std::set<std::uint64_t> subscribers_;  // clients that other shards may know as subscribers
-  // The names that each client is about to subscribe to. Other shards keep them until settle().
+  // The names that each client is about to subscribe to. Other shards already treat them as
+  // subscriptions. settle() withdraws those that the client did not subscribe to after all.
   std::map<std::uint64_t, std::map<Kind, frontend::Subscriptions::Names>> announced_;
   forwarded::Prefixes prefixes_;
   bool has_new_prefixes_ = false;

@@ -63,7 +63,7 @@ struct Request {
   std::uint64_t client = 0;  // zero for a request that the sending node makes for itself
   std::uint64_t number = 0;  // the client's own request number; is echoed in Woken
   frontend::FarRequest how = {};
-  std::string_view routing = {};  // see kv::Call
+  std::string_view routing = {};  // an encoded kv::Routing: the conditions for execution
   static auto fields(auto& m) { return std::tie(m.id, m.client, m.number, m.how, m.routing); }
 };
 
@@ -73,7 +73,8 @@ struct EndWait {
   static auto fields(auto& m) { return std::tie(m.client); }
 };
 
-// Asks for a Progress message that comes after the results of all writes acknowledged so far.
+// Asks the host for a Progress message. The host first sends the results of all writes that its
+// shard has acknowledged so far.
 struct Barrier {
   static constexpr MessageType kType = MessageType::kSync;
   std::uint64_t number = 0;
@@ -93,7 +94,7 @@ struct ResultsTaken {
 struct Answer {
   std::uint64_t id = 0;
   kv::Reply reply = {};
-  std::string encoded = {};  // see replica::Completion for this field and the next two
+  std::string encoded = {};  // a long read's encoded reply, which replaces `reply`
   std::vector<std::string> keys_read = {};
   Duration execution = {};
   std::optional<frontend::FarWait> wait = {};
@@ -110,7 +111,8 @@ struct Woken {
   static auto fields(auto& m) { return std::tie(m.client, m.number, m.wake_up); }
 };
 
-// Published and Changed correspond to the types of the same names in replica::Notice.
+// Published carries a pub/sub message, and Changed an invalidation for CLIENT TRACKING. Their
+// fields are explained in replica::Notice.
 struct Published {
   Position at = {};
   std::string channel = {};
@@ -128,9 +130,10 @@ struct Changed {
   static auto fields(auto& m) { return std::tie(m.key, m.client); }
 };
 
-// Announces the shard's new slot map. Each map is announced twice: before the first result that may
-// have been produced under it, and then, with `is_passed` set, after the last result that may have
-// been produced under an older map.
+// Announces the shard's new slot map. The map may change in the middle of a batch of results, so
+// the host announces it twice:
+// 1. Before the batch. Results from here on may come from the new map.
+// 2. After the batch, with `is_passed` set. No further result comes from an older map.
 struct NewSlots {
   kv::SlotMap slots = {};
   bool is_passed = false;
@@ -139,7 +142,7 @@ struct NewSlots {
 
 struct Progress {
   Position at = {};
-  std::uint64_t barrier = 0;  // the number of the last Barrier that has passed
+  std::uint64_t barrier = 0;  // the number of the last Barrier that the host has completed
   static auto fields(auto& m) { return std::tie(m.at, m.barrier); }
 };
 
@@ -156,8 +159,8 @@ inline constexpr std::size_t kWindowBytes = 1 << 20;
 struct Results {
   static constexpr MessageType kType = MessageType::kResults;
   std::uint64_t stream = 0;
-  std::uint64_t refusals = 0;  // see kv::Forwarders
-  std::uint64_t epoch = 0;     // kv::Forwarders::epoch_of() for the receiving node
+  std::uint64_t refusals = 0;  // how many logged requests the shard has refused; see kv::Routing
+  std::uint64_t epoch = 0;     // the receiver's forwarded writes are executed only in this epoch
   std::vector<Result> all = {};
   static auto fields(auto& m) { return std::tie(m.stream, m.refusals, m.epoch, m.all); }
 };

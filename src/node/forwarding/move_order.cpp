@@ -7,10 +7,11 @@
 namespace holdfast::node {
 namespace {
 
-// Whether shard `other` may still send older pub/sub messages for a slot that now belongs to
-// `owner`. `slots` is the current slot map, and `passed` is the map that `other` had at its last
-// delivered result. The answer is yes if `other` owned such a slot in `passed`. It is also yes if
-// the slot has moved at least twice since, because `other` may have owned it in between.
+// Whether the pub/sub messages of shard `owner` must wait for older ones from shard `other`.
+// `slots` is the current slot map, and `passed` is the map that `other` had at its last delivered
+// result. They must wait if one of `owner`'s slots:
+// - belonged to `other` in `passed`, or
+// - has moved at least twice since `passed`, so that `other` may have owned it in between.
 bool may_precede(ShardId other, const kv::SlotMap& passed, ShardId owner,
                  const kv::SlotMap& slots) {
   for (const kv::SlotRange& range : slots.ranges()) {

@@ -8,27 +8,28 @@
 
 namespace holdfast::node {
 
-// Keeps a slot's pub/sub messages in order when the slot moves. The new owner's messages wait until
-// this node has delivered the former owners' results up to the entries that gave the slot away.
+// Keeps a slot's pub/sub messages in order when the slot moves. Each shard sends its messages to
+// this node in a separate stream, so the new owner's could overtake the former owner's. They
+// therefore wait until this node has delivered all that the former owner published before the move.
 class MoveOrder {
  public:
   enum class Verdict : std::uint8_t { kDeliver, kWait, kMissed };
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
-  // Registers a shard whose messages may have to be awaited. This must not wait until the shard has
-  // a stream, because a slot could move there and away again before that. While it has had no
-  // stream and this node has no subscribers, its messages from before `slots` count as delivered.
+  // Registers a shard whose messages may have to be awaited. Call this even before the shard has a
+  // stream, because a slot could move there and away again in the meantime. If the shard has never
+  // had a stream and this node has no subscribers, its messages up to `slots` count as delivered.
   void expect(ShardId shard, const kv::SlotMap& slots, bool has_subscribers);
-  // Notes that all of the shard's results from before the slot map `slots` are delivered.
+  // Notes that this node has delivered all that the shard published before its map became `slots`.
   void note_passed(ShardId shard, const kv::SlotMap& slots);
-  // Notes that the shard's stream has ended. Other shards' messages wait for it until at most
-  // kPatience from now, unless note_passed() shows that it is back.
+  // Notes that the shard's stream has ended. After kPatience, messages no longer wait for this
+  // shard. A later note_passed() cancels that deadline.
   void note_lost(Instant now, ShardId shard) { shards_[shard].lost_at = now; }
   // Removes a shard. Returns kMissed if messages from before one of its moves may be undelivered.
   Verdict forget(ShardId shard, const kv::SlotMap& slots);
-  // Decides whether a message may be delivered that `shard` has published under the slot map
-  // `slots` or an earlier one. kMissed means that the wait for a former owner's messages has timed
-  // out. The caller must then disconnect the current subscribers, and need not hold the message.
+  // Decides whether a message from `shard` may be delivered now. The message was published under
+  // the map `slots` or an earlier one. kMissed means that the wait for a former owner has timed
+  // out: the caller must disconnect the current subscribers, and need not hold the message.
   Verdict judge(Instant now, ShardId shard, const kv::SlotMap& slots);
 
  private:

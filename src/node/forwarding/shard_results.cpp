@@ -6,8 +6,8 @@
 namespace holdfast::node {
 namespace {
 
-// Restores the upper bits of the client id in `result`, which the other shard has dropped. They are
-// the same for all clients of this node, so they are copied from `own_client`, which may be any.
+// Restores the upper bits of the client id in `result`, which the other shard has dropped. All
+// clients of this node have the same upper bits, so `own_client` can be the id of any of them.
 void complete_client_id(forwarded::Result& result, std::uint64_t own_client) {
   const auto complete = [&](auto& message) {
     if constexpr (requires { message.client; }) {
@@ -38,11 +38,13 @@ void ShardResults::deliver(Instant now, ShardId shard, Queue& results) {
   broadcast();
 }
 
-// Whether a result must be held back, because the clients are congested or because older pub/sub
-// messages from a slot's former owner must come first. The second reason applies to messages, and
-// to replies for subscribers, which must stay in order with the messages.
+// Whether a result must be held back. There are two reasons:
+// - The clients have too much unread output.
+// - A slot has moved, and the pub/sub messages from its former owner must be delivered first.
+// The second reason holds back only messages, and replies to subscribers.
 //
-// A message is never held if it was published by a transaction that also changes subscriptions.
+// If a transaction both changes subscriptions and publishes, its messages never wait. Otherwise the
+// client's next command could come between the transaction and its messages.
 bool ShardResults::must_wait(ShardId shard, const forwarded::Result& result) {
   if (const auto* message = std::get_if<forwarded::Published>(&result)) {
     if (clients_.changes_subscriptions(message->client)) return false;

@@ -7,8 +7,9 @@
 
 namespace holdfast::node {
 
-// Brings the results of the other shards to this node's clients, as Delivery does with those of its
-// own log. Each shard's results keep their order, and wait while the clients are congested.
+// Delivers other shards' results (replies, pub/sub messages, invalidations) to this node's clients.
+// Each shard's results keep their order, and wait while the clients have too much unread output.
+// The class Delivery does the same for this node's own shard.
 class ShardResults {
  public:
   using Queue = std::deque<forwarded::Result>;
@@ -18,9 +19,9 @@ class ShardResults {
   void deliver(Instant now, ShardId shard, Queue& results);
   void begin_turn() { was_congested_ = false; }
   bool can_go_on() const { return was_congested_ && !clients_.is_congested(); }
-  // Says whether clients are about to subscribe. Messages are ordered across slot moves only while
-  // there are subscribers, and these clients must already count. Otherwise a new subscriber could
-  // get one message and miss a later one.
+  // Pass true while clients are about to subscribe, so that they count as subscribers already. A
+  // node without subscribers does not keep messages in order across slot moves, so a new subscriber
+  // could get one message and miss a later one.
   void expect_subscribers(bool are_coming) { expects_subscribers_ = are_coming; }
   void expect(ShardId shard, const kv::SlotMap& slots) {
     move_order_.expect(shard, slots, has_subscribers());
@@ -28,11 +29,13 @@ class ShardResults {
   void forget(ShardId shard, const kv::SlotMap& slots) {
     if (move_order_.forget(shard, slots) == MoveOrder::Verdict::kMissed) close_subscribers(shard);
   }
-  // Whether a message that a shard has published under this map may be delivered now.
+  // Whether a message from `shard` may be delivered now, or must wait for the messages of a slot's
+  // former owner. `slots` is the slot map that `shard` had when it published the message.
   bool may_publish(ShardId shard, const kv::SlotMap& slots);
 
-  // Notes that the read for a barrier (see Barriers) has completed at this node's own shard. The
-  // barrier passes only in end_own_results(), after the other results of this turn are delivered.
+  // Notes that this node's own shard has completed the read for barrier `number` (see Barriers).
+  // The clients that wait for this barrier must first get the other results of this turn, so it
+  // passes only in end_own_results().
   void note_own_barrier(std::uint64_t number) { own_barrier_ = std::max(own_barrier_, number); }
   void end_own_results(const kv::SlotMap& slots);
 
@@ -51,7 +54,8 @@ class ShardResults {
   Barriers barriers_{node_, clients_};
   MoveOrder move_order_;
   std::map<ShardId, kv::SlotMap> slots_;  // the slot map that each shard has announced last
-  std::vector<replica::Notice::Changed> changes_;  // for Clients::broadcast()
+  // Changed keys, collected for the clients with CLIENT TRACKING BCAST.
+  std::vector<replica::Notice::Changed> changes_;
   std::uint64_t own_barrier_ = 0;
   bool expects_subscribers_ = false;
   bool was_congested_ = false;  // congested clients have left results undelivered in this turn

@@ -7,8 +7,8 @@ namespace {
 
 constexpr Duration kAttachPause = std::chrono::milliseconds(50);
 // After a leader change, the stream to the former leader stays open for outstanding answers. It is
-// closed early if that node is silent for the first of these times, or still does not know the new
-// leader after the second.
+// closed early if that node is silent for kFormerLeaderSilenceMax, or still does not know the new
+// leader after kFormerLeaderPatience.
 constexpr Duration kFormerLeaderSilenceMax = std::chrono::milliseconds(600);
 constexpr Duration kFormerLeaderPatience = std::chrono::seconds(1);
 

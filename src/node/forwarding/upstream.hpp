@@ -13,7 +13,7 @@ class Upstream {
   Upstream(Context& node, Channels& channels, ShardId shard)
       : node_(node), channels_(channels), shard_(shard) {}
 
-  // See frontend::Router.
+  // Whether forward() may be called now. frontend::Router describes the four functions after this.
   bool is_ready(bool is_stale_read) const {
     return state_ == State::kOpen && (is_stale_read || requests_.may_send());
   }
@@ -50,7 +50,8 @@ class Upstream {
   Context& node_;
   Channels& channels_;
   const ShardId shard_;
-  std::uint64_t history_ = 0;  // see ShardLinks::history_of()
+  // The last value of ShardLinks::history_of(), which changes when the shard loses log entries.
+  std::uint64_t history_ = 0;
   NodeId host_;
   std::uint64_t stream_ = 0;
   State state_ = State::kClosed;
@@ -58,7 +59,7 @@ class Upstream {
   forwarded::Position received_;
   std::uint64_t refusals_ = 0;
   ShardResults::Queue results_;   // not yet delivered to the clients
-  std::size_t untold_bytes_ = 0;  // see forwarded::ResultsTaken
+  std::size_t untold_bytes_ = 0;  // bytes of results not yet acknowledged with ResultsTaken
   UpstreamRequests requests_{results_};
   std::set<std::uint64_t> waiting_;  // blocked clients that may be queued at the host
 };

@@ -14,7 +14,7 @@ std::uint64_t UpstreamRequests::take_opening(Instant now) {
 
 std::uint64_t UpstreamRequests::add(Instant now, replica::RequestKey key, bool may_write,
                                     std::optional<kv::Routing::Source>& source) {
-  // A write of a new epoch must not overtake older writes whose outcome is still unknown.
+  // Opening an epoch resolves all writes in doubt, so a new write can't overtake any of them.
   CHECK(!has_epoch() || in_doubt_.empty());
   Sent sent{.key = key, .at = now, .may_write = may_write};
   if (source) {

@@ -10,11 +10,11 @@ namespace holdfast::node {
 // Tracks the unanswered requests that this node has sent to one shard. Each write carries a
 // sequence number and an epoch, by which the shard can reject late writes; see kv::Forwarders.
 //
-// When a stream ends, it is unknown which of its writes were executed. This is resolved as follows:
-//  1. The node opens a new epoch, and sends nothing else until then.
-//  2. The shard ignores the old epoch from then on, and tells which write it has executed last.
-//  3. Later writes are sent again. The others have lost their replies, and get UNKNOWN.
-// Under older rules, the shard records no epochs (kv::kUnloggedEpoch), so all writes get UNKNOWN.
+// When a stream ends, its unanswered writes are "in doubt": they may or may not have been executed.
+//  1. The node asks the shard for a new epoch, and sends nothing else until it has the answer.
+//  2. The shard closes the old epoch, and answers with the last sequence number that it executed.
+//  3. Writes up to that number get UNKNOWN, because their replies are lost. The rest are resent.
+// Under older rules, the shard records no epochs (kv::kUnloggedEpoch), so no write is resent.
 class UpstreamRequests {
  public:
   using Results = std::deque<forwarded::Result>;
@@ -42,9 +42,9 @@ class UpstreamRequests {
   void stream_ended();
   // Answers with UNKNOWN the writes in doubt that were sent at or before `sent_until`.
   void give_up(Instant sent_until);
-  // To be called when the shard has lost log entries, and with them its record of this node's
-  // writes. That happens if a new cluster takes its place, or its disks are reset to an older
-  // state.
+  // Drops the epoch, and answers all writes in doubt with UNKNOWN. Call it when the shard has lost
+  // log entries, and with them its record of this node's writes. That happens if a new cluster
+  // takes over the shard, or if the shard's disks are reset to an older state.
   void forget_epoch();
 
  private:
@@ -61,7 +61,7 @@ class UpstreamRequests {
 
   Results& results_;
   std::map<std::uint64_t, Sent> sent_;  // by id
-  std::deque<Sent> in_doubt_;           // requests for the log whose outcome is unknown
+  std::deque<Sent> in_doubt_;           // writes and logged reads whose outcome is unknown
   std::uint64_t last_id_ = 0;
   std::uint64_t last_seq_ = 0;
   std::uint64_t epoch_ = 0;    // zero: none is open

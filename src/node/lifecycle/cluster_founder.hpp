@@ -17,7 +17,7 @@ class ClusterFounder {
 
   // To be called in each event-loop turn.
   void maybe_begin_cluster();
-  // Returns when the cluster may be founded with just the nodes that are connected now, or
+  // The time from which the nodes that are connected now suffice to found the cluster. It is
   // Instant::max() if more nodes must connect first.
   Instant next_deadline() const { return due_; }
 

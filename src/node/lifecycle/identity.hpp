@@ -26,15 +26,15 @@ class Identity {
 
   // Connects to the members of the replica's newest membership.
   void follow(const raft::Membership& membership);
-  // See PeerEvents.
+  // These two implement the handshake with a peer; see PeerEvents.
   wire::Hello hello_to(NodeId peer) const;
   std::optional<std::string> objection_to(const wire::Hello& hello, const wire::Hello* connected);
   // Ends the node if a hello has proved that it can't take part in the cluster.
   void end_if_excluded();
   // Ends the node, and returns true, if its version is too old or its data is lost or damaged.
   bool end_if_unfit();
-  // To be called when `peer` asks for a vote. Tells the peer if it was removed from the cluster and
-  // can't learn that from the leader.
+  // To be called when `peer` asks for a vote. If the peer was removed from the cluster and has
+  // found no leader to tell it so, this node tells it.
   void maybe_tell_removal(NodeId peer);
   // Stops this node after its removal from the cluster, unless --auto-join makes it join again.
   // `hello`, if given, is from a member whose connection was refused. It supplies one more address

@@ -26,11 +26,11 @@ using JoinError = client::LeaderCall::Error;
 // knows of. These steps keep it from voting twice in a term, and from electing a leader without
 // those entries:
 //
-//  1. The other members commit that the member with the old data folder is no voter any more, and
-//     then that it is a learner with the new folder. The node takes part in nothing before that.
+//  1. The other members commit two changes: the first takes the node's vote away, and the second
+//     adds it as a learner with its new data folder. The node takes part in nothing before that.
 //  2. The node starts in the term of the leader that committed this, with its vote given to that
 //     leader. So no other candidate of this term, or of an earlier one, gets its vote.
-//  3. The node never votes for a candidate whose log ends before the addition
+//  3. The node never votes for a candidate whose log ends before the entry that added the node
 //     (HardState::votes_from), because such a log may lack entries that the node had acknowledged.
 class Joiner final : public ClusterToJoin {
  public:

@@ -30,8 +30,8 @@ class Shutdown {
   void stop_if_spare(const health::View& view);
   // Begins the shutdown at the end of the turn, because a connection is still executing SHUTDOWN.
   void request() { is_requested_ = true; }
-  // Shuts down a node that was removed from the cluster. It only answers the requests that it has
-  // read, without transferring leadership or asking clients to reconnect.
+  // Shuts down a node that was removed from the cluster. The node answers the requests that it has
+  // read, but neither transfers leadership nor asks clients to reconnect.
   void stop_as_removed();
   // Takes the steps that are due, and ends the node after the last one.
   void end_turn();

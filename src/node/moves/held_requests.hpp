@@ -11,10 +11,12 @@ namespace holdfast::node {
 // so that no client sees that refusal. When the slot has settled, each gets MOVED or is submitted
 // again.
 //
-// A later write must not overtake a refused one. So after the first refusal, the state machine
-// refuses all of this node's logged requests for that slot (kv::Moves::fences), until the node
-// writes kv::ResumeSlots. When that entry is applied, all earlier requests have been refused, and
-// can be resubmitted in order. Writes that arrive while it is in flight are queued behind them.
+// A later write must not overtake a refused one:
+//   1. After the first refusal, the state machine refuses all of this node's logged requests for
+//      that slot (kv::Moves::fences).
+//   2. The node writes kv::ResumeSlots to lift this fence. Meanwhile, it queues new writes here.
+//   3. When kv::ResumeSlots is applied, all earlier requests have come back refused. The node
+//      resubmits them in order, and then submits the queued writes.
 class HeldRequests {
  public:
   HeldRequests(Context& node, Clients& clients);
@@ -41,7 +43,7 @@ class HeldRequests {
 
   bool take_while_resuming(replica::RequestKey key, const kv::Call& call);
   void resume();
-  // Submits or answers the request, and returns true, unless it has to wait longer.
+  // Submits or answers the request. Returns false if the request has to wait longer instead.
   bool release(Instant now, Held& held, std::vector<replica::Completion>& answers);
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
 

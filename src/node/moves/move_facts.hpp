@@ -5,7 +5,7 @@
 
 namespace holdfast::node {
 
-// Adds the move status that shard `id` has reported to the health facts `shard` and `store`.
+// Updates the health facts `shard` and `store` from `moves`, the status reported by shard `id`.
 void add_move_facts(const kv::ShardState& state, ShardId id, const kv::MoveStatus& moves,
                     health::ShardFacts& shard, health::MoveFacts& store);
 

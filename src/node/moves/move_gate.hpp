@@ -8,7 +8,7 @@ namespace holdfast::node {
 
 // The target shard's reply to a chunk of moved keys. The source shard uses it to pace the move.
 struct ChunkReceipt {
-  std::uint64_t client_requests = 0;  // see kv::StateMachine::client_requests()
+  std::uint64_t client_requests = 0;  // a counter that rises while the target serves clients
   Duration took = {};  // the time that the target needed to commit and apply the chunk
 
   kv::Reply reply() const;

@@ -28,7 +28,7 @@ class MoveMeter {
   std::uint64_t moved_bytes_ = 0;  // the memory of the slots moved since measured_since_
   std::uint64_t step_bytes_ = 0;   // the memory of the slots that are being copied now
   std::uint64_t step_sent_bytes_ = 0;
-  std::size_t copies_ = 0;  // attempts that have sent keys since the last step_moved()
+  std::size_t copies_ = 0;  // how often copying has begun since the last step_moved()
 };
 
 }  // namespace holdfast::node

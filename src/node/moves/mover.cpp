@@ -126,7 +126,7 @@ void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
 }
 
 // Handles the target's acknowledgement of a chunk, and tells pace_ how long the chunk kept the
-// shards busy. That cost is the time to read it here, plus twice the target's time to apply it; the
+// shards busy. That cost is this node's reading time plus twice the target's time (`took`). The
 // doubling allows for sending and receiving. The rest of the round trip counts as network latency.
 void Mover::chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& reply) {
   const Duration round_trip = std::max(node_.now() - sent_at, Duration(1));
@@ -149,8 +149,8 @@ void Mover::end_round(const kv::Outgoing& outgoing) {
   const kv::SlotCopier::Backlog backlog = step_->copier.backlog(machine().keyspace(0));
   const bool is_late = 2 * step_->rounds > kMoveRoundsMax;
   if (backlog.bytes <= pause_bytes() && (backlog.bytes <= kFewMovedBytes || is_late)) {
-    // A running backup may prevent the freeze, so that copying goes on. Reset the count, so that
-    // those extra rounds don't make the move give up at kMoveRoundsMax.
+    // If a running backup prevents the freeze, more rounds of copying follow. Reset the count, so
+    // that they don't make the move give up at kMoveRoundsMax.
     step_->rounds = 1;
     return write(kv::move_words(kv::FreezeMove{outgoing.step}));
   }

@@ -8,9 +8,10 @@
 namespace holdfast::node {
 
 // Runs on a shard's leader, and moves away the slots that kv::MovePlan assigns to other shards, one
-// batch (a "step") at a time; see docs/internals/moves.md. Only the leader that started a step may
-// hand the ownership of its slots to the target. After a leader change, the new leader finishes the
-// step if that has happened, and aborts it otherwise.
+// batch (a "step") at a time; see docs/internals/moves.md.
+//
+// Only the leader that started a step may hand its slots over to the target. So a new leader aborts
+// an open step, unless the slots were already handed over. In that case it finishes the step.
 class Mover {
  public:
   Mover(Context& node, const ShardLinks& links, ShardCalls& calls);

@@ -79,9 +79,9 @@ void SessionSharing::replace(Opening& opening) {
                           });
 }
 
-// Gives each session to its client once all shards have answered. If a slot move has interfered,
-// tries again with a new session. After last_try_at, the client gets the session even though some
-// shards have refused it, just as if those shards were down.
+// Gives each new session to its client once all shards have answered. If slots were moving
+// meanwhile, a shard may have refused the session, so the attempt is repeated with a new session.
+// After last_try_at, the client gets the session anyway, as if the refusing shards were down.
 void SessionSharing::end_turn(Instant now) {
   for (auto next = openings_.begin(); next != openings_.end();) {
     const auto opening = next++;

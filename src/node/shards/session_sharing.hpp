@@ -9,10 +9,12 @@ namespace holdfast::node {
 
 // Passes a new session on to the other shards that are up, before its client learns the id.
 //
-// A slot move carries the existing sessions along, but can miss one that is opened during the
-// handover. So all shards must accept the session under the same slot map, and while none is
-// handing slots over. Otherwise the attempt is repeated with a new session. The same session is
-// never sent twice, because a late duplicate could reopen it without its saved replies.
+// A slot move copies the existing sessions to the slot's new owner, but can miss a session that is
+// opened during the handover. So an attempt succeeds only if all shards agree on the slot map, and
+// none is handing slots over.
+//
+// After a failed attempt, the session is replaced by one with a new id. Sending the same id again
+// would be unsafe: a late duplicate could reopen the session at a shard without its saved replies.
 class SessionSharing {
  public:
   using Done = std::function<void(kv::Reply)>;
@@ -20,15 +22,15 @@ class SessionSharing {
   SessionSharing(Context& node, const ShardLinks& links, ShardCalls& calls);
 
   std::uint64_t own_slots() const { return state().slots.digest_of(state().own); }
-  // `slots` is own_slots() from before the session was opened here. A later end_turn() calls `done`
-  // with the reply for the client.
+  // Starts passing session `id` on. `slots` is the value of own_slots() from before the session was
+  // opened here. A later end_turn() calls `done` with the reply for the client.
   void share(std::int64_t id, std::uint64_t slots, Done done);
   void end_turn(Instant now);
   Instant next_deadline() const;
 
  private:
   struct Opening {
-    kv::Reply reply;  // the id of the present session, or an error
+    kv::Reply reply;  // the session id of the current attempt, or an error
     Done done;
     Instant last_try_at;
     Duration pause = std::chrono::milliseconds(5);

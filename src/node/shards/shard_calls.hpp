@@ -18,7 +18,10 @@ inline std::string bytes_in(const kv::Reply& reply) {
 // other shards. A command is either a write for the receiver's log, or one of these queries:
 //
 //   catalog                    replies with the kv::Catalog
-//   scripts flushes [hash …]   replies with the sources of loaded scripts other than those listed
+//   scripts FLUSHES [HASH …]   replies with the sources of loaded scripts other than those listed
+//
+// FLUSHES is the caller's count of SCRIPT FLUSH commands. If the receiver's count differs, it sends
+// no scripts.
 class ShardCalls {
  public:
   static constexpr std::string_view kCatalog = "catalog";
@@ -36,8 +39,8 @@ class ShardCalls {
 
   // Sends the command. `done` is called within the timeout `patience`, but never from this call.
   void call(NodeId peer, kv::Args words, Duration patience, Done done);
-  // Writes with this name go to the handler instead of the log. It may answer in a later turn, but
-  // the words are valid only during the call.
+  // Makes `handler` execute incoming commands with this name, which would otherwise go to the log.
+  // The handler may answer in a later turn, but its `words` are valid only until it returns.
   void serve(std::string_view name, Handler handler) {
     handlers_.emplace(name, std::move(handler));
   }

@@ -113,7 +113,8 @@ bool ShardGate::may_open(Instant now) {
   const raft::Core& core = node_.raft();
   const bool leads = core.is_leader() && core.log().term_at(core.commit_index()) == core.term();
   if (!leads || judge_.has_doubt()) return false;
-  // A shard 1 that lost its data knows no other shards, so it waits for them to connect to it.
+  // This shard knows no other shards to ask. If it is shard 1, it may have lost its data, so give
+  // the other shards of its former store time to connect.
   if (!state().is_listed() || state().catalog_version == 0) {
     return node_.options.shard > 1 || node_.options.peer_listen.is_loopback() ||
            now >= node_.started + kTimeForMembersToConnect;

@@ -8,9 +8,9 @@
 
 namespace holdfast::node {
 
-// Holds the requests of this node's clients while a starting shard asks the other shards whether
-// its data is outdated, or another cluster has taken its place. If the shard has to stop serving
-// (see ShardJudge), the requests are refused. This class sets Context::is_asking_shards.
+// Holds the requests of this node's clients while its shard starts. The shard first asks the other
+// shards whether its data is outdated, and whether another cluster has replaced it. If so, it must
+// stop serving (see ShardJudge), and the requests are refused. Sets Context::is_asking_shards.
 //
 // Only the leader makes that check. Every other node serves as soon as any member does.
 class ShardGate {

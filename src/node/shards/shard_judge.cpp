@@ -11,8 +11,9 @@ namespace holdfast::node {
 
 namespace {
 
-// How long to remember a claim, in which a shard of another store says that it expects a different
-// cluster at this address. A running shard repeats its claim at each reconnect, within 1.5 seconds.
+// A shard of another store may connect, and say that it expects a different cluster at this
+// address. Such a "claim" is remembered for this long. A running shard repeats its claim at each
+// reconnect, within 1.5 seconds.
 constexpr Duration kClaimLifetime = std::chrono::milliseconds(2500);
 
 std::string_view explain_stop(kv::StopReason reason) {
@@ -86,8 +87,8 @@ bool ShardJudge::is_in_catalog(ShardId shard, std::uint64_t cluster) const {
   return known != nullptr && known->cluster == cluster;
 }
 
-// Whether this is a single cluster restored from a backup. It then has the keys of all former
-// shards, so the operator does not expect those shards to return.
+// Whether this is a single cluster restored from a backup. Such a cluster has the keys of all
+// former shards, so it need not stop if one of those shards contacts it.
 bool ShardJudge::was_restored_as_whole() const {
   return !state().has_several() &&
          (replica::is_restored_cluster(node_.raft().membership().cluster) ||
@@ -111,7 +112,7 @@ std::optional<kv::Suspicion> ShardJudge::find_suspicion() {
 
 // Decides whether to stop when shard `witness` says that a different cluster has this shard's
 // number. The witness may belong to an unrelated store, because addresses get reused. So if this
-// shard has a catalog, it believes only a witness that is listed there.
+// cluster is in the store's list of shards (the catalog), the witness must be there too.
 kv::Suspicion ShardJudge::weigh_other_cluster(ShardId witness,
                                               const Testimonies::Heard& heard) const {
   if (state().is_listed()) {

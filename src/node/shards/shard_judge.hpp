@@ -5,9 +5,11 @@
 
 namespace holdfast::node {
 
-// Stops this shard from serving if what the other shards know about it (see Testimony) proves that
-// another cluster has taken its place, or that its disks were emptied or reset to an older state;
-// see docs/internals/recovery.md. The verdict goes to Context::shard_stop and shard_refusal.
+// Compares this shard's state with what the other shards know about it (see Testimony), and stops
+// this shard from serving in two cases:
+// - Another cluster has taken its place.
+// - Its disks were emptied, or reset to an older state.
+// The verdict goes to Context::shard_stop and shard_refusal. See docs/internals/recovery.md.
 //
 // If a shard of another store expects a different cluster at this node's address, that shard's
 // number goes to Context::claiming_shard, as a warning for the operator.
@@ -16,7 +18,8 @@ class ShardJudge {
   ShardJudge(Context& node, const ShardLinks& links);
 
   void end_turn();
-  // Whether the state machine has yet to confirm or dismiss a suspicion that this shard must stop.
+  // Whether this node suspects that its shard must stop. The suspicion goes through the log, and
+  // lasts until the state machine has confirmed or dismissed it.
   bool has_doubt() const { return suspicion_ || node_.own_writes.under_way(topic_) > 0; }
 
  private:
@@ -41,9 +44,12 @@ class ShardJudge {
   const ShardLinks& links_;
   OwnWrites::TopicId topic_;
   std::optional<kv::Suspicion> suspicion_;
-  // Testimonies::count() at the last check, and this node's term at that time if it was leader.
+  // The inputs of the last check, kept to notice when a new check is needed: Testimonies::count(),
+  // and this node's term if it was the leader.
   std::pair<std::uint64_t, Term> judged_;
-  std::optional<Claim> claim_;  // the latest foreign shard to expect another cluster here
+  // Set when a shard of another store says that it expects a different cluster at this node's
+  // address. Only the latest such claim is kept.
+  std::optional<Claim> claim_;
 };
 
 }  // namespace holdfast::node

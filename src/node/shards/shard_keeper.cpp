@@ -57,8 +57,9 @@ Instant ShardKeeper::next_deadline() const {
   return has_news_ && paused_until_ > node_.now() ? paused_until_ : Instant::max();
 }
 
-// Drops the keys received for an incoming move if the source's report shows that the move is over.
-// REQUIRES: that report gives no new slot to this shard, so the move was aborted and not completed.
+// Drops the keys received for an incoming move if the source's report shows that it was aborted.
+// REQUIRES: learn_slots() has found no new slot in that report. Without that check, a completed
+// move would look like an aborted one.
 bool ShardKeeper::drop_aborted_step() {
   const auto& step = state().moves.incoming;
   if (!step) return false;

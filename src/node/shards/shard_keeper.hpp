@@ -4,11 +4,12 @@
 
 namespace holdfast::node {
 
-// Runs on a shard's leader, and keeps the shard up to date with the other shards' reports. It
-// writes to the log any newer catalog, slot owners and loaded scripts, and at the home shard also
-// the other shards' new members. It copies from whichever shard has the data, so the home shard
-// need not be up. It also activates incoming slots once their source has given them up, and drops
-// their keys if the source has aborted the move.
+// Runs on a shard's leader, and updates the shard through its log from the other shards' reports:
+// - It copies a newer catalog, slot owners and loaded scripts from any shard that has them.
+// - At the home shard, it records changes of the other shards' members.
+// - It activates incoming slots once their source has given them up.
+// - It drops the keys of incoming slots if their source has aborted the move.
+// Copying works even while the home shard is down.
 //
 // It makes one idempotent update (a "step") at a time, so a new leader need not know what its
 // predecessor has begun.

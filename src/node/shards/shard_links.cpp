@@ -197,9 +197,9 @@ std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
 }
 
 void ShardLinks::connect() {
-  // Forget the members that a shard has reported, and fall back on the catalog, in two cases:
-  // another cluster has taken the shard's place, or the shard is unreachable and its catalog entry
-  // has changed. In the second case, `holdfast shard add` may have recorded its new members.
+  // Forget the members that a shard has reported, and use those in the catalog, in two cases:
+  // - The catalog no longer lists the cluster that sent the report.
+  // - The shard is unreachable, and its catalog entry has changed (as by `holdfast shard add`).
   std::erase_if(groups_, [this](const auto& reported) {
     const auto before = listed_.find(reported.first);
     const auto now = state().groups.find(reported.first);
@@ -236,8 +236,8 @@ void ShardLinks::end_turn(Instant now) {
   for (const NodeId peer : node_.far_peers | std::views::keys) {
     told_.testimony = testimonies_.about(state(), peer);
     const Payload encoded(told_.encoded());
-    // Fall back on a plain wire::Report if there is no channel to the peer. That is how a node
-    // learns that another cluster has taken its shard's place, because such a node gets no channel.
+    // A peer without a channel gets a plain wire::Report. For example, a peer whose cluster was
+    // replaced has no channel, but needs this report to learn that it was replaced.
     if (channels_.reaches(peer) && accepts(peer)) {
       channels_.announce(peer, ShardReportMessage{encoded.view()});
     } else {

@@ -25,7 +25,8 @@ class ShardLinks {
   ShardLinks(Context& node, Channels& channels, std::uint64_t process)
       : node_(node), channels_(channels), process_(process) {}
 
-  // See PeerEvents. REQUIRES: the peer belongs to another shard.
+  // These four handle the PeerEvents of a far node: the handshake, and the loss of the connection.
+  // REQUIRES: the peer belongs to another shard.
   wire::Hello hello_to(NodeId peer) const;
   std::optional<std::string> objection_to(const wire::Hello& hello);
   void introduced(const wire::Hello& hello);
@@ -44,8 +45,8 @@ class ShardLinks {
   const ShardReport* report_of(NodeId peer) const;
   // Returns the peers that have a report_of(): those in `shard`, or by default in all other shards.
   std::vector<NodeId> nodes_up(ShardId shard = {}) const;
-  // The node that takes requests for this shard: its leader, or during an election another one.
-  // Zero if the shard is down or stopped.
+  // The node that takes requests for `shard`: its leader, or another member during an election.
+  // Zero if `shard` is down or stopped.
   NodeId contact_of(ShardId shard) const;
   frontend::ShardStatus status_of(ShardId shard) const;
   kv::ShardGroup own_group() const;
@@ -57,7 +58,7 @@ class ShardLinks {
   // Returns a value that changes whenever the shard loses log entries, that is, when another
   // cluster takes its place or the operator accepts a data loss.
   std::uint64_t history_of(ShardId shard) const;
-  std::uint64_t process() const { return process_; }  // see ShardReport
+  std::uint64_t process() const { return process_; }  // an id that changes when this node restarts
 
  private:
   struct FarNode {

@@ -31,7 +31,7 @@ std::string ShardReport::encoded() const {
   out.put(static_cast<std::uint32_t>(unready.size()));
   for (const NodeId node : unready) out.put(node);
   out.put(standing.rules);
-  out.put(std::uint8_t{0});  // unused; in release 0.5.0, a flag for its older way of forwarding
+  out.put(std::uint8_t{0});  // unused; release 0.5.0 had a forwarding flag here
   moves.encode_details(out);
   out.put(std::uint8_t{standing.is_ready});
   out.put(std::uint8_t{standing.is_asking});

@@ -25,31 +25,33 @@ struct ShardReport {
     std::uint32_t rules = 0;           // the version of the rules for log entries in force
     // The newest version of the rules that all members know. Release 0.5.0 does not send it.
     std::uint32_t rules_known = 0;
-    bool is_ready = true;    // the sender has replayed its log
-    bool is_asking = false;  // see ShardGate
+    bool is_ready = true;  // the sender has replayed its log
+    // The sender does not serve yet, because its shard still asks the other shards whether its data
+    // is outdated; see ShardGate.
+    bool is_asking = false;
     kv::StopReason stop = kv::StopReason::kNone;
-    std::uint64_t generation = 0;  // see kv::ShardRecovery
+    std::uint64_t generation = 0;  // rises when an operator accepts a data loss
     bool operator==(const Standing&) const = default;
   };
 
   std::uint64_t number = 0;  // rises with each report of a process
   Standing standing = {};
   kv::SlotMap slots = {};
-  kv::ShardGroup group = {};    // the voters
-  std::uint64_t published = 0;  // see kv::ShardState; only releases up to 0.5.0 use it
-  std::uint64_t keys = 0;       // the number of keys in database 0, the only sharded one
+  kv::ShardGroup group = {};  // the voters
+  // The count of the shard's store-wide Pub/Sub messages. Only releases up to 0.5.0 use it.
+  std::uint64_t published = 0;
+  std::uint64_t keys = 0;  // the number of keys in database 0, the only sharded one
   std::uint64_t memory_bytes = 0;
   Index applied = {};
   std::uint64_t unix_ms = 0;
   kv::MoveStatus moves = {};
-  std::uint64_t process = 0;  // differs after each start of the node
-  // See frontend::ShardStatus.
+  std::uint64_t process = 0;                 // differs after each start of the node
   std::vector<kv::ShardNode> learners = {};  // without their peer addresses
-  std::set<NodeId> unready = {};
-  std::uint64_t settings = 0;  // a digest of the replicated settings
-  std::string health = {};     // an encoded health::ShardHealth
-  kv::CommitMark mark = {};    // the commit position; set only by a serving leader
-  Testimony testimony = {};    // what the sender knows about the receiver's shard
+  std::set<NodeId> unready = {};             // the members that are down, or can't serve clients
+  std::uint64_t settings = 0;                // a digest of the replicated settings
+  std::string health = {};                   // an encoded health::ShardHealth
+  kv::CommitMark mark = {};                  // the commit position; set only by a serving leader
+  Testimony testimony = {};                  // what the sender knows about the receiver's shard
 
   std::string encoded() const;
   // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.

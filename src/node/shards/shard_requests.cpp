@@ -16,7 +16,7 @@ namespace {
 constexpr Duration kPassingOnTime = std::chrono::seconds(2);
 
 // Merges a shard's reply to SESSION CLOSE or SESSION INFO into `whole`. Errors are ignored, because
-// most shards may not know the session.
+// it is normal for a shard not to know the session.
 void add_session_reply(kv::Reply& whole, const kv::Reply& part) {
   if (part.is_error()) return;
   auto* fields = std::get_if<kv::Reply::Map>(&whole.value);

@@ -10,12 +10,13 @@ namespace holdfast::node {
 
 // Carries out the clients' writes that concern all shards; see kv::Reach.
 //
-// A change of the catalog, such as ACL SETUSER, is executed by the home shard. The client's reply
+// A change of the catalog, such as ACL SETUSER, is executed by the home shard (shard 1). The reply
 // waits until all shards have the new catalog, and is UNKNOWN if that takes too long.
 //
 // SCRIPT LOAD and SESSION OPEN are executed at this shard, and then passed on to the others. They
 // succeed even if a shard is down. That shard copies the script later, but never learns of the
-// session. So SESSION INFO and CLOSE ask the other shards too.
+// session. Because this shard may have missed a session in that way, SESSION INFO and CLOSE ask the
+// other shards too.
 class ShardRequests {
  public:
   ShardRequests(Context& node, Clients& clients, const ShardLinks& links, ShardCalls& calls)
@@ -25,7 +26,7 @@ class ShardRequests {
         calls_(calls),
         sharing_(node, links, calls) {}
 
-  // Returns true if the write has gone to the home shard. Otherwise the caller submits it here.
+  // Returns true if the write was sent to shard 1. Otherwise the caller submits it to this shard.
   bool take_write(replica::RequestKey key, const kv::Call& call);
   // Takes over the completions that must wait for other shards, and clears them in `completions`.
   void take_completions(std::span<replica::Completion> completions);
@@ -42,7 +43,7 @@ class ShardRequests {
     std::uint64_t catalog_version = 0;    // the reply waits until all shards have this version
     std::size_t calls = 0;                // the number of unanswered calls to other shards
     std::vector<std::string> words = {};  // the SESSION command, if all shards must answer it
-    std::uint64_t own_slots = 0;          // see SessionSharing::share()
+    std::uint64_t own_slots = 0;          // a digest of this shard's slots before SESSION OPEN ran
   };
 
   void send_home(Key key, const kv::Call& call);

@@ -5,9 +5,9 @@ namespace holdfast::node {
 void SpanWatch::note(const kv::Call& call) {
   const bool is_served = call.has(kv::flag::kSplits) && !call.once &&
                          node_.replica.machine().splits_cross_slot_commands();
-  // The counts are reset a day after last_at_. Once a request was counted that a sharded store
-  // would refuse, only such requests update last_at_. Otherwise harmless ones, such as an MGET that
-  // would be split, could keep the warning alive for ever.
+  // Updating last_at_ keeps the counts for another day. A request that a sharded store would serve,
+  // such as MGET, must not prolong the warning about other requests. So it updates last_at_ only if
+  // all counted requests are splittable.
   if (seen_.note(call) && (!is_served || seen_.count() == seen_.splittable_count()))
     last_at_ = node_.now();
 }

@@ -7,8 +7,9 @@
 namespace holdfast::node {
 namespace {
 
-// A starting node counts as having joined the store once all shards have reported, or at the latest
-// after this time. From then on, it refuses an incompatible peer instead of exiting.
+// A node that meets an incompatible peer exits if it is still joining the store. Once it has
+// joined, it only refuses the peer. It has joined when all shards have reported, or at the latest
+// this long after it has caught up.
 constexpr Duration kTimeToJoinStore = std::chrono::seconds(10);
 
 constexpr std::string_view kWaysFromRelays =
@@ -22,8 +23,8 @@ StoreRules::StoreRules(Context& node, const ShardLinks& links)
       links_(links),
       may_replay_shards_(node.options.shard_listen && node.raft().log().last_index()) {}
 
-// Returns the newest rules that the members of all shards know. A restored shard that has not
-// joined a store yet considers only its own members, because it may need newer rules to join.
+// Returns the newest rules that every node of the store knows. A restored shard that has not joined
+// a store yet ignores the other shards, because it may have to raise its rules before it can join.
 std::uint32_t StoreRules::known() const {
   if (may_replay_shards_ && !node_.replica.is_current()) return 0;
   std::uint32_t known = node_.peers.known_rules();

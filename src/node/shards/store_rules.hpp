@@ -11,19 +11,21 @@ namespace holdfast::node {
 // Makes all shards upgrade the version of the rules for log entries together; see kv::kRules. A
 // leader raises its shard's version only when all members of all shards know a newer one.
 //
-// It also keeps out nodes that forward requests by an older, incompatible protocol ("relays").
-// Release 0.4.0 always does that, and 0.5.0 does while some shard has the rules of 0.4.0. If this
-// node meets such a peer while it is starting, it exits, so as not to disturb the running store.
-// Once it has joined the store, it refuses the peer instead.
+// It also keeps out peers that "relay", which means that they forward requests by an older,
+// incompatible protocol. Release 0.4.0 always relays, and 0.5.0 relays while some shard has the
+// rules of 0.4.0. If this node meets such a peer while starting, it exits, so as not to disturb the
+// running store. Once this node has joined the store, it refuses the peer instead.
 class StoreRules {
  public:
   StoreRules(Context& node, const ShardLinks& links);
 
-  // The highest version of the rules that this shard may enable. It may be below the current one.
+  // The highest version of the rules that this shard may enable. The result can be below the
+  // version in force, for example zero if another shard's report is missing.
   std::uint32_t known() const;
-  bool have_all(kv::Feature feature) const;  // see frontend::Router::have_all_shards()
+  // Returns false if some shard is known not to have enabled the feature.
+  bool have_all(kv::Feature feature) const;
 
-  // Returns why the peer must be refused, if so. REQUIRES: the hello has passed all other checks.
+  // Returns a reason to refuse the peer, or nullopt. REQUIRES: `hello` has passed all other checks.
   std::optional<std::string> objection_to(const wire::Hello& hello);
   void introduced(const wire::Hello& hello);
   void lost(NodeId peer);

@@ -23,8 +23,10 @@ Testimony Testimony::decode(std::string_view bytes) {
   return in.ok() ? testimony : Testimony();
 }
 
-// Two commit positions can't be in one log if they show different leader processes for one term, a
-// term that decreases along the log, or different terms for one index.
+// Whether the two marks can't come from the same log. That is so if:
+// - they name different leader processes for the same term, or
+// - the mark with the later term does not have the higher index, or
+// - this node's log (`terms`) has another term at `heard.index`.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard) {
   CHECK(heard.cluster == own.cluster && heard.generation == own.generation);

@@ -23,8 +23,9 @@ struct Testimony {
   static Testimony decode(std::string_view bytes);  // returns an empty Testimony if malformed
 };
 
-// Whether the two commit positions can't both be in one Raft log. `terms` are the latest terms of
-// the log that contains `own`. REQUIRES: both have the same cluster and generation.
+// Whether the commit positions `own` and `heard` must come from Raft logs that have diverged.
+// `terms` are the latest terms of the log that contains `own`.
+// REQUIRES: the two positions have the same cluster and generation.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard);
 
