@@ -41,7 +41,6 @@ int run_replaying(tools::ReplayOptions& replay, const Tool& tool,
   }
 }
 
-// Adds the options for buckets, and makes the command run the tool.
 void set_bucket_tool(CLI::App& command, int& exit_code, Tool tool) {
   add_bucket_options(command);
   set_tool(command, exit_code, with_buckets(command, std::move(tool)));

@@ -62,8 +62,8 @@ class Supervisor {
     auto report_at = Clock::now() + kSlowStart;
     while (!is_interrupted()) {
       notice_ends();
-      // Give up only if no majority runs. A majority can serve, and may be needed to repair the
-      // failed node.
+      // If a node fails to start, carry on as long as a majority runs. That majority can serve, and
+      // may be needed to repair the node.
       if (2 * std::ssize(running_) <= servers_.count()) {
         std::cerr << "holdfast: the cluster could not start\n";
         has_failed_ = true;

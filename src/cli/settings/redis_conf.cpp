@@ -105,9 +105,8 @@ constexpr std::string_view kNeedless[] = {
     "pidfile", "supervised", "min-replicas-to-write", "min-replicas-max-lag",
 };
 
-// Translates a redis.conf into a Holdfast configuration file. Each value is parsed by Redis's
-// syntax and then formatted again, because a value such as "1g" would mean something else if it
-// were copied verbatim.
+// Translates a redis.conf into a Holdfast configuration file. Each value is parsed and formatted
+// again, because the syntaxes differ: "1g" is 10^9 bytes in a redis.conf, but 2^30 in our file.
 class RedisConf {
  public:
   explicit RedisConf(const std::string& path) {

@@ -6,7 +6,8 @@
 #include "cli/settings/settings.hpp"
 #include "config/setting.hpp"
 
-// Turns the rows of config::settings() into flags, variables and keys of the file.
+// Makes the rows of config::settings() available as command-line flags, environment variables and
+// keys of the configuration file.
 namespace holdfast::cli {
 
 // Adds all settings of a server. Their values are stored in `options`. If --join has URLs with a

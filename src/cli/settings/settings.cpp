@@ -160,8 +160,8 @@ void Settings::collect_file(const std::string& path) {
     const std::filesystem::path folder = std::filesystem::path(path).parent_path();
     for (const FileEntry& entry : read_config_file(path, file_names())) {
       if (!entry.mistake.empty()) {
-        // A malformed [cluster] table is normally an error. If a flag overrides the table, it is
-        // only a warning, because earlier releases started with such a configuration.
+        // A malformed [cluster] table is normally an error. If a flag overrides the table, only
+        // warn, because earlier releases accepted such a configuration.
         if (!is_given(entry.name, Source::kFlag)) throw BadValue(entry.mistake);
         warn(entry.mistake + ". Until then, all lines below [cluster] are ignored");
         continue;
@@ -266,9 +266,9 @@ std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::st
   for (const Setting& setting : settings_) {
     if (setting.stands_for != name || setting.given.empty()) continue;
     const Given& given = setting.given.rbegin()->second;
-    // An exception to the usual precedence: NAME-file wins over a secret in an environment
-    // variable, even if NAME-file is only in the configuration file. HOLDFAST_PASSWORD may have
-    // been set for clients, and earlier releases behaved this way too.
+    // Variables normally override the configuration file, but secrets are an exception. For
+    // example, password-file in that file wins over HOLDFAST_PASSWORD, because the variable may be
+    // meant for clients. Earlier releases behaved this way too.
     const bool is_free = best.second == nullptr ||
                          (best.first->is_secret && best.second->source == Source::kVariable);
     if (is_free || given.source >= best.second->source) best = {&setting, &given};

@@ -94,7 +94,7 @@ class Settings {
  private:
   struct Setting {
     std::string name;
-    CLI::Option* option = nullptr;  // null: it is only a variable, or only a key of the file
+    CLI::Option* option = nullptr;  // null if the setting has no command-line flag
     Reader reader;
     bool is_list = false;
     bool is_secret = false;

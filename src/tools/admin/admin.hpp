@@ -38,8 +38,8 @@ int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards
 int show_status(Environment& environment, const Endpoints& endpoints, bool json, bool digest);
 
 struct Diagnosis {
-  // The health of the cluster, or in a store with shards, of the first shard that --endpoints leads
-  // to. The view has no members if no node has answered.
+  // The health of the cluster; it lists no members if no node has answered. In a sharded store,
+  // this is the first shard reached through --endpoints, and the rest are in `other_shards`.
   health::View view;
   health::Verdict verdict = {};
   // Remarks on things that may be intentional, or that could not be examined.

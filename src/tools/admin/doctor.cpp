@@ -44,8 +44,8 @@ bool is_node_of(const health::ShardHealth& shard, const Address& address, const 
          std::ranges::any_of(view->members, has, &health::Member::address);
 }
 
-// One pass of the doctor. It gets the health view from the endpoints, then from the other members
-// that they report, and finally runs visit_members().
+// One pass of the doctor. It gets the health view from the endpoints, and then from the other
+// members that they report. Finally it visits each member: it connects, logs in and reads.
 class Round {
  public:
   Round(Environment& environment, const Patient& patient)
@@ -195,7 +195,7 @@ class Round {
 // - Newly started nodes need a moment to elect a leader and catch up.
 // - If a node has just frozen, its peers may have answered before they noticed that.
 // - An election may have made a visit fail.
-// - A node that timed out during a long request looks frozen if that request has ended since.
+// - A node may look frozen only because it was busy with a long request, which has ended since.
 std::unique_ptr<Round> settled_round(Environment& environment, const Patient& patient) {
   constexpr auto kTimeToSettle = std::chrono::seconds(5);
   const auto is_starting = [](const health::Member& member) {
@@ -342,9 +342,9 @@ std::vector<Address> addresses_to_ask(const health::ShardHealth& shard,
   return given;
 }
 
-// Replaces `shard`, the health that a shard has reported to the other shards, with the doctor's
-// findings. A shard that the doctor could not reach may still be serving, so in that case the
-// report is kept and the findings are added to it.
+// On entry, `shard` is the health that a shard has reported to the other shards. If the doctor has
+// reached that shard, `found` replaces the report. If not, the shard may still be serving, so the
+// report is kept and the doctor's findings are added to it.
 void take_checkup(Checkup& found, health::ShardHealth& shard) {
   found.judgement.shard = shard.shard;
   if (!found.view.members.empty()) {

@@ -108,7 +108,7 @@ void Newcomer::check_loyalty(const ListedShard& home) const {
 }
 
 // Rejects a mix of release 0.4.0 with 0.6.0 or later, because their shards forward requests in
-// incompatible ways. Only 0.5.0 supports both ways; see node::StoreRules.
+// incompatible ways. Release 0.5.0 works with either; see node::StoreRules.
 void Newcomer::check_versions(Cluster& store) {
   if (!may_have_relays(store) && !may_have_relays(cluster())) return;
   std::string relaying;

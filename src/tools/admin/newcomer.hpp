@@ -7,8 +7,8 @@
 
 namespace holdfast::tools {
 
-// Returns the SHARD MEET command that introduces `shard` to another shard. Throws if the shard port
-// of one of its nodes is unknown.
+// Returns the SHARD MEET command that introduces `shard` to another shard. Throws if a node of
+// `shard` has no known shard port.
 Words meeting_with(const ListedShard& shard);
 
 // The cluster that is about to become a shard. While it joins, its ACL users are replaced by the

@@ -112,8 +112,9 @@ void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home
   }
   const Words meeting = meeting_with(shard);
   added.demand(meeting_with(home));
-  // Check that the new cluster can reach shard 1, unless the store already lists it. A listed shard
-  // may have stale addresses of shard 1, and then gets no answer until shard 1 connects to it.
+  // Check that the new cluster can reach shard 1. Skip this for a cluster that the store already
+  // lists: its addresses of shard 1 may be outdated, and then it gets no answer until shard 1
+  // connects to it.
   if (known == nullptr || known->cluster == 0) added.await_answer_of(kHomeShard);
   try {
     shards.demand(kHomeShard, meeting);

@@ -75,8 +75,8 @@ std::set<ShardId> choose_shards(ShardChoice choice, ShardId first,
   for (const ShardId shard : endpoints | std::views::keys) shards.insert(shard);
   const bool has_unknown = shards.erase(ShardId()) > 0;
   const bool takes_each = choice.of_several == ShardChoice::OfSeveral::kEach;
-  // An endpoint whose shard is unknown may be another address of any node that is down. To be sure
-  // of including its shard, choose every shard that has a node down.
+  // An endpoint's shard is unknown if, for example, its node is down and `map` lists that node
+  // under another address. So as not to miss that shard, choose every shard with a node down.
   const auto is_down = [](const Fields& node) { return node.number("connected") == 0; };
   if (has_unknown && takes_each && !choice.prefers_endpoints) {
     for (const client::ShardMap::Shard& shard : map.shards) {

@@ -14,15 +14,17 @@ struct ShardChoice {
 
   OfSeveral of_several = OfSeveral::kRefuse;
   ShardId named = {};
-  // If set, the command contacts a shard only at the addresses in --endpoints. A shard that has no
-  // address there is still contacted at its advertised ones.
+  // If set, a shard's advertised addresses are a fallback, for when --endpoints has no address of
+  // that shard.
   bool prefers_endpoints = false;
 };
 
 // Calls `command` with the chosen shards and the time that is left, and tells the user which shards
 // these are. Returns the command's exit code.
-// REQUIRES: `command` is safe to repeat, and does not catch HasShards. Unless a shard is named, it
-// is first tried on `entry`, and that exception reveals that the store has shards.
+//
+// If the user named no shard, `command` first runs on `entry` alone. In a store with shards, that
+// attempt throws HasShards, and `command` runs again with the chosen shards.
+// REQUIRES: `command` is safe to repeat, and does not catch HasShards.
 int run_on_shards(Environment& environment, Cluster& entry, ShardChoice choice, Duration timeout,
                   const std::function<int(const std::vector<Cluster*>&, Duration)>& command);
 

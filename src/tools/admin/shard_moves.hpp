@@ -14,7 +14,7 @@ struct MoveOptions {
   std::uint64_t bytes_per_second = 100 << 20;  // for each shard that sends
   bool may_evict = false;
   bool is_dry_run = false;    // the plan is only shown and checked
-  bool is_by_memory = false;  // for rebalance_shards()
+  bool is_by_memory = false;  // rebalance_shards() evens out memory instead of slot counts
 };
 
 // These return the exit code.

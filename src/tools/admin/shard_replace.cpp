@@ -155,8 +155,8 @@ class Replacing {
     });
   }
 
-  // Sends the catalog to a surviving shard, encoded for that shard's version of the rules. That
-  // version may be older than the new shard 1's if the old shard 1 was lost during an upgrade.
+  // Sends the catalog to a surviving shard, encoded for that shard's version of the rules. If shard
+  // 1 was lost during an upgrade, the survivor may have older rules than the replacement.
   resp::Value send_catalog(Cluster& survivor, const std::string& bytes) const {
     const auto catalog = kv::Catalog::decode(bytes, kv::kRules, {});
     const Fields status = Fields::of_pairs(shards_.demand(survivor, {"RAFT", "STATUS"}));
@@ -267,9 +267,9 @@ bool is_last_shard(Environment& environment, const ShardedStore& shards, Cluster
   return added.shard().cluster == home->cluster;
 }
 
-// Waits until no shard of the old store tries to connect to shard 1, which must not serve alone
-// while one of them runs. If shard 1's catalog lists no other shards, these connection attempts are
-// the only way to detect them.
+// Waits until no shard of the old store tries to connect to shard 1. Shard 1 must not serve alone
+// while an old shard still runs. If the catalog does not list such a shard, only its connection
+// attempts reveal it.
 void await_silence_of_old_shards(const ShardedStore& shards, Cluster& store) {
   shards.await([&]() -> std::string {
     const auto view = health::decode_view(text_in(shards.demand(store, {"RAFT", "HEALTH", "RAW"})));
@@ -295,8 +295,8 @@ void resume_last_shard(const ShardedStore& shards, Cluster& store, const Replace
   }
   if (!is_stopped(*map.find(kHomeShard))) return;
   await_silence_of_old_shards(shards, store);
-  // The lost shards may have reported a newer catalog version than shard 1 has. Adopting its own
-  // catalog makes shard 1's version supersede theirs.
+  // The lost shards may have reported a newer catalog version than shard 1 has. SHARD ADOPT raises
+  // the version above all earlier ones, so let shard 1 adopt its own catalog.
   if (knows_others) {
     shards.demand(store, {"SHARD", "ADOPT", text_in(shards.demand(store, {"SHARD", "CATALOG"}))});
   }

@@ -5,7 +5,7 @@
 #include "client/shard_map.hpp"
 
 // Decides which shard is to have which slots. The parameter `pinned` lists slots that have failed
-// to move, so a shard that must give slots away gives its other slots first.
+// to move before. A shard that must give slots away picks these last.
 namespace holdfast::tools {
 
 using Shares = std::map<ShardId, SlotSet>;

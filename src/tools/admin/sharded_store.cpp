@@ -34,9 +34,10 @@ client::ShardMap ShardedStore::look(Cluster& cluster) const {
   return ShardMap::of(cluster.demand({"SHARD", "STATUS"}, attempts()));
 }
 
-// SCRIPT EXISTS serves as a read barrier. During a restore, it still has that effect but replies
-// with an error. The error is ignored so that `holdfast shard replace` works then: if a shard is
-// lost during a restore, the restore can't end until that shard is replaced.
+// SCRIPT EXISTS is a linearizable read, so it makes the node catch up first.
+//
+// During a restore, the node catches up too, but replies with an error. That error is ignored,
+// because `holdfast shard replace` must be able to replace a shard that is lost during a restore.
 client::ShardMap ShardedStore::look_at_present(std::vector<Fields>* moves) const {
   return entry_.run(attempts(), [moves](Cluster::Node& node) {
     const resp::Value read = node.link.call({"SCRIPT", "EXISTS", "none"});
@@ -70,8 +71,8 @@ client::ShardMap ShardedStore::look_from_member(bool allows_unlisted) const {
   return map;
 }
 
-// Sends SCRIPT EXISTS first, only because a starting node delays the reply until it knows its
-// shard. An error reply is ignored, because a shard that was not added yet refuses the command.
+// First waits until the node knows its shard: a starting node does not answer SCRIPT EXISTS before
+// then. An error reply is ignored, because a shard that was not added yet refuses the command.
 client::ShardMap ShardedStore::look_when_connected(Cluster& cluster) const {
   cluster.run(attempts(), [](Cluster::Node& node) {
     return node.link.call({"SCRIPT", "EXISTS", "none"});

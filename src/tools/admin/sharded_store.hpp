@@ -39,8 +39,8 @@ class ShardedStore {
   ShardMap look_when_connected(Cluster& cluster) const;
 
   // Like look_at_present(), but throws unless the contacted cluster is a current shard of its
-  // store. With `allows_unlisted`, a shard 1 that was restored from a backup passes even though the
-  // store does not list it, because it can become the first shard of a new store.
+  // store. `allows_unlisted` also accepts a shard 1 that was restored from a backup. The old store
+  // does not list that cluster, but `shard add` can build a new store on it.
   ShardMap look_from_member(bool allows_unlisted = false) const;
 
   // Sends an idempotent command to any node of the shard.

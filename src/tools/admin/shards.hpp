@@ -21,8 +21,9 @@ struct OtherLogin {
 struct Addition {
   std::vector<Address> addresses;  // client addresses of the new shard's nodes
   bool rebalances = true;
-  // Add the shard even if clients have sent cross-slot requests that shards would refuse, or if it
-  // was restored from a different backup than the other shards.
+  // Add the shard despite these two obstacles:
+  // - Clients have sent cross-slot requests, which a sharded store would refuse.
+  // - The new shard was restored from a different backup than the other shards.
   bool is_forced = false;
   OtherLogin login = {};
 };

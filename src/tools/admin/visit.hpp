@@ -17,13 +17,13 @@ struct NoView {
   bool is_silent = false;
   bool is_foreign = false;  // another cluster than the expected one has answered
   bool is_unreached = false;
-  std::string busy = {};  // see ask_whether_busy()
+  std::string busy = {};  // what the node is busy with, if it has said so
 };
 using Testimony = std::expected<health::View, NoView>;
 
 Testimony ask_for_view(Cluster& cluster, const Address& address);
-// Asks a node that has timed out whether it is busy. Returns its health::Busy::text(), or an empty
-// string if it does not answer this either.
+// Asks an unresponsive node whether it is busy. A busy node answers this question on a separate
+// thread. Returns the node's health::Busy::text(), or "" if the node is not busy or stays silent.
 std::string ask_whether_busy(Environment& environment, const Cluster& cluster,
                              const Address& address);
 

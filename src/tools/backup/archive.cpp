@@ -12,9 +12,9 @@ namespace holdfast::tools {
 namespace {
 
 constexpr std::uint64_t kUnknownEnd = INT64_MAX;
-// How many files are held open, so that they stay readable if the archiver removes them. Together
-// they fit the usual limit of 1024 descriptors. The oldest files are chosen, because the archiver
-// removes those first.
+// How many files are held open, so that they stay readable if the archiver removes them. The oldest
+// files are chosen, because the archiver removes those first. The sum of both numbers is below the
+// usual limit of 1024 descriptors.
 constexpr std::size_t kLogsHeldMax = 600;
 constexpr std::size_t kBasesHeldMax = 200;
 constexpr int kLoadsMax = 10;
@@ -28,10 +28,14 @@ Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms, std
   correct_ends(now_ms);
 }
 
-// Reads the head file (which says where the archive ends), lists the directory, and opens the logs
-// and then the base backups. This order is safe while an archiver runs. The listing can't miss a
-// new file that the head refers to. And a base backup that can still be opened had its log in
-// place, because the archiver removes a base backup before its log.
+// Finds the archive's files. Returns false if a running archiver has removed one meanwhile. Because
+// of such an archiver, the order matters:
+//  1. Read the head file, which says where the archive ends.
+//  2. List the directory. Every file that the head refers to was created by now.
+//  3. Open the log files.
+//  4. Open the base backups.
+// The archiver removes a base backup before its log. So if step 4 finds a base backup, step 3 has
+// found its log.
 bool Archive::load() {
   head_ = {};
   head_damage_.reset();
@@ -69,8 +73,8 @@ bool Archive::load() {
 // the newest log file, if that is stored inside the head file.
 //
 // After a crash of the archiver, a bucket may have two files with the same first index. The one
-// that sorts last is longer, and is used. To save requests, a file in a bucket is opened only if
-// the names leave a possible gap before it.
+// that sorts last is longer, and is used. To save requests, a file in a bucket is not opened if the
+// indexes in the file names show that it directly follows the previous file.
 bool Archive::load_logs(std::vector<LogFile> files, std::optional<std::string> newest) {
   std::erase_if(files, [this](const LogFile& file) { return file.first > head_.log; });
   if (newest && head_.log) {

@@ -59,8 +59,8 @@ class Archive {
   Index first_entry() const { return logs_.empty() ? Index() : logs_.front().file.first; }
   Index last_known() const { return head_damage_ ? Index() : head_.last; }
   const std::vector<BaseFile>& bases() const { return bases_; }
-  // The headers of the log files that follow a gap. The beginning of the archive is a gap, too,
-  // whose `previous` is zero.
+  // The headers of the log files that follow a gap. The entries from before the archive was started
+  // count as a gap too; in that header, `previous` is zero.
   const std::vector<ArchiveLogHeader>& gaps() const { return gaps_; }
 
   std::shared_ptr<storage::File> open(const std::string& path) const;

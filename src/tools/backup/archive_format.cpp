@@ -144,8 +144,8 @@ StoredHead decode_archive_head(std::string_view bytes, const std::string& path) 
   return stored;
 }
 
-// Reads the head file, which says where the archive ends. In a bucket, its size is not asked for
-// first, because the archiver could replace the object between the two requests.
+// Reads the head file, which says where the archive ends. In a bucket, this must be one request:
+// the archiver could replace the object between a request for the size and one for the contents.
 StoredHead read_stored_head(storage::Disk& disk, const std::string& dir) {
   const std::string path = archive_head_path(dir);
   const auto read_all = [&](storage::File& file) {
@@ -247,8 +247,8 @@ bool is_archive(storage::Disk& disk, const std::string& path) {
   return names && sort_archive_files(disk, path, *names).is_archive();
 }
 
-// If a bucket URL names an existing object, it is not an archive. That is tested first, so that a
-// user who only reads a backup needs no permission to list the bucket.
+// An archive is a folder, so a bucket URL that names a single object is not an archive. Testing for
+// an object first lets a user read a backup file without the permission to list the bucket.
 bool is_archive(Environment& environment, const std::string& path) {
   storage::Disk& disk = bucket::disk_for(environment, path);
   const bool is_object =

@@ -24,7 +24,7 @@ inline constexpr std::uint32_t kHeadWithLogVersion = 2;
 struct ArchiveHead {
   std::uint64_t cluster = 0;  // zero until a node has answered
   Index last = {};
-  std::uint64_t last_checksum = 0;  // see entry_checksum(); zero if it is unknown
+  std::uint64_t last_checksum = 0;  // entry_checksum() of entry `last`; zero if it is unknown
   std::uint64_t last_ms = 0;        // the cluster time after entry `last`
   std::uint64_t complete_ms = 0;    // the archive is up to date as of this cluster time
   Index log = {};                   // the first entry of the newest log file; zero: there is none
@@ -66,7 +66,8 @@ inline constexpr std::uint64_t kArchiveLogHeaderBytes = 52;
 std::string encode(const ArchiveLogHeader& header);
 ArchiveLogHeader read_archive_log_header(storage::File& file, const std::string& path);
 
-// The header of a block in a log file. Compressed entries follow it, encoded as replica::EntryView.
+// The header of a block in a log file. The block's entries follow it: each is encoded as a
+// replica::EntryView, and then all are compressed together.
 struct ArchiveBlock {
   Index first;
   std::uint32_t count = 0;
@@ -115,7 +116,7 @@ struct ArchiveFiles {
   bool is_archive() const { return has_head || !bases.empty() || !logs.empty(); }
 };
 ArchiveFiles list_archive(storage::Disk& disk, const std::string& dir);
-// Also returns false if the path is not a directory or can't be read.
+// Whether `path` is a readable directory that contains files of an archive.
 bool is_archive(storage::Disk& disk, const std::string& path);
 // This overload takes a path from the user, which may be a bucket URL.
 bool is_archive(Environment& environment, const std::string& path);

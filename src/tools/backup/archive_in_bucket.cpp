@@ -50,12 +50,12 @@ class BucketStore final : public ArchiveStore {
     return sizes_[name];
   }
 
-  // Throws if another archiver is running, which shows in repeated changes of the object `archive`.
-  // One change is tolerated, because the last request of a killed archiver may arrive late.
+  // Watches the head (the S3 object named `archive`), and throws if another archiver keeps changing
+  // it. One change is tolerated, because the last request of a killed archiver may arrive late.
   void await_other_writer() override {
     for (int pauses = 0;; ++pauses) {
       auto stored = bucket::get(session_, head_path_, 0, kArchiveHeadBytesMax);
-      if (!stored) return;  // the reader reports the damage
+      if (!stored) return;  // the caller reports the missing head when it reads the archive
       found_ = std::move(stored->bytes);
       if (std::exchange(etag_, stored->etag) == stored->etag) return;
       if (decode_archive_head(found_, head_path_.url()).head.cluster == 0) return;

@@ -15,7 +15,7 @@ class ArchiveStore {
  public:
   virtual ~ArchiveStore() = default;
 
-  virtual storage::Disk& disk() = 0;  // for reading
+  virtual storage::Disk& disk() = 0;  // for reading the archive's files
   virtual std::uint64_t size_of(const std::string& path) = 0;
 
   // To continue an existing archive, call await_other_writer(), read the archive, and call

@@ -20,11 +20,10 @@ constexpr std::uint64_t kLogBytesPerBaseMin = 256 << 20;
 constexpr std::uint64_t kLogBytesPerBaseByte = 4;
 // A base backup is also due when the log since the last one takes a quarter of --max-size.
 constexpr std::uint64_t kBasesInLimit = 4;
-// On a nearly full disk, a base backup is made early, while it still fits. Without it, the log so
-// far could not be removed even if the operator lowered --keep. This is the minimum amount of log
-// between two such backups.
+// The minimum amount of log between two base backups on a nearly full disk. There, a base backup is
+// made early, while it still fits. The operator can then free the log before it by lowering --keep.
 constexpr std::uint64_t kLogBytesOnFullDiskMin = 1 << 20;
-// A new leader's cluster time may be a second behind that of the previous leader.
+// A new leader's cluster time may be a second behind the previous leader's. This allows twice that.
 constexpr std::uint64_t kTimeGoesBackMaxMs = 2000;
 
 std::uint64_t in_ms(Duration time) {
@@ -117,8 +116,8 @@ void ArchiveWriter::append(std::string_view entries, std::uint64_t complete_ms) 
     log_bytes_since_base_ += bytes.size();
     spare_bytes_ -= std::min<std::uint64_t>(spare_bytes_, bytes.size());
   }
-  // If the stored `complete_ms` is well ahead of the cluster's current time or of a new entry, it
-  // came from a wrong clock and is lowered.
+  // head_.complete_ms normally only grows. But if it is well ahead of the time that the cluster has
+  // just reported, directly or in a new entry, it came from a wrong clock and is lowered.
   const std::uint64_t reached_ms = std::max(head_.last_ms, complete_ms);
   const bool is_disproved = (complete_ms != 0 || head_.last_ms != before.last_ms) &&
                             head_.complete_ms > reached_ms + kTimeGoesBackMaxMs;

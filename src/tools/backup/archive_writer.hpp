@@ -25,12 +25,12 @@ class ArchiveWriter {
   enum class SizeState : std::uint8_t {
     kEnough,
     kShortensKeep,  // files were removed that --keep would have retained
-    kTooSmall,      // even the newest base backup, its log and the next base backup don't fit
+    kTooSmall,      // too small even for the newest base backup, its log and the next base backup
   };
 
   // Creates the archive if necessary. If `keep` or `bytes_max` is omitted, the value stored in the
-  // archive applies. New values are written only by the next append(), so that on a full disk
-  // prune() can use them to free space first.
+  // archive applies. Changed limits apply at once, but are stored only by the next append(). So
+  // even on a full disk, an archive can be opened with lower limits, and prune() can free space.
   ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string dir, std::optional<Duration> keep,
                 std::optional<std::uint64_t> bytes_max = {});
   // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
@@ -63,9 +63,9 @@ class ArchiveWriter {
   // Begins a new log file, unless the newest one is empty. This lets prune(), which removes only
   // whole files, later drop the entries up to here.
   void end_log_file();
-  // Removes the files that no moment within --keep needs, and then the oldest files until
-  // --max-size is met. The newest base backup and its log always stay. `now_ms` is the local wall
-  // clock. `cluster_ms` is a time that the cluster has reached, or zero.
+  // Removes the files that are not needed to restore any time within --keep. Then removes the
+  // oldest files until --max-size is met. The newest base backup and its log always stay. `now_ms`
+  // is the local wall clock. `cluster_ms` is a time that the cluster has reached, or zero.
   SizeState prune(std::uint64_t now_ms, std::uint64_t cluster_ms = 0);
   // Whether the archive has outgrown its limit since the last prune().
   bool needs_pruning() const { return head_.bytes_max != 0 && spare_bytes_ == 0; }

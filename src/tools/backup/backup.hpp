@@ -18,7 +18,7 @@ namespace holdfast::tools {
 
 // How far the log of an archive or of a data folder is applied.
 struct ReplayOptions {
-  std::string until = {};  // as the user has typed it; empty: to the end
+  std::string until = {};  // where to stop, as text for read_moment(); empty: at the end
   bool stops_at_damage = false;
   // If not null, receives the index of each entry while it executes; see server::EntryMonitor.
   std::atomic<std::uint64_t>* executing = nullptr;
@@ -27,17 +27,20 @@ struct ReplayOptions {
 struct BackupOptions {
   std::string file;
   bool force = false;
-  std::string data = {};  // a data folder or an archive to save in place of the cluster
+  // If set, the backup is made from this data folder or archive, not from a running cluster.
+  std::string data = {};
   ReplayOptions replay = {};
-  bool is_partial = false;         // shards may be left out
-  bool accepts_survivors = false;  // --without-quorum; see fetch_survivors()
+  bool is_partial = false;  // shards may be left out
+  // --without-quorum: a shard that has no quorum is read from its reachable node with the newest
+  // log.
+  bool accepts_survivors = false;
 
   bool is_of_quorum() const { return data.empty() && !accepts_survivors; }
 };
 
 struct ArchiveOptions {
   std::string dir;
-  // If `keep` or `bytes_max` is not set, the archive retains its stored value.
+  // If `keep` or `bytes_max` is not set, the setting that is stored in the archive applies.
   std::optional<Duration> keep = {};
   std::optional<std::uint64_t> bytes_max = {};  // zero: no limit
   std::optional<Duration> stall_max = {};       // fail after this long without progress
@@ -69,14 +72,16 @@ int follow_cluster(Environment& environment, const Endpoints& endpoints,
 int back_up(Environment& environment, const Endpoints& endpoints, const BackupOptions& options);
 int verify(Environment& environment, const std::string& path, bool json);
 
-// A target server for an RDB export, and the variant of the format that it loads. `name` has the
-// first version that loads this variant.
+// A target server for an RDB export, and the variant of the format that it loads. A `name` such as
+// "redis-7.4" gives the oldest version that loads this variant.
 struct ExportServer {
   enum class FieldExpiries : std::uint8_t { kNone, kOfRedis, kOfValkey };
 
   std::string_view name;
   FieldExpiries fields;
-  bool has_short_lengths;  // see kv::Listpack
+  // Which of two encodings the server expects for listpack strings of a few special sizes; see
+  // kv::Listpack::is_disputed().
+  bool has_short_lengths;
 };
 inline constexpr std::array<ExportServer, 5> kExportServers{
     {{"redis-7.0", ExportServer::FieldExpiries::kNone, false},

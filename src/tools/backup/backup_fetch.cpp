@@ -35,7 +35,7 @@ struct SnapshotReplaced : LinkLost {
 // replies outstanding.
 class SnapshotDownload {
  public:
-  // `link` belongs to a member of the cluster. It is replaced if the connection breaks.
+  // `link` is a connection to a member of the cluster. If it breaks, a new one is assigned to it.
   SnapshotDownload(Environment& environment, Cluster& cluster, Link& link)
       : environment_(environment),
         cluster_(cluster),
@@ -110,9 +110,9 @@ class SnapshotDownload {
     return part;
   }
 
-  // Reconnects to the same node in order to resume. Another node has a different snapshot file, so
-  // the download would start over there. Waiting is thus worth about as much time as the download
-  // has taken so far.
+  // Reconnects to the same node, because at any other node the download would have to start over.
+  // Unless insist() was called, it waits no longer than the download has taken so far, which is
+  // about what starting over would cost.
   void reconnect(const LinkLost& cause) {
     const Duration patience =
         insists_ ? kReconnectTimeMax : std::min(received_at_ - begin_, kReconnectTimeMax);
@@ -142,7 +142,7 @@ class SnapshotDownload {
   std::uint64_t size_ = 0;
   std::uint64_t received_ = 0;
   std::deque<std::uint64_t> requested_ends_;  // the end offsets of the requests in flight
-  std::string first_part_;                    // until next_part() has returned it
+  std::string first_part_;                    // emptied by the first next_part()
   bool insists_ = false;
 };
 
@@ -199,9 +199,9 @@ std::string download_from(Environment& environment, Cluster& cluster, Link& link
   throw LinkLost("it replaced each snapshot with a newer one before it could be fetched");
 }
 
-// Downloads a snapshot from any node. If all nodes fail once, it keeps retrying for a time
-// proportional to that first round. So the command fails quickly if all connections are refused,
-// but is more patient on a slow or stalled network.
+// Downloads a snapshot from any node. The first round tries each node once. If all fail, retries go
+// on for five times as long as that round took, up to kAnswerTime. So the command fails quickly if
+// all connections are refused, but is more patient on a slow network.
 std::string download_snapshot(Environment& environment, Cluster& cluster,
                               const DownloadReader& read) {
   const Instant begin = environment.now();

@@ -53,9 +53,8 @@ std::vector<ShardId> find_serving_shards(Environment& environment, Store& store)
   return serving;
 }
 
-// Fetches a backup of each shard into `sink`. Shard 1 comes last, so that no other backup has a
-// newer copy of its catalog (shards, users, functions). Returns false if the backups disagree on
-// who owns the slots.
+// Fetches a backup of each shard into `sink`. Shard 1 comes last, so that its backup has the newest
+// catalog (shards, users, functions). Returns false if the backups disagree on who owns the slots.
 bool fetch_shards(Store& store, const std::vector<ShardId>& shards, StoreSink& sink) {
   sink.begin_parts(shards.size());
   std::optional<kv::SlotMap> owners;
@@ -113,9 +112,11 @@ class DraftSink final : public StoreSink {
   std::optional<PartsWriter> parts_;
 };
 
-// Pauses slot moves while the result lives, if moves are planned or `is_needed` is set. If the user
-// lacks the permission to pause them, the backup goes ahead, but succeeds only if no slot changes
-// its owner meanwhile.
+// Pauses slot moves until the returned object is destroyed. Unless `is_needed` is set, it does so
+// only if moves are planned.
+//
+// A user may lack the permission to pause moves. The backup then goes ahead, but succeeds only if
+// no slot changes its owner meanwhile.
 SlotHold hold_moves(Environment& environment, Store& store, const std::vector<ShardId>& shards,
                     bool is_needed) {
   const auto is_planned = [](Fields row) {

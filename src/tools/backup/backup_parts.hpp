@@ -13,7 +13,7 @@ namespace holdfast::tools {
 
 struct BackupPart {
   ShardId shard;     // zero if this part is the whole file
-  std::string name;  // for messages
+  std::string name;  // how messages to the user refer to this part
   std::unique_ptr<storage::File> file;
 };
 // Returns the parts, sorted by shard. A backup without shards has one part. REQUIRES: `file`

@@ -54,9 +54,9 @@ bool may_repeat(int stream, short event) {
   return errno == EINTR;
 }
 
-// Recursively gives the files in `path` that root owns to `owner`. `name` is `path` relative to the
-// open directory `parent`. Symlinks are not followed, because `owner` could have placed one there
-// to gain other files.
+// Changes the owner from root to `owner`, for `path` and all files below it. `name` is `path`
+// relative to the open directory `parent`. Symlinks are not followed, because `owner` could have
+// placed one there to gain other files.
 bool give_away(storage::Disk& disk, int parent, const std::string& name, const std::string& path,
                const struct stat& owner) {
   const int flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW;
@@ -286,8 +286,8 @@ void write_for_owner(Environment& environment, const std::string& dir,
   const std::string belongs = fmt::format("{} belongs to user {}", existing, owner.st_uid);
   if (::geteuid() != 0) {
     const std::string advice = advise_sudo(existing, owner);
-    // Refuse to write into another user's directory. If that directory is world-writable, or we
-    // only create a new folder in it, a notice is enough.
+    // The directory belongs to another user. That is worth a notice if it is world-writable, or if
+    // we only create a new folder in it. Otherwise it is an error.
     if (created.empty() && (owner.st_mode & S_IWOTH) == 0) throw Failure(advice);
     environment.notice(advice + " if that user is to run the node");
     return work();

@@ -15,12 +15,13 @@ struct UploadedStore {
   std::vector<BackupSummary> parts;  // sorted by shard
   BackupSummary summary;             // the first shard's, with keys and bytes of all shards
 };
-// Like fetch_store(). Unless `replaces` is set, it fails if the object exists when the upload ends.
+// Backs up all shards of a store to the object at `url`. With `is_partial`, shards that are down
+// are left out. Unless `replaces` is set, it fails if the object exists when the upload ends.
 UploadedStore upload_store(Environment& environment, Cluster& cluster, const std::string& url,
                            bool replaces, bool is_partial);
 
-// Like fetch_backup(), for a base backup of the archive `dir`. `approve` is called before the
-// object becomes visible, and may block or throw.
+// Uploads a backup of one cluster to the archive `dir`, as a base backup. `approve` is called
+// before the object becomes visible, and may block or throw.
 BackupSummary upload_base(Environment& environment, Cluster& cluster, const std::string& dir,
                           const std::function<void(const BackupSummary&)>& approve);
 

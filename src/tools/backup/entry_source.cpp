@@ -116,9 +116,9 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
         }
         Delivery delivery = read(node, head, confirms);
         // A newly chosen node without new entries may be partitioned. Test it with a linearizable
-        // read, so that it fails now and the next node is tried. Otherwise the archiver could
-        // alternate between two partitioned nodes forever, and never learn that the others have
-        // compacted the entries that it needs.
+        // read: if the read fails, the next node is tried at once. Without this test, the archiver
+        // could alternate between two partitioned nodes forever, and never learn that the other
+        // nodes have compacted the entries that the archive lacks.
         if (is_new && delivery.entries.empty() && !delivery.skip_to)
           delivery = read(node, head, true);
         checked_ = node.link.address();
@@ -137,9 +137,10 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
   }
 }
 
-// Returns a cluster time up to which the node's log is complete. It sends DBSIZE twice, as a
-// linearizable read. The first read brings the node's cluster time up to date, and that time is
-// then fetched. The second ensures that the node has all entries committed before that time.
+// Returns a cluster time up to which the node's log is complete:
+// 1. A linearizable read (DBSIZE) brings the node's cluster time up to date.
+// 2. That time is fetched.
+// 3. A second read ensures that the node has all entries committed before that time.
 std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head) {
   ask_node(node.link, {"DBSIZE"}, kBarrierTime);
   std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
@@ -172,7 +173,9 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& 
   NodeEntries answer = ask_entries(link, next, head);
   if (tells_cluster_time(node)) cluster_ms_ = answer.unix_ms;
   if (next < answer.first_in_log) {
-    ask_node(link, {"DBSIZE"}, kBarrierTime);  // throws without a quorum, so nothing is skipped
+    // The node's log does not reach back to `next`, so the archive may have to skip ahead. Only an
+    // up-to-date node may decide how far. This linearizable read throws if the node has no quorum.
+    ask_node(link, {"DBSIZE"}, kBarrierTime);
     answer = ask_entries(link, next, head);
     const bool takes_all = !head.log && from_birth_ && answer.first_in_log == Index(1);
     const Index skipped = takes_all ? Index() : answer.commit;

@@ -17,8 +17,8 @@ class EntrySource {
   struct Delivery {
     std::string entries;            // the entries after ArchiveHead::last
     std::uint64_t complete_ms = 0;  // if not zero, all entries before this time are delivered
-    // Nonzero if the archive is new, or if no node has its next entry any more. The archive can
-    // then continue at index `skip_to` in the log of `cluster`.
+    // The index in the log of `cluster` at which the archive can continue. It is set only for a new
+    // archive, or if all nodes have dropped the entry that the archive needs next.
     Index skip_to;
     std::uint64_t cluster = 0;
     std::uint64_t skipped_checksum = 0;  // of the entry before `skip_to`, if the node has it
@@ -43,7 +43,8 @@ class EntrySource {
     Delivery after_gap = {};
   };
 
-  // Returns a cluster time such that the node now knows all entries committed before it.
+  // Waits until the node is up to date, and returns a cluster time. The node knows all entries that
+  // were committed before that time.
   std::uint64_t confirm(Cluster::Node& node, const ArchiveHead& head);
   Delivery read(Cluster::Node& node, const ArchiveHead& head, bool confirms);
   void note_success(const Link& link, const ArchiveHead& head);

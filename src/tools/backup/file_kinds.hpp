@@ -11,9 +11,9 @@ namespace holdfast::tools {
 // be a damaged backup.
 void refuse_other_file(storage::File& file, const std::string& name);
 
-// For commands that need an archive or a data folder. Throws Failure if the path is a file, or
-// leads to nothing in a bucket. `advice` says what to do with a backup.
-// REQUIRES: the path is no archive.
+// For commands that accept an archive or a data folder. Call this after finding that `path` is not
+// an archive. Throws Failure if it can't be a data folder either, because it is a file or a bucket
+// URL. If the file is a backup, the message ends with `advice`.
 void refuse_other_than_folder(Environment& environment, const std::string& path,
                               const std::string& advice);
 

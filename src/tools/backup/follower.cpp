@@ -97,8 +97,8 @@ class BaseFetcher {
     retry_pause_ = std::min(2 * retry_pause_, kBaseRetryMax);
   }
 
-  // Fetches one base backup, and runs in `task_`. A backup must not be ahead of the archived log,
-  // so an upload to a bucket is completed only once the log has reached the backup's last entry.
+  // The body of `task_`, which fetches one base backup. A backup must not be ahead of the archived
+  // log. So an upload to a bucket is completed only once the log has the backup's last entry.
   void fetch(Environment& own, Cluster& cluster, std::uint64_t cluster_id) {
     const auto check = [&](const BackupSummary& backup) {
       if (backup.file.meta.membership.cluster != cluster_id)
@@ -129,8 +129,10 @@ class BaseFetcher {
   }
 
   // Builds a new shard's first base backup by replaying its archived log, from entry 1 until the
-  // shard joins the store. A fetched snapshot would come too late: the shard would already own
-  // slots, and the time until then could not be restored. Returns whether it added the backup.
+  // shard joins the store. Returns whether it added the backup.
+  //
+  // Fetching a snapshot instead would leave a gap. The shard would own slots before it has a base
+  // backup, and the store could not be restored to a time in between.
   bool try_add_first_state() {
     if (!archive_.head().last || archive_.has_gap()) return false;
     const Archive log = archive_.read();
@@ -258,7 +260,7 @@ class Archiver {
 
   struct Copied {
     bool is_much = false;
-    bool is_confirmed = false;  // all writes acknowledged before the call are archived
+    bool is_confirmed = false;  // all writes acknowledged before copy_entries() are archived
   };
 
   enum class Warning : std::uint8_t {

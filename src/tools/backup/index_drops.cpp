@@ -5,8 +5,8 @@
 namespace holdfast::tools {
 
 Moment IndexDrops::add(const kv::Call& call, Moment entry) {
-  // FT.DROPINDEX with DD deletes documents in batches. It counts as abandoned if its next batch
-  // does not follow within this time.
+  // FT.DROPINDEX with DD deletes documents in batches. Two batches that are further apart than this
+  // count as parts of different FT.DROPINDEX commands.
   constexpr std::uint64_t kStepsApartMaxMs = 600'000;
   if (!call.is_valid()) return entry;
   const bool is_last = call.row->name == kv::kDropIndexRight.name;

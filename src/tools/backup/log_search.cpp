@@ -132,8 +132,8 @@ bool LogSearch::has_key(const kv::Call& call) const {
   }
   if (call.row->name == kv::kDeleteIndexed)
     return std::ranges::any_of(call.args.subspan(2), is_wanted);
-  // IMPORT SPAN has the ACL categories of FLUSHALL, so the test below would take it to affect every
-  // key. But it changes nothing itself.
+  // Skip IMPORT SPAN, the only command with kOwnSlots. It changes nothing, but has the ACL
+  // categories of FLUSHALL, so the test below would take it to affect every key.
   if (call.row->reach == kv::Reach::kOwnSlots) return false;
   bool has_keys = false, is_found = false;
   kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) {

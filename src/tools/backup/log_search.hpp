@@ -41,7 +41,7 @@ class LogSearch {
 
   bool is_empty() const { return commands_.empty() && keys_.empty(); }
   bool needs_scripts() const { return !commands_.empty(); }
-  // Takes note of a script or library that was loaded before the first request.
+  // Remembers a script or library that was loaded before the searched part of the log begins.
   void note_script(std::string_view source, bool is_library);
   // Whether the request matches. It also remembers any scripts that the request loads, so that
   // later calls of these scripts can match.
@@ -56,7 +56,7 @@ class LogSearch {
   bool has_command(const kv::Call& call) const;
   bool has_key(const kv::Call& call) const;
 
-  std::vector<std::string> commands_;  // as in the command table
+  std::vector<std::string> commands_;  // lower-case names, such as "del" or "config|set"
   std::vector<Key> keys_;
   // The scripts and libraries whose source mentions one of `commands_`.
   std::set<std::string, std::less<>> script_hashes_;

@@ -153,8 +153,8 @@ Moment read_moment_option(Environment& environment, std::string_view option,
                           const std::string& text, Index last_entry) {
   try {
     const Moment moment = read_moment(text, environment.unix_ms(), last_entry);
-    // Tell the user how a time was interpreted. Do so for an index only if it is so large that the
-    // user may have meant a Unix time.
+    // Tell the user how the text was read, if that is not obvious: for a time in another notation,
+    // and for a log index so large that the user may have meant a Unix time.
     if (moment.index ? moment.index.value() >= kUnixSecondsMin : text != moment.to_string()) {
       environment.notice(fmt::format("{} '{}' is read as {}", option, text, moment.to_string()));
     }

@@ -18,7 +18,7 @@ namespace holdfast::tools {
 // held in memory whole.
 class RdbExport {
  public:
-  // Fields of hashes that have expired at `now_ms` are left out.
+  // A hash field is left out if it has expired by `now_ms`.
   RdbExport(const ExportOptions& options, std::uint64_t now_ms);
 
   void survey(std::uint32_t database, const kv::Pair& pair);

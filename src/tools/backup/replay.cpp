@@ -153,7 +153,8 @@ Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until
                 stored.restored.snapshot, folder);
   apply_log(std::move(stored.restored), until, replay, executing);
   const Index end = replay.end().last.index;
-  if (until > end.next()) {  // apply_log() has ignored a log that conflicts with the snapshot
+  // Check again, because apply_log() ignores a log that conflicts with the snapshot.
+  if (until > end.next()) {
     throw log_is_too_short(folder, end, until);
   }
   if (!end) throw Failure(folder + (until ? " has no data before entry 1" : " has no data yet"));

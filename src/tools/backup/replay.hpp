@@ -15,11 +15,13 @@ namespace holdfast::tools {
 // A state in memory to which log entries are applied, in order to save it as a backup.
 class Replay {
  public:
-  // `end` describes the last entry in `state`. `origin` names the data in error messages.
+  // `end` describes the last log entry that was applied to `state`. `origin` names the source of
+  // the data in error messages.
   Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin);
 
   // Applies `entry`, which must directly follow end(). Throws Failure if the entry raises the rules
-  // to a version that this build does not know. For `executing`, see ReplayOptions.
+  // to a version that this build does not know. `executing`, if not null, holds the entry's index
+  // meanwhile, so that a crash report can name the entry.
   void apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* executing);
 
   const raft::SnapshotMeta& end() const { return end_; }
@@ -43,8 +45,8 @@ Replay load_backup(storage::File& file, const std::string& path);
 Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until = {},
                      std::atomic<std::uint64_t>* executing = nullptr);
 
-// Returns the state at a moment. Throws Failure if the archive does not have it. `options.until` is
-// not read.
+// Returns the state as of `moment`, ignoring `options.until`. Throws Failure if the archive does
+// not cover that moment.
 Replay replay_archive(Environment& environment, const Archive& archive, const Moment& moment,
                       const ReplayOptions& options = {});
 

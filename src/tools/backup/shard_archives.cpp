@@ -99,8 +99,8 @@ void ShardArchivers::look_at_store() {
   for (Running& running : running_ | std::views::values) running.duty.store_answers = false;
 }
 
-// Gets the shard map from the known addresses while no task runs yet. Each address is tried
-// separately, because it may belong to any shard, even one that is not in the archive yet.
+// Gets the first shard map from the known addresses, and starts archiving. The addresses may belong
+// to different shards, so each gets its own Cluster object.
 void ShardArchivers::look_at_endpoints() {
   const std::string reported = trouble_;
   std::size_t foreign = 0;
@@ -123,8 +123,10 @@ void ShardArchivers::look_at_endpoints() {
 }
 
 // Returns the cluster id that the node at `address` must have before it is sent the password, or
-// zero if any id will do. Once a cluster has been contacted (`first_met_`), a different id is
-// accepted only from a node that says that it belongs to a shard.
+// zero if any id will do.
+//
+// If no id is known in advance, that of the first cluster contacted (`first_met_`) is expected. But
+// each shard has its own id, so a node that says that it belongs to a shard may have any id.
 std::uint64_t ShardArchivers::expected_at(const Address& address) {
   constexpr auto kProbeTime = std::chrono::seconds(3);
   if (known_.cluster() != 0 || first_met_ == 0) return known_.cluster();
@@ -176,10 +178,11 @@ bool ShardArchivers::is_followed(const client::ShardMap::Shard& shard) const {
          found->second.duty.generation >= generation_in(shard);
 }
 
-// Starts and stops tasks to match `map`, which came from `contact`. Only shard 1's map is sure to
-// be current. If another shard's map has a different cluster id for a shard that is being archived,
-// that is ignored, except for shard 1 itself. A higher generation (the shard was reset to older
-// data) is believed from any map, because each cluster reports its own.
+// Starts and stops tasks to match `map`, which came from `contact`. Shard 1's map is current, so it
+// is followed in full. Another shard's map may be stale, so only these changes are taken from it:
+// - A shard has no task yet.
+// - A new cluster has replaced shard 1.
+// - A shard has a higher generation, which means that it was reset to older data.
 void ShardArchivers::follow(Cluster& contact, const client::ShardMap& map) {
   const bool is_from_home = contact.shard() <= kHomeShard;
   const bool is_new_archive =

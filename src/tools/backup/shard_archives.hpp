@@ -11,7 +11,7 @@ namespace holdfast::tools {
 
 // State shared between ShardArchivers and the task that archives one shard's log.
 struct ShardDuty {
-  std::uint64_t generation = 0;  // see ArchiveHead::generation
+  std::uint64_t generation = 0;  // rises when the shard is rolled back to older data
   bool from_birth = false;       // archive the shard's log from entry 1, if possible
   // Whether any shard of the store still answers. If so, it is no error when the task finds a
   // different cluster at its shard's addresses: that cluster is assumed to be about to take over.
@@ -58,7 +58,8 @@ class ShardArchivers {
   Environment& environment_;
   const Endpoints& endpoints_;
   client::Group known_;
-  // The id of the first cluster at the endpoints that failed to return a shard map.
+  // The id of the first cluster that was reached, but returned no shard map. expected_at() uses it
+  // to avoid sending the password to an unrelated cluster later.
   std::uint64_t first_met_ = 0;
   ArchiveOptions options_;
   Keep keep_;

@@ -63,8 +63,9 @@ StoreArchive::StoreArchive(Environment& environment, std::string dir)
   }
 }
 
-// Parses SHARD/INDEX. A shard gets a new log when another cluster takes it over, so several logs
-// may have that index. The oldest is used, so that the same text always names the same entry.
+// Finds the entry that the text SHARD/INDEX names. A shard has several logs if its cluster was
+// replaced, and each may contain INDEX. The oldest such log is used, so that the same text always
+// names the same entry.
 std::optional<Cut> StoreArchive::find_entry(const std::string& text) const {
   const std::size_t slash = text.find('/');
   const std::string name = text.substr(0, slash);

@@ -42,7 +42,8 @@ class StoreArchive {
   const std::vector<ShardLog>& logs() const { return logs_; }  // by shard, and then by age
   bool has_shards() const { return logs_.size() > 1; }
 
-  // Reads an entry as SHARD/INDEX. Returns nothing if the text has another form.
+  // Finds the log entry that `text` names as SHARD/INDEX, such as "2/1500". Returns nullopt if the
+  // text has another form.
   std::optional<Cut> find_entry(const std::string& text) const;
   // Whether an archiver seems to be writing this log.
   bool is_growing(const ShardLog& log) const;

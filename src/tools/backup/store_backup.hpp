@@ -40,15 +40,15 @@ class StoreBackup {
   kv::Feeds feeds() const;
   kv::IndexDefinitions indexes() const;
 
-  // The slots whose keys are missing, by their owners.
+  // For each shard, the slots that it owns but whose keys the backup lacks.
   const std::map<ShardId, SlotSet>& missing() const { return missing_; }
   // Returns a phrase such as "shard 2 (slots 0-99)", or nothing if the backup is whole.
   std::string describe_missing() const;
-  // Throws if slots are missing. With --partial, only prints a notice.
+  // If slots are missing, throws Failure, or prints a notice if `is_partial` (--partial) is set.
   void expect_whole(Environment& environment, bool is_partial) const;
 
-  // Reads and verifies one shard's backup. The client sessions that `visitor` gets apply only to
-  // `part.slots`, and it may get the same session more than once.
+  // Reads and verifies one shard's backup. `visitor` may get the same client session more than
+  // once. Each session applies only to `part.slots`.
   static BackupSummary read(const Part& part, BackupVisitor visitor);
 
  private:

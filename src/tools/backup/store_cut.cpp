@@ -1,9 +1,9 @@
 // Chooses where to cut (stop replaying) each shard's log for a point-in-time restore.
 //
-// The entries of a slot move have increasing cluster times across shards, so cutting all logs at
-// the same time gives a consistent state. It stays consistent if a log is cut later, up to its next
-// change of slot ownership. This is used to stop just before a flush (FLUSHALL or FLUSHDB), which
-// each shard logs at a slightly different time.
+// Cutting all logs at the same cluster time gives a consistent state, because the entries of a slot
+// move have increasing times across shards. A log may also be cut later than that time, but not
+// past its next change of slot ownership. A restore needs this freedom to stop just before a flush
+// (FLUSHALL or FLUSHDB), because each shard logs the flush at a slightly different time.
 
 #include "tools/backup/store_cut.hpp"
 
@@ -106,8 +106,9 @@ MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
 }
 
 // `flush` is a FLUSHALL or FLUSHDB in the log `own`. Returns the same command's entry in the log
-// `other`. Without an id, the nth flush in one log is matched with the nth in the other, because a
-// cluster client sends each flush to every master. If the counts differ, the nearest in time wins.
+// `other`, normally found by its flush_id. A flush that a cluster client sent to each master has no
+// id. The nth such flush in `own` then matches the nth in `other`. If the two logs have different
+// numbers of them, the nearest in time is taken.
 std::optional<EntryMark> part_of_flush(const EntryMark& flush, const MarkedLog& own,
                                        const MarkedLog& other) {
   const std::vector<EntryMark> here = own.flushes_like(flush), there = other.flushes_like(flush);
@@ -140,9 +141,11 @@ std::optional<std::pair<ShardId, EntryMark>> find_named_flush(const MarkedLogs& 
 }
 
 // Returns the time before which to cut the other logs if `log` is cut before `end`. That is
-// normally the time of `end`. It is 1 ms later if `log` has a slot handover earlier in the same
-// millisecond, because the receiving shard's `seal` entry may share that time, and must be
-// included.
+// normally the time of `end`.
+//
+// It is 1 ms later if `log` hands slots over before `end`, but in the same millisecond. The
+// receiving shard may have logged the end of the copy (kv::SealMove) in that millisecond too, and a
+// restore that includes the handover must include that entry.
 std::uint64_t time_for_others(const MarkedLog& log, const EntryMark& end) {
   const auto is_tied = [&](const EntryMark& mark) {
     return mark.index < end.index && mark.time_ms == end.time_ms;

@@ -7,9 +7,10 @@
 
 namespace holdfast::tools {
 
-// Decides where to stop replaying each shard's log to get the state before `time_ms`. If the user
-// has named an entry, `entry` is set and `time_ms` is its time. If that entry is a FLUSHALL or
-// FLUSHDB, each shard stops before its own entry for that command.
+// Decides where to stop replaying each shard's log to get the state before `time_ms`.
+//
+// The user may name a log entry instead of a time. Then `entry` is set, and `time_ms` is its time.
+// If the entry is a FLUSHALL or FLUSHDB, each shard stops before its own copy of that command.
 //
 // Shards whose logs don't cover the time are left out. Any uncertainty is reported to the user.
 std::vector<Cut> cut_store(Environment& environment, StoreArchive& archive, std::uint64_t time_ms,

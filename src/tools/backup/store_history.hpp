@@ -15,7 +15,8 @@ class StoreHistory {
   struct Period {
     std::uint64_t from_ms = 0;  // both ends are included
     std::uint64_t to_ms = 0;
-    std::set<ShardId> missing;  // empty: these moments can be restored
+    // The shards whose logs are needed but missing. If empty, the period can be restored.
+    std::set<ShardId> missing;
   };
 
   // Reads all logs, and skips what is damaged.
@@ -25,8 +26,8 @@ class StoreHistory {
   bool has_shards() const { return has_shards_; }
   // The shards whose logs are needed to restore the archive's last moment.
   const std::set<ShardId>& last_owners() const { return last_owners_; }
-  // Returns the periods from the first restorable moment on. A short last period is omitted if it
-  // lacks shards only because their logs are archived with slightly different delays.
+  // Returns the periods from the first restorable moment on. The shards' logs normally end at
+  // slightly different times. The short, incomplete periods that this causes are left out.
   std::vector<Period> periods() const;
   std::set<ShardId> missing_at(std::uint64_t unix_ms) const;
   // Describes what can be restored, with one line per period.

@@ -58,8 +58,8 @@ std::vector<Cut> fill_gaps(Environment& environment, const StoreArchive& archive
   return cuts_in(all);
 }
 
-// Resolves an index that the user gave without a shard to an entry of shard 1. This is allowed only
-// for entries from before the second shard was added, which `holdfast log` once printed that way.
+// Takes `--until INDEX`, which names no shard, as an entry of shard 1. The entry must date from
+// before the second shard was added, when `holdfast log` still printed indexes without a shard.
 Cut entry_before_shards(const StoreArchive& archive, Index index) {
   const ShardLog& home = archive.logs().front();
   const auto time_ms = time_of_entry(home.archive, index);

@@ -21,7 +21,7 @@ Failure lacks_moment(const StoreArchive& archive, const std::string& what);
 struct MomentOptions {
   std::string dir;
   ReplayOptions replay = {};
-  std::string spool_near = {};  // see make_spool()
+  std::string spool_near = {};  // the preferred folder for temporary files
   bool is_partial = false;      // shards may be missing
 };
 // Creates a temporary file, like make_spool(). For an archive in a bucket, it falls back to memory

@@ -90,7 +90,7 @@ Replay load_newest_snapshot(Environment& environment, Cluster& cluster, Cluster:
 // and overwrites the node's log, entries of two histories are not mixed.
 void apply_stored_entries(Environment& environment, Link& link, Index last, Replay& replay,
                           std::atomic<std::uint64_t>* executing) {
-  constexpr std::size_t kEntriesAt = 4;  // see replica::EntryReads
+  constexpr std::size_t kEntriesAt = 4;  // four header items precede the entries in the reply
   for (StatusLine line(environment); replay.end().last.index < last;) {
     const raft::Position end = replay.end().last;
     const resp::Value reply =
@@ -167,8 +167,8 @@ client::Group group_of_shard(ShardId id, const kv::ShardGroup& listed, Cluster& 
 }
 
 // Saves the remaining shards, and combines them with `first`, the backup of one shard. The list of
-// shards is read from `first`, which reflects the node's whole log. The node itself may know only
-// the shards in its snapshot, if it was restarted without a quorum.
+// shards is read from that backup rather than asked of the saved node. A node that was restarted
+// without a quorum may know only the shards in its snapshot, but the backup includes its whole log.
 DraftedBackup add_other_shards(Environment& environment, Cluster& entry, DraftedBackup first,
                                const BackupOptions& options, const DraftMaker& make_draft,
                                const DraftMaker& make_part) {

@@ -16,7 +16,7 @@ DraftedBackup fetch_survivors(Environment& environment, Cluster& cluster,
 
 // Whether this backup of one cluster was made without a quorum.
 bool is_of_survivor(const BackupSummary& backup);
-// Warns of each part that was made without a quorum.
+// Prints a warning for each shard in the backup that was saved without a quorum.
 void warn_of_survivors(Environment& environment, const StoreBackup& backup);
 
 }  // namespace holdfast::tools

@@ -43,7 +43,8 @@ class Upload {
   Mark end_;
 };
 
-// Returns the size of the part with this zero-based index. S3 allows at most 10,000 parts.
+// Returns the size of the part with this zero-based index. Later parts are larger, because S3
+// allows at most 10,000 parts.
 std::size_t part_bytes(const Variables& variables, std::size_t index);
 
 }  // namespace holdfast::tools::bucket

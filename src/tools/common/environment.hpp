@@ -75,8 +75,8 @@ class Environment : public client::Environment {
   // Clears a pending interruption (e.g. Ctrl-C), so that the tool can use the network to clean up.
   virtual void forget_interruption() = 0;
   [[nodiscard]] virtual std::unique_ptr<Task> spawn(std::function<void(Environment&)> work) = 0;
-  // Ends the current or the next sleep() of this object's task. Any task may call it. When a task
-  // ends, it wakes its parent.
+  // Ends the current or the next sleep() of the task that owns this Environment. Any task may call
+  // wake(). A task that ends wakes its parent automatically.
   virtual void wake() = 0;
 
   // The prefix of this task's notices and status lines, which distinguishes parallel tasks.

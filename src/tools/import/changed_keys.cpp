@@ -37,15 +37,18 @@ void ChangedKeys::add(const Place& place, Args args) {
   }
 }
 
-// Handles a non-JSON command. The new key of RENAME, COPY or MOVE is always listed for fetching,
-// even if no JSON command for the old key was seen. An interrupted earlier run may have seen one,
-// written only a placeholder, and counted on the fetch at this command.
+// Handles a non-JSON command. The new key of RENAME, COPY or MOVE is listed for fetching even if
+// this run saw no JSON command for the old key. Example, with JSON.SET a and then RENAME a b:
+//  1. An import writes a placeholder for `a`, because it will fetch the document from `b`.
+//  2. It is interrupted before the RENAME.
+//  3. The resumed import sees only the RENAME, and must still fetch `b`.
 void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
   const std::string_view name = call.row->name;
   const Args args = call.args;
   if (name == "persist" || name == "expireat" || name == "pexpireat") {
-    // In Valkey, a later JSON.SET removes the expiry again. To reproduce that, the next JSON
-    // command must cause a new fetch, and not be merged into the key's previous Change.
+    // Give the key's next JSON command a Change of its own. In Valkey, a JSON.SET after EXPIREAT
+    // removes the expiry. If it shared the Change from before the EXPIREAT, the cluster would
+    // execute EXPIREAT last, and keep the expiry.
     const auto latest = latest_.find({keyspaces_[selected_], std::string(args[1])});
     if (latest != latest_.end()) latest->second->covers_later_commands = false;
   } else if (name == "move" || call.has(kv::flag::kMovesValue)) {
@@ -56,9 +59,10 @@ void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
     note(place, database, key, false);
     if (name == "copy") note(place, selected_, args[1], false);
   } else {
-    // After EXPIRE, a script or RESTORE, fetch the keys, because replaying the command may give a
-    // different result in the cluster. Redis 6 replicates relative TTLs and sometimes scripts
-    // verbatim, and each JSON module parses a RESTORE payload in its own way.
+    // Fetch the keys from the source if the command may give a different result in the cluster:
+    //  - EXPIRE: Redis 6 replicates the relative TTL, not the absolute time.
+    //  - A script: Redis 6 sometimes replicates the script itself, not its writes.
+    //  - RESTORE: each JSON module parses the payload in its own way.
     const bool needs_keys =
         name == "expire" || name == "pexpire" || call.has(kv::flag::kRunsScript);
     const bool may_leave_document =

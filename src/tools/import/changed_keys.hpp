@@ -26,18 +26,20 @@ bool is_json_command(Args args);
 class ChangedKeys : public Destination {
  public:
   enum class Fate : std::uint8_t {
-    kStays,     // so far, later commands change only the key's document or expiry
-    kIsTaken,   // a command such as RENAME needs the key; the fetch is deferred to that command
+    kStays,  // so far, later commands change only the key's document or expiry
+    // A command such as `RENAME a b` uses the key's value. That command gets a Change of its own,
+    // which fetches the resulting document (here from `b`).
+    kIsTaken,
     kIsVacant,  // a command deletes or replaces the key, or has found it missing
   };
   struct Change {
     std::uint64_t offset = 0;    // the command's offset in the stream
     std::uint32_t database = 0;  // the database that holds the key right after the command
-    std::uint32_t keyspace = 0;  // identifies the database's contents across SWAPDB
+    std::uint32_t keyspace = 0;  // an id of the database's contents, which SWAPDB preserves
     std::string key;
-    // True for a JSON command, which is withheld from the cluster and replaced by the fetched
-    // value. False for a forwarded command such as RENAME, whose key needs fetching only if it is
-    // JSON.
+    // True if the Change covers a JSON command. The cluster gets the fetched value in place of that
+    // command. Other commands, such as RENAME, are sent as they are, and their key needs fetching
+    // only if it is JSON.
     bool is_withheld = false;
     bool covers_later_commands = true;
     Fate fate = Fate::kStays;
@@ -68,9 +70,10 @@ class ChangedKeys : public Destination {
   std::optional<std::uint32_t> only_;
   std::vector<std::uint32_t> keyspaces_;  // by database
   std::uint64_t swaps_ = 0;
-  // Successive commands on a key normally share one Change, and so one fetch. A Change before this
-  // offset is not shared, because its value may be missing in the cluster: a shard may skip it on
-  // resuming, or a FLUSHALL or FLUSHDB may have deleted it.
+  // Successive commands on a key normally share one Change, and so one fetch. But a command never
+  // joins a Change from before this stream offset, because the cluster may lack the fetched value:
+  // - After an import is resumed, a shard may skip that earlier part of the stream.
+  // - A FLUSHALL or FLUSHDB in between may delete the value.
   std::uint64_t covering_from_;
   std::deque<Change> changes_;
   std::map<Name, Change*> latest_;  // each key's last change, while its fate is kStays

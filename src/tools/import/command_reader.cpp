@@ -70,7 +70,7 @@ void CommandReader::parse(std::string_view bytes,
   }
 }
 
-// Detects fragments of a corrupt RESP command, which would otherwise parse as inline commands.
+// Rejects an inline command that is really a fragment of a corrupt RESP command, such as "$5".
 void CommandReader::check_form(Args args) {
   const bool is_line = parser_.is_inline();
   if (next_.number == 1 && format_.may_be_typed) {
@@ -115,8 +115,9 @@ void CommandReader::take(Args args) {
 void CommandReader::finish(bool needs_last_line_break) {
   bool is_cut = parser_.is_within_command() || zeros_ > 0;
   if (is_cut && zeros_ == 0 && !needs_last_line_break) {
-    // The last line lacks its line break, so add one. If the text's lines end in CR alone, an
-    // unclosed quote has swallowed all later lines; that is a syntax error, not truncation.
+    // The last line lacks its line break, so add one. If the line then fails to parse, the input
+    // usually counts as truncated. But if the line has a CR inside quotes (`spans_lines`), report a
+    // typo: in a file with CR line ends, an unclosed quote swallows all later lines.
     const bool spans_lines = parser_.has_quoted_cr();
     parser_.feed("\r\n");
     const auto event = parser_.next();

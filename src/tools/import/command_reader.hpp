@@ -60,8 +60,8 @@ class CommandReader {
   resp::RequestParser parser_;
   Place next_;
   std::uint64_t fed_;  // the offset after the last byte that the parser has got
-  // The number of zero bytes after `fed_`. They are only counted until other bytes follow, because
-  // a crash may leave any number of zeros at the end of a file, which the parser should not see.
+  // The number of zero bytes after `fed_` that are held back from the parser. A crash may leave any
+  // number of zeros at the end of a file, so the parser gets them only if other bytes follow.
   std::uint64_t zeros_ = 0;
   bool is_typed_ = false;  // the first command was an inline command
   bool begins_with_unknown_ = false;

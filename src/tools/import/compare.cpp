@@ -98,8 +98,8 @@ class Comparison {
     for (const std::uint32_t database : databases) compare_database(database);
   }
 
-  // Compares all keys of one source database. If its target is not database 0, only shard 1 is
-  // read, because no other shard has further databases.
+  // Compares all keys of one source database. In the cluster, database 0 is spread over all shards,
+  // and every other database is stored at shard 1.
   void compare_database(std::uint32_t database) {
     database_ = database;
     const std::uint32_t target = choice_.target_of(database);
@@ -264,7 +264,8 @@ class Comparison {
   std::uint64_t changing_ = 0;
   std::uint64_t in_last_digits_ = 0;
   std::string first_in_last_digits_;
-  std::uint64_t elsewhere_ = 0;  // the cluster's keys for which the compared master answers MOVED
+  // Counts the keys that were skipped because they belong to another shard of the source (MOVED).
+  std::uint64_t elsewhere_ = 0;
 };
 
 }  // namespace

@@ -66,7 +66,7 @@ bool has_option(Args options, std::string_view name) {
 // import. Returns nullopt if `ms` is already so far away that it can stay as it is.
 std::optional<std::uint64_t> shifted(std::uint64_t ms, const kv::DeadlineShift& shift) {
   if (ms < shift.range_ms) return ms + shift.added_ms;
-  // `ms` is thousands of years away, so it needs no shift. But if it falls into the range of
+  // `ms` is at least centuries away, so it needs no shift. But if it falls into the range of
   // shifted times, IMPORT RELEASE would wrongly shift it back. So move it just past that range.
   return shift.is_held(ms) ? std::optional(shift.added_ms + shift.range_ms) : std::nullopt;
 }

@@ -31,12 +31,11 @@ class HeldDeadlines : public Destination {
   HeldDeadlines(Environment& environment, Destination& next, const Target& target)
       : environment_(environment), next_(next), can_hold_(target.takes_import_commands) {}
 
-  // Whether relative TTLs, such as EX 60, are shifted too. False for a pipe, which may never end,
-  // so that its keys would never expire. Files written by Redis have no relative TTLs.
+  // Whether relative TTLs, such as EX 60, are shifted too. Files written by Redis have none. False
+  // for a pipe: it may never end, and keys with shifted TTLs would then never expire.
   bool holds_relative = true;
-  // True for handwritten commands. There, EXPIRE … GT or LT is not shifted: its key may have
-  // existed before the import, and comparing a shifted time with that key's real one would go
-  // wrong.
+  // True if the input is handwritten commands. EXPIRE … GT or LT is then not shifted. Its key may
+  // be older than the import, so GT or LT would compare a shifted time with an unshifted one.
   bool is_typed = false;
 
   void add(const Place& place, Args args) override;
@@ -67,8 +66,8 @@ class HeldDeadlines : public Destination {
   // For each database, the number under which its contents were known before any SWAPDB. `notes_`
   // uses these stable numbers, so that it needs no update after a swap.
   std::vector<std::uint32_t> keyspaces_;
-  // The keys for release(), each encoded as its u32 from `keyspaces_` and its name. When this
-  // buffer is full, it is moved to the file `older_notes_`.
+  // The keys for release(). Each record has the database's stable number (u32) and the key's name.
+  // When this buffer is full, it is moved to the file `older_notes_`.
   std::string notes_;
   std::optional<File> older_notes_;
   std::vector<std::string_view> words_;  // the current command

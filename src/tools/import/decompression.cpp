@@ -14,7 +14,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The result of one call to a decompression library. Each codec below decodes a single frame.
+// The result of one call to a decompression library. A call never goes past the end of a frame.
 struct Decoded {
   std::size_t taken = 0;
   std::size_t written = 0;

@@ -13,8 +13,8 @@ struct KeyDifference {
   std::string last_digit_at = {};
 };
 
-// Compares the texts of two documents. The order of an object's members does not count, because
-// Redis may change it when it deletes one.
+// Compares the texts of two documents. The order of an object's members is ignored, because
+// deleting a member in Redis may reorder the others.
 KeyDifference difference_of_documents(std::string_view source, std::string_view cluster);
 
 }  // namespace holdfast::tools::importing

@@ -20,8 +20,8 @@ std::string significant_digits(std::string_view number) {
   return digits.erase(0, digits.find_first_not_of('0'));
 }
 
-// Describes how storing the number `text` would alter it, or returns nullopt if it would not. Only
-// the significant digits are compared, because rounding can't change the exponent alone.
+// Describes how storing the number `text` would alter it, or returns nullopt if it would not. The
+// exponents need no comparison, because any rounding also changes the significant digits.
 std::optional<AlteredNumber> alteration_of(std::string_view text, std::size_t position) {
   using Limits = std::numeric_limits<double>;
   if (text.size() <= Limits::digits10 && text.find_first_of("eE") == text.npos) return std::nullopt;

@@ -15,8 +15,8 @@ bool is_document(std::string_view value);
 bool is_cbor_document(std::string_view value);
 std::optional<std::string> text_of_document(std::string_view value);
 
-// A number that Holdfast would print with different digits than the source. Valkey, for example,
-// preserves the text of each number.
+// A number that Holdfast would print with different digits than the source. This can happen because
+// Holdfast's parser normalizes numbers, while Valkey, for example, keeps their original text.
 struct AlteredNumber {
   std::size_t position = 0;  // the index among all numbers in the document
   std::string_view text;

@@ -34,18 +34,22 @@ bool has_fitting_master(const ImportRecord& record, const SourceView& source, co
 // position `stored`. It must not if the master has lost that data, as after a restart.
 bool may_replace_copy(const Position& stored, const Source& source, const SourceInfo& about,
                       bool has_moved) {
-  // No position is stored before a copy's first write, or if the cluster's release is too old. The
-  // only sign of lost data is then an empty source. One of several masters is accepted even if
-  // empty: that is normal for it, and old releases can't import it, so nothing was copied yet.
+  // There is no stored position if nothing was copied yet, or if the cluster's release is too old
+  // to store one. In that case, assume that an empty source has lost its data.
+  //
+  // A source with several masters (slots() is not empty) is always accepted. Old releases can't
+  // import such a source, so the missing position means that nothing was copied yet.
   if (stored.id.empty()) return !about.is_empty || !source.slots().empty();
   if (about.has_passed(stored)) return true;
   if (stored.id == about.position().id) {
     if (!about.is_replica()) return false;
     throw LinkLost("the source is a replica that has not got as far as the cluster yet");
   }
-  // Accept a promoted replica even if it lacks the last writes, because the applications now use it
-  // too. A server that has restarted from a file looks similar, but must be rejected. Only the
-  // replica has a backlog from before its replication id changed (until new writes displace it).
+  // The server lacks some of the copied writes. Accept it if it is a promoted replica, because the
+  // applications now use it too. Reject it if it has restarted from a file.
+  //
+  // The backlog tells the two apart. A promoted replica's backlog begins before the change of its
+  // replication id, at least until new writes displace that part.
   const bool was_replica = has_moved || about.info.number("repl_backlog_first_byte_offset") <
                                             about.info.number("second_repl_offset");
   return about.has_history(stored.id) && source.has_failovers() && was_replica;
@@ -142,14 +146,14 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
   const auto refusal = [&](const std::string& reason) {
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
-  // Check whether the cluster has imported from this source before. If a switch-over has made the
-  // source read-only ("fenced"), assume so even if its address and replication id have changed.
+  // Check whether the cluster has imported from this source before. A source that a switch-over has
+  // made read-only ("fenced") counts as the same source, whatever its address and replication id.
   const auto is_fenced = [](const auto& master) { return master.about.is_fenced == true; };
   if (record.has_followed(source) ||
       (remembers && std::ranges::any_of(source.masters, is_fenced))) {
     // After a switch-over, the cluster may be in use even if it is empty, e.g. as a drained queue.
-    // So import into it again only if the user has undone the switch-over, which shows in the same
-    // source process accepting writes again.
+    // So import into it again only if the user has undone the switch-over. That is the case if the
+    // source accepts writes again and still has the same replication id.
     const bool is_reopened =
         has_fitting_master(record, source, [](const auto& recorded, const SourceInfo& about) {
           return about.is_fenced == false && about.position().id == recorded.position.id;
@@ -178,8 +182,8 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
                       "Add --replace if that is what you want");
 }
 
-// While a snapshot is being copied, only shard 1's record is checked. The other shards may still
-// report the positions of the data that the snapshot replaces.
+// Checks the master against the position that each shard has stored. While a snapshot is being
+// copied, only shard 1 counts: the others may still have the positions of the previous copy.
 void require_same_history(const ImportRecords& records, std::size_t master, bool is_cluster_empty,
                           const Source& source, const SourceInfo& about, bool has_moved) {
   const bool is_copying = records.front().masters.at(master).position.id.empty();

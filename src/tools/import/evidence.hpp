@@ -8,9 +8,9 @@
 #include "tools/import/target_shards.hpp"
 
 // Decides whether an import may delete the cluster's data. A supervisor such as systemd may rerun a
-// command at any time, so --replace applies only to a source that is new to the cluster. Otherwise
-// the user must pass --start-over with the number of the last import. Each import changes that
-// number, so a rerun can't delete the data again.
+// command at any time, and the rerun must not delete the data again. So --replace applies only to a
+// source that is new to the cluster. For a known source, the user must pass --start-over with the
+// number of the last import. Each import changes that number, so it works only once.
 namespace holdfast::tools::importing {
 
 // One shard's reply to IMPORT STATUS.
@@ -21,7 +21,7 @@ struct ImportRecord {
     // known. During a copy, this is the position of the partly loaded snapshot.
     const Position& newest() const { return position.id.empty() ? snapshot : position; }
 
-    std::string name;  // see SourceView::names()
+    std::string name;  // as given to IMPORT BEGIN; empty if the source is a single server
     Position position;
     std::uint32_t database;
     // `snapshot` and `databases` are reported only if ImportRecord::has_memory is true.
@@ -70,7 +70,7 @@ enum class Plan : std::uint8_t {
   kResume,
   kFill,  // the cluster must be empty
   kReplace,
-  kNothing,  // the cluster has been switched over from this source
+  kNothing,  // the import from this source has already ended with a switch-over
 };
 
 // Decides what --follow does with the cluster's data. Throws Failure if the cluster must not import

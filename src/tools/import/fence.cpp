@@ -29,8 +29,8 @@ Fence::Fence(Environment& environment, Link link, const SourceInfo& about)
 }
 
 // Sends a command and returns its reply, skipping earlier replies that an interruption has left
-// unread. Reconnecting would also discard those, but would lose the lock that this connection's
-// client name represents, and with it the right to make the source writable again.
+// unread. We must not reconnect to get rid of them: this connection's client name is our lock
+// against other switch-overs, and only the lock's holder may make the source writable again.
 resp::Value Fence::ask(const Words& words) {
   ++replies_due_;
   link_.send_command(words);

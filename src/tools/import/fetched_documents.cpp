@@ -17,8 +17,9 @@ bool is_lasting_refusal(const std::string& error) {
   return code == resp::ErrorCode::kNoPermission || code == resp::ErrorCode::kUnknownCommand;
 }
 
-// Returns the source database in which a resumed stream begins, given the database `selected` that
-// the cluster has stored with its position. This reverses the mapping of OneDatabase::select().
+// Maps the database that is `selected` at the cluster back to the source's database number. If only
+// one database is imported, all others are skipped alike, so 0 or 1 stands for any of them.
+// OneDatabase::select() maps in the other direction.
 std::uint32_t selected_at_source(const DatabaseChoice& choice, std::uint32_t selected) {
   if (!choice.source) return selected;
   if (selected == choice.target_of(*choice.source)) return *choice.source;
@@ -89,9 +90,9 @@ void FetchedDocuments::apply(const Place& place, Args command, const Change& cha
   } else if (change.is_withheld && change.fate == Fate::kIsVacant) {
     writer_.add_words(place, {"UNLINK", change.key});
   } else if (change.is_withheld) {
-    // A later command such as RENAME needs this key, and the document is fetched only then. So
-    // write a placeholder for now: null, or the command's value if it sets the whole document,
-    // which is more useful to clients that read the key meanwhile.
+    // Example: JSON.SET a, then RENAME a b. The document is fetched only at the RENAME, but the
+    // RENAME needs the key `a` to exist. So write null as a placeholder. If the command sets the
+    // whole document, write its value instead, for clients that read the key meanwhile.
     const bool is_whole = command.size() == 4 && kv::same_word(command[0], "json.set") &&
                           (command[2] == "$" || command[2] == ".") && json::to_compact(command[3]);
     writer_.add_words(place, {"JSON.SET", change.key, "$", is_whole ? command[3] : "null", "NX"});
@@ -127,8 +128,8 @@ void FetchedDocuments::fetch_first_changes() {
   for (Change* change : wanted) change->fetched.reset();
 }
 
-// Removes the keys that are not JSON documents from `changes`, such as a renamed list. They need no
-// fetch, and the DUMP of a large collection would block the source.
+// Removes the keys that are not JSON documents from `changes`, where a RENAME may have put them.
+// Such keys need no fetch, and the DUMP of a large collection would block the source.
 void FetchedDocuments::leave_other_types(std::vector<Change*>& changes) {
   for (const Change* change : changes) {
     if (!change->is_withheld) links_.queries.send_command({"TYPE", change->key});

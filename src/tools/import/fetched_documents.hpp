@@ -10,15 +10,15 @@
 namespace holdfast::tools::importing {
 
 // Replaces each JSON command in a replication stream with the key's current value, fetched from the
-// source, because the JSON modules give the same command different meanings. The value is stored
-// atomically with the stream position, so a later run can resume from that position alone.
+// source. The command is not replayed, because its effect depends on which JSON module the source
+// runs. The value is stored atomically with the stream position, so a later run can resume there.
 class FetchedDocuments : public Destination {
  public:
   // The connections to the source's master.
   struct Links {
     ReplicaLink& stream;
     Link& queries;
-    std::function<void()> while_waiting;  // called while waiting; may throw LinkLost
+    std::function<void()> while_waiting;  // may throw LinkLost
   };
 
   // Whether the server allows the commands that fetch a key, such as DUMP.

@@ -134,8 +134,8 @@ struct Nowhere : Destination {
   void add(const Place& /*place*/, Args /*args*/) override {}
 };
 
-// Checks handwritten commands for corruption. A syntax error does not fail this check, because the
-// commands before it must still be executed.
+// Throws if a file of handwritten commands is corrupt, for example if its decompression fails. A
+// mistyped command is tolerated here, because the import must still execute the commands before it.
 void look_for_damage(Input& input, CommandFormat format) {
   if (input.starts_with(kByteOrderMark)) input.skip(kByteOrderMark.size());
   Nowhere nowhere;
@@ -187,8 +187,9 @@ class Survey : Destination {
   Survey(Environment& environment, const Target& target, const Options& options)
       : environment_(environment), target_(target), options_(options) {}
 
-  // Checks an RDB or append-only file; `input` is at its start. The file is read again if it has
-  // very large arguments, or is a snapshot without a checksum.
+  // Checks an RDB or append-only file; `input` is at its start. Two cases need another pass:
+  //  - Commands with very large arguments are skipped at first, in case a length is corrupt.
+  //  - A snapshot without a checksum is checked by decoding all of its values.
   void check(const File& file, Input& input, std::string_view name) {
     const std::uint64_t unsupported_before = unsupported_;
     if (!read(input, name, kSurveyedBytesMax) && unsupported_ == unsupported_before) {
@@ -273,7 +274,6 @@ class Survey : Destination {
   bool lacks_checksum_ = false;
 };
 
-// The import of files after they were opened.
 class FileImport {
  public:
   FileImport(Environment& environment, std::vector<InputFile> files, const Target& target,
@@ -402,15 +402,16 @@ int FileImport::send(Cluster& cluster) {
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
-  // `held` keeps keys from expiring in case a later command extends their TTL. Bypass it if the
-  // input is only a snapshot.
+  // `held` keeps keys from expiring in case a later command extends their TTL. An input that is
+  // only a snapshot has no such commands, so it goes straight to the importer.
   Destination& direct = has_commands_ ? static_cast<Destination&>(held) : importer;
   OnlyMissing missing(held, environment_.random(), importer.has_several_shards());
   Translator translator(environment_, options_.only_missing ? missing : direct, target_,
                         leave_out_if_allowed(environment_, options_),
                         OneDatabase(options_.databases));
   RepeatedDocuments documents(environment_, translator);
-  if (is_typed_) documents.origin = Origin::kRedis8;  // Holdfast has Redis 8's JSON semantics
+  // Handwritten JSON commands get Holdfast's own semantics, which are those of Redis 8.
+  if (is_typed_) documents.origin = Origin::kRedis8;
   const auto release = [&](bool is_whole) {
     try {
       translator.flush();

@@ -135,9 +135,10 @@ void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args
   }
 }
 
-// Selects the target database if `is_ours` is set. Otherwise selects a different database, only to
-// record that the source is in one that is not imported. With --follow, the cluster stores the
-// selection, so a resumed import knows that it must skip the next commands.
+// Sends a SELECT. `is_ours` says whether the source has selected the database that is imported. If
+// so, this selects the target database. If not, it selects some other database as a marker. With
+// --follow, the cluster stores the selection, and the marker tells a resumed import to skip the
+// commands up to the source's next SELECT.
 void OneDatabase::select(const Place& place, bool is_ours, Destination& next) const {
   const std::uint32_t ours = target();
   const std::uint32_t other = ours == 0 ? 1 : 0;
@@ -227,8 +228,8 @@ bool LiveFeeds::is_feed(std::uint32_t database, std::string_view key, bool is_re
   return found->second;
 }
 
-// Drops the commands that would overwrite a feed's stream with an imported stream. A command that
-// gives a feed's key another type or an expiry is kept, so that the cluster reports the conflict.
+// Drops the commands that would overwrite a change feed's stream with an imported stream. Other
+// conflicts, such as a SET or EXPIRE on the feed's key, are passed on for the cluster to report.
 std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t database) {
   if (feeds_.empty()) return std::nullopt;
   const kv::Call call = kv::parse_call(args);

@@ -131,9 +131,9 @@ void FollowedImport::examine_both_sides() {
   }
 }
 
-// Sends IMPORT BEGIN to all shards, and to shard 1 last. The Plan is derived from shard 1's record,
-// and no data is sent before that shard has begun. So if the tool dies midway, a rerun chooses the
-// same Plan.
+// Sends IMPORT BEGIN to all shards. Shard 1 comes last, because the Plan is derived from its
+// ImportRecord. If the tool dies midway, that record is unchanged and no data has been sent, so a
+// rerun chooses the same Plan.
 void FollowedImport::begin() {
   for (;; environment_.pause(100ms)) {
     ImportRecords records = read_records(shards_, kUntilItServes);
@@ -244,9 +244,9 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
       code == resp::ErrorCode::kUnknownCommand || code == resp::ErrorCode::kNoPermission;
   Cluster& home = shards.home();
   if (is_hosted && may_scan) {
-    // Begin and end an import without data, only so that the cluster remembers this source.
-    // Otherwise, once the source allows PSYNC, a rerun with --replace would treat the source as new
-    // and delete the cluster's data.
+    // Begin and end an empty import, only so that the cluster remembers this source. --replace does
+    // not delete data for a source that the cluster has copied before. This protects the data if
+    // the source later allows PSYNC and the command is run again.
     const ImportRecord record(home);
     if (record.has_memory && !record.is_active()) {
       home.demand(import_begin_words(shards, 0, record, source, Plan::kFill, options));

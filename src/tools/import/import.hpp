@@ -16,7 +16,7 @@ struct Options {
   bool skips_failed_writes = false;  // --follow goes on after a write that the cluster refuses
   bool only_missing = false;         // don't overwrite keys that the cluster already has
   bool replaces = false;             // --follow may delete what the cluster has; see evidence.hpp
-  std::uint64_t starts_over = 0;     // --start-over: the import whose data may be deleted
+  std::uint64_t starts_over = 0;     // --start-over N: the data of import N may be deleted
   bool copies_users = false;
   bool only_named_node = false;      // the other masters of a Redis Cluster are left out
   std::string sentinel_master = {};  // the master's name; optional if the sentinel has only one
@@ -56,8 +56,10 @@ int follow(Environment& environment, const Server& source, Cluster& cluster, con
            bool switches);
 
 // Makes the source reject writes, waits until the cluster has caught up, and ends the import.
-// Another task or process must be running follow(). Exit code 4 leaves the source read-only,
-// because the cluster may already accept writes. Any other failure leaves the source unchanged.
+// Another task or process must be running follow().
+//
+// If the outcome is unknown (exit code 4), the source stays read-only, because the cluster may
+// already accept writes. Any other failure leaves the source unchanged.
 int switch_over(Environment& environment, const Server& source, Cluster& cluster,
                 const Options& options = {});
 
@@ -76,12 +78,12 @@ struct SourceView;
 // Copies with SCAN and DUMP. `reason` tells the user why the source sends no snapshot.
 int copy_by_scanning(Environment& environment, SourceView& source, Cluster& cluster,
                      const Options& options, const std::string& reason);
-// Throws Failure if a switch-over could not stop all writes to this server.
+// Throws Failure if the tool has no way to stop all writes to this server, as a switch-over must.
 void require_switchable(const SourceInfo& about);
 int switch_over(Environment& environment, const Server& source, TargetShards& shards,
                 const Options& options);
-// Completes a switch-over: if shard 1 has left import mode by one, opens the other shards for
-// clients' writes too. Returns shard 1's record.
+// Completes a switch-over. If shard 1 has been switched over, ends the import at the other shards
+// too, so that they accept writes from clients. Returns shard 1's record.
 ImportRecord open_remaining_shards(TargetShards& shards);
 // Handles a rerun of the tool after the import has ended, without changing data. Succeeds if the
 // cluster was switched over from this source, and the source still rejects writes.

@@ -26,8 +26,8 @@ bool has_error(const Pipeline::Write& write) {
   return std::ranges::any_of(write.commands, [](const auto& one) { return !one.error.empty(); });
 }
 
-// Whether the command ends the rule of one reply per request, on which the import relies to match
-// replies with their commands.
+// Whether the server may stop sending exactly one reply per request after this command. The import
+// could then no longer match replies with their commands.
 bool confuses_replies(const frontend::ClientCall& call) {
   using enum frontend::LocalCommand::Kind;
   return call.is(kSubscribe) || call.is(kMonitor) ||
@@ -138,8 +138,8 @@ void Importer::add_command(const Place& place, Args args) {
   Pipeline::Command command{place, selected_.number.value_or(0)};
   if (call.args.size() == 1 && local == (is_within ? "exec" : "multi")) {
     command.role = is_within || call.once ? kExec : kMulti;
-    // Give EXEC the database of its MULTI. The connection then ends up in that database, whether or
-    // not the SELECT commands within the transaction are executed.
+    // Make the pipeline switch back to MULTI's database just before EXEC. The connection then ends
+    // up in the same database whether the transaction's SELECT commands run or are discarded.
     if (is_within) command.database = open_.commands.front().database;
   }
   if (!tied_from_ &&
@@ -189,8 +189,8 @@ void Importer::greet(Cluster::Node& node) {
     node.link.demand({"SELECT", std::to_string(selected_.highest)});
     node.link.demand({"SELECT", "0"});
   }
-  // Don't batch writes into a session's transactions if the cluster's release is too old. It does
-  // not roll back a transaction that reaches a limit, so a failed batch could not be retried.
+  // With an old release, don't batch writes into a session's transactions. Old releases don't roll
+  // back a transaction that reaches a limit, so a failed batch could not be retried.
   if (session_.id.empty() && !kv::has(node.status.number("rules"), kv::feature::kImport)) {
     session_.is_possible = false;
   }

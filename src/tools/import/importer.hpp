@@ -14,9 +14,9 @@ namespace holdfast::tools::importing {
 // Sends commands to a cluster that also serves other clients. It counts errors and continues.
 //
 // Writes are batched into transactions (Pipeline::Step), and a session makes retries safe; see
-// docs/exactly-once.md. A write is sent "bare", without either, if no transaction may contain it or
-// the user may not use sessions. The import stops if the connection breaks while a bare write that
-// changes data is in flight.
+// docs/exactly-once.md. A "bare" write is sent without a transaction or session. That happens if
+// the command is not allowed in a transaction, or if the user may not use sessions. The import
+// stops if the connection breaks while a bare write that changes data is in flight.
 class Importer : public Destination, Pipeline::Guard {
  public:
   Importer(Environment& environment, Cluster& cluster)
@@ -66,8 +66,8 @@ class Importer : public Destination, Pipeline::Guard {
     std::string id = {};
     std::uint64_t request = 0;
     bool is_possible = true;
-    // True while writes keep failing. They are then sent without the session's transactions,
-    // because each failure would abort a whole batch, so that each write would need its own.
+    // True while writes keep failing. Writes are then sent bare, because one failing write would
+    // abort the transaction of its whole batch.
     bool is_paused = false;
   } session_;
   // The number of writes before the first AUTH, HELLO, RESET or WATCH. After such a command, the

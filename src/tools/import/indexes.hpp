@@ -32,7 +32,7 @@ std::optional<kv::IndexDefinitions> indexes_to_import(Environment& environment, 
                                                       const File* snapshot,
                                                       const DatabaseChoice& databases,
                                                       const LeaveOut& leave_out);
-// Sends the commands that create `indexes`. Database 0 is selected before and afterwards.
+// Sends the commands that create `indexes`. Expects `next` in database 0, and leaves it there.
 void create_indexes(const std::optional<kv::IndexDefinitions>& indexes, Destination& next);
 
 // Sends the commands that change the cluster's indexes from `present` to `wanted`, ignoring

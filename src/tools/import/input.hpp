@@ -19,7 +19,7 @@ namespace holdfast::tools::importing {
 class File {
  public:
   static File open(Environment& environment, const std::string& path);  // "-": the standard input
-  static File temporary(Environment& environment);                      // see make_spool()
+  static File temporary(Environment& environment);  // vanishes when it is closed
 
   bool is_pipe() const { return is_pipe_; }     // a pipe can be read only once, in order
   std::uint64_t size() const { return size_; }  // zero for a pipe
@@ -84,11 +84,11 @@ class Input {
     offset_ += size;
   }
   std::uint64_t offset() const { return offset_; }
-  // Returns the facts that tell truncation from corruption, or null until the source has reached
-  // EOF without an error.
+  // Returns an InputEnd, which can tell whether the input is truncated or corrupt. Returns null
+  // until the source has reached EOF without an error.
   const InputEnd* end() const { return source_ == nullptr ? &end_ : nullptr; }
 
-  // end_checksum() returns the RDB checksum of all bytes that were skipped between the two calls.
+  // end_checksum() returns the RDB checksum of the bytes consumed by skip() since begin_checksum().
   void begin_checksum();
   std::uint64_t end_checksum();
 
@@ -102,7 +102,7 @@ class Input {
   std::string_view unread_;
   std::uint64_t offset_ = 0;
   std::optional<std::uint64_t> checksum_;
-  std::uint64_t checksum_offset_ = 0;  // checksum_ covers the bytes before it
+  std::uint64_t checksum_offset_ = 0;  // checksum_ covers the bytes before this offset
 };
 
 // Returns a source that decompresses `input`, or null if the input is not gzip, zstd, xz, bzip2 or
@@ -120,10 +120,11 @@ struct InputFile {
 // server may delete them during the import. Throws Failure.
 std::vector<InputFile> open_input_files(Environment& environment, const std::string& path);
 
-// In both functions, `head` is the first bytes of a file. describe_container_or_part() recognizes
-// files that no tool accepts: containers such as tar, and single files out of a Holdfast archive or
-// data directory. It returns text that completes "it is …" and gives advice, or "" for other files.
+// Whether `head`, the first bytes of a file, looks like a Holdfast backup.
 bool begins_like_backup(std::string_view head);
+// Recognizes files that no tool accepts: containers such as tar, and single files out of a Holdfast
+// archive or data directory. Returns text that completes "it is …" and gives advice, or "" for
+// other files.
 std::string describe_container_or_part(std::string_view head);
 
 // Throws Failure if the input begins like something that can't be imported, and says what it is.

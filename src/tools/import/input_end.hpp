@@ -25,7 +25,8 @@ class InputEnd {
 
   std::uint64_t size_ = 0;
   std::string tail_;  // the last few bytes
-  // The offsets after the '*' of the last two commands, the later one first. Zero: there is none.
+  // Where the last command and the one before it begin: the offset just after the '*', or zero if
+  // there is no such command.
   std::array<std::uint64_t, 2> commands_{};
 };
 

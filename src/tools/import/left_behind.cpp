@@ -14,8 +14,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// A setting on which applications rely, so that the user is told if source and cluster differ in
-// it. Nothing is reported if the source has the default value, `usual`.
+// A setting on which applications rely. The import reports if the source and the cluster have
+// different values, unless the source has the default value, `usual`.
 struct ReliedSetting {
   const char* name;
   const char* usual;
@@ -35,7 +35,7 @@ struct Setup {
     for (const ReliedSetting& setting : kReliedSettings) {
       if (const auto value = setting_of(server, setting.name)) settings[setting.name] = *value;
     }
-    // Holdfast reports cluster_enabled:1, unless it runs with --redis-mode standalone.
+    // This works for Holdfast too, which reports cluster_enabled:0 with --redis-mode standalone.
     is_standalone =
         Fields::of_info(server.call({"INFO", "cluster"})).text("cluster_enabled") == "0";
   }

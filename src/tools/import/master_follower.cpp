@@ -81,9 +81,9 @@ class MasterFollower {
   std::optional<StoreWriter> writer_;  // set once the cluster is in import mode
   std::vector<std::uint64_t> owners_;  // each shard's import number, from IMPORT BEGIN
   std::optional<Address> followed_;    // the server whose stream was applied last
-  // The JSON documents fetched from the source may contain its writes up to this position, which
-  // can be ahead of the position that the cluster has stored. An empty id means unknown, as when an
-  // earlier run of the tool did the fetching.
+  // JSON commands are not replayed; FetchedDocuments copies the key's current value instead. So a
+  // copied document can be ahead of the applied stream, but not beyond this position. The id is
+  // empty if the position is unknown, as after a restart of the tool.
   Position foreseen_;
   AttachPace pace_;
   std::string last_trouble_;
@@ -161,9 +161,12 @@ SourceInfo MasterFollower::check_source() {
   return about;
 }
 
-// Returns the position for PSYNC, which is that of the shard furthest behind, or an empty one if a
-// new snapshot is needed. After a failover, the other shards or fetched JSON documents may have
-// later writes that the new master lacks. PSYNC would not notice that, so it is checked here.
+// Returns the position for PSYNC, which is that of the shard furthest behind. Returns an empty
+// position if a new snapshot is needed.
+//
+// PSYNC checks only that one position. Suppose that two shards are at offsets 100 and 120, and the
+// source fails over to a replica at 110. PSYNC from 100 would succeed, although one shard has
+// writes that the new master lacks. So this checks all shards' positions, and also `foreseen_`.
 Position MasterFollower::resumable_position(const SourceInfo& about) const {
   if (!has_begun()) return {};
   const std::vector<Position> positions = writer_->positions();

@@ -176,9 +176,9 @@ void Pipeline::receive(Link& link) {
   if (verdict.waits) throw LinkLost(error, error);
 }
 
-// Cancels the remaining batches after a failed one, so that their writes are batched again. An open
-// transaction gets a DISCARD. If its EXEC was already sent, the cluster rejects it anyway, because
-// the batch before it is missing.
+// Cancels the steps that follow a failed one, so that their writes go into new steps. A step whose
+// transaction is still open gets a DISCARD. A step whose EXEC was already sent needs nothing: the
+// cluster rejects it, because the step before it is missing.
 void Pipeline::take_back_steps(Link& link) {
   std::string out;
   for (Step& step : std::exchange(steps_, {})) {
@@ -190,8 +190,8 @@ void Pipeline::take_back_steps(Link& link) {
   link.send(out);
 }
 
-// Marks all batches as unsent after the connection is lost. Each keeps exactly its writes, because
-// a session recognizes a retry only if the transaction is identical.
+// Marks all steps as unsent after the connection is lost. Their writes are not regrouped, because
+// the cluster recognizes a retry within a session only if the transaction is identical.
 void Pipeline::forget_connection() {
   is_in_doubt_ = !doubtful_writes().empty();
   for (Step& step : steps_) step = {.writes = step.writes, .is_bare = step.is_bare};

@@ -67,9 +67,9 @@ class Pipeline {
     // Called when the connection is lost. Throws Failure if the import can't go on with a new one.
     virtual void check_repeatable(bool /*is_oldest_step_bare*/) {}
     virtual bool joins(const Write& /*write*/) { return true; }
-    // Returns the command that opens a step and lets the cluster check the steps' order, or no
-    // words if the order is not checked. `first` is the number of the step's first write, counted
-    // from 1.
+    // Returns the command that opens a step, by which the cluster checks the order of the steps.
+    // The result is empty if the order is not checked. `first` is the number of the step's first
+    // write, counted from 1.
     virtual Words first_command(std::uint64_t /*first*/, Writes /*writes*/) { return {}; }
     virtual Words exec_command() { return {"EXEC"}; }
     // Called when the oldest step has all its replies, to decide what to retry. May throw Failure.
@@ -82,9 +82,9 @@ class Pipeline {
         guard_(guard),
         patience_(patience) {}
 
-  // add() and send_all() block while too many writes are unacknowledged; flush() blocks until none
-  // are. They throw LinkLost if no step succeeds within the timeout `patience`. The pipeline
-  // remains usable after Interrupted.
+  // add() and send_all() block while too many writes are unacknowledged. flush() blocks until all
+  // writes are acknowledged. All three throw LinkLost if no step succeeds within the timeout
+  // `patience`. The pipeline remains usable after they throw Interrupted.
   void add(Write write);
   void send_all() { send(false); }
   void flush() { send(true); }

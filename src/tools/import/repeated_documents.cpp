@@ -69,9 +69,9 @@ void RepeatedDocuments::add_deletion(const Place& place, Args args) {
   next_.add(place, args);
 }
 
-// Handles JSON.SET and JSON.MSET, which differ in Valkey in two ways. Replacing the root removes
-// the expiry there, so a PERSIST is added. Paths with wildcards or filters can create members
-// there, which causes a warning.
+// Handles JSON.SET and JSON.MSET. Valkey differs from Holdfast in two ways:
+//  - Replacing the root removes the key's expiry. We add a PERSIST to get the same result.
+//  - A path with wildcards or filters can create members. We only warn about such paths.
 void RepeatedDocuments::add_setting(const Place& place, Args args) {
   next_.add(place, args);
   const std::size_t step = kv::same_word(args[0], "json.mset") ? 3 : args.size();
@@ -87,7 +87,8 @@ void RepeatedDocuments::add_setting(const Place& place, Args args) {
   }
 }
 
-// Rewrites JSON.ARRTRIM for Valkey, which does not count negative indexes from the end.
+// Rewrites a JSON.ARRTRIM from Valkey so that it has the same effect in Holdfast. Unlike Holdfast,
+// Valkey does not count negative indexes from the end.
 void RepeatedDocuments::add_trimming(const Place& place, Args args) {
   if (!args[3].starts_with('-') && !args[4].starts_with('-')) return next_.add(place, args);
   if (origin == Origin::kUnknown) {

@@ -32,7 +32,10 @@ class RepeatedDocuments : public Destination {
   Environment& environment_;
   Destination& next_;
   bool has_documents_ = false;
-  std::set<std::size_t> expiring_;  // hashes of the keys with an expiry, if `origin` is unknown
+  // Hashes of the keys with an expiry. Replacing such a document removes its expiry in Valkey, but
+  // not in Holdfast, so it gets a warning. Filled only if the server that wrote the input is
+  // unknown.
+  std::set<std::size_t> expiring_;
   std::set<std::string> named_;
 };
 

@@ -60,9 +60,10 @@ void ReplicatedWrites::add(const Place& place, Args args) {
   if (!leave_out_(place, what)) throw Failure("Holdfast can't store " + what + kHowToLeaveOut);
 }
 
-// Copies all index definitions from the source again, and returns false if it does not list them.
-// This is done in place of replaying a valkey-search command, because that module's FT.CREATE has
-// different defaults than Holdfast's, and in cluster mode it replicates a private command.
+// Copies all index definitions from the source again. Returns false if the source can't list them.
+//
+// This replaces replaying a command of valkey-search, for two reasons. That module's FT.CREATE has
+// different defaults than Holdfast's. And in cluster mode, the module replicates a private command.
 bool ReplicatedWrites::copy_indexes() {
   if (!queries_) return false;
   const auto indexes =

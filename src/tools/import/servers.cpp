@@ -135,8 +135,8 @@ std::optional<std::string> setting_of(Link& link, const std::string& name) {
 std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial, const Doubt& doubt) {
   std::vector<std::uint32_t> numbers;
   const resp::Value info = link.call({"INFO", "keyspace"});
-  // If INFO lists a database with zero keys, its keys may be in other shards, so don't rely on
-  // INFO.
+  // Holdfast lists a database with "keys=0" if another shard may have keys in it. So such a line
+  // does not prove that the database is empty.
   is_info_partial |= text_in(info).contains(":keys=0,");
   if (is_info_partial || !text_in(info).contains("# Keyspace")) return probe_databases(link, doubt);
   const Fields keyspace = Fields::of_info(info);
@@ -200,8 +200,8 @@ Target examine_target(Environment& environment, Link& node) {
   };
   if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
   target.databases = number_of("databases").value_or(target.databases);
-  // Test whether the user may run IMPORT, using a dummy key. If the ACL denies only that key, the
-  // error code differs and the test passes, because the real keys may still be allowed.
+  // Test whether the user may run IMPORT, using a dummy key. It does not matter whether the ACL
+  // allows that key: a denied key gives a different error, kNoKeyPermission.
   target.takes_import_commands = has_feature(environment, node, kv::feature::kImport) &&
                                  !refuses_with(resp::ErrorCode::kNoPermission, node,
                                                {"IMPORT", "RESTORE", "0", "key", "0", ""});

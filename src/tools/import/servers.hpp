@@ -29,12 +29,12 @@ struct Product {
 };
 
 bool lacks_command(const resp::Value& reply);
-// Returns a value from a field of INFO of the form "name=value,name=value".
+// Returns the value for `name` from an INFO value such as "keys=5,expires=2".
 std::string part_of_info(const std::string& line, const std::string& name);
 // Returns nullopt if the server does not show the setting.
 std::optional<std::string> setting_of(Link& link, const std::string& name);
-// databases_of() returns the non-empty databases. It calls `doubt` with a warning if the server may
-// be hiding more.
+// databases_of() returns the non-empty databases. If missing permissions keep it from checking all
+// databases, it calls `doubt` with a warning.
 using Doubt = std::function<void(const std::string&)>;
 std::vector<std::uint32_t> databases_of(Link& link, bool is_info_partial = false,
                                         const Doubt& doubt = {});
@@ -52,21 +52,22 @@ Link connect(Cluster& cluster);
 bool has_feature(Environment& environment, Link& node, kv::Feature feature);
 // Asks a node for its limits. This works even if the cluster has no leader.
 Target examine_target(Environment& environment, Link& node);
-// Throws Failure if the input has something above the node's limits.
+// check_limits() throws Failure if a part of the input exceeds the node's limits.
 struct LargestParts;
 void check_limits(Link& node, const Target& target, const LargestParts& largest);
 // If `error` comes from one of the cluster's limits, appends the option that sets this limit.
 std::string with_remedy(const std::string& error);
 
-// Detects that the cluster's caches evict keys during an import, which leaves the copy incomplete.
+// Detects that the cluster evicts keys during an import, which leaves the copy incomplete. A cache
+// is a set of keys that the operator has declared evictable; see docs/memory.md.
 class EvictionCheck {
  public:
   // Notes how many keys each node has evicted so far.
   EvictionCheck(Environment& environment, Cluster& cluster);
 
-  // Throws Failure if keys were evicted since construction, or if a cache is so full that they will
-  // be. (With --follow, eviction starts only after the switch-over.) If the cluster has caches,
-  // this takes about a second and queries all nodes.
+  // Throws Failure if keys were evicted since construction. Also throws if a cache is full, because
+  // --follow merely postpones its evictions until the switch-over. If the cluster has caches, this
+  // takes about a second and queries all nodes.
   // REQUIRES: the cluster has acknowledged the writes.
   void check();
 
@@ -79,8 +80,8 @@ class EvictionCheck {
   std::map<std::string, std::uint64_t> before_;  // by address
 };
 
-// Throws Failure if a cache is so full that it will evict after the switch-over. Costs a single
-// INFO unless a cache looks full.
+// Throws Failure if one of the cluster's caches is so full that it will evict keys after the
+// switch-over. This normally takes only one INFO request.
 void require_room_in_caches(Environment& environment, Cluster& cluster, Attempts attempts);
 
 }  // namespace holdfast::tools::importing

@@ -38,9 +38,9 @@ std::optional<unsigned> snapshot_version(std::string_view header) {
   return parse_unsigned<unsigned>(header.substr(header.starts_with("REDIS") ? 5 : 6));
 }
 
-// Names the indexes in RediSearch's record, for a message. The format keeps changing, so this only
-// looks for a pattern common to all versions: an index begins with its name, its flags, its number
-// of fields, and the name of its first field.
+// Reads RediSearch's record, and returns a phrase that names its indexes for the user. The record's
+// format keeps changing, so this relies only on what all versions share: an index begins with its
+// name, its flags, its number of fields, and the name of its first field.
 std::string describe_stored_indexes(RdbInput& in) {
   Words names;
   std::string text;                    // the last string

@@ -68,8 +68,8 @@ class SnapshotReader {
   // The database that is selected at the start of the replication stream that follows the snapshot.
   const std::string& stream_database() const { return stream_database_; }
   Origin origin() const { return origin_; }
-  // Names the snapshot's search indexes for a message, or is empty if there are none. This class
-  // does not read their definitions.
+  // Returns text for the user that names the snapshot's search indexes, or "" if there are none.
+  // This class does not read their definitions.
   const std::string& indexes() const { return indexes_; }
 
  private:

@@ -90,8 +90,8 @@ SourceInfo ask_about(Link& server) {
     const Fields cluster = Fields::of_info(reply);
     about.may_be_shard = cluster.fields.empty() && !is_surely_no_cluster(server, about.info, reply);
     about.is_shard = cluster.number("cluster_size") > 1;
-    // A Holdfast node claims to be a cluster, but serves all keys by forwarding, so treat it as a
-    // single server. The exception is its shard port, which answers MOVED for other shards' keys.
+    // Holdfast always claims to be a cluster. But its regular port serves all keys by forwarding,
+    // so treat that as a single server. Its shard port answers MOVED, like a real cluster node.
     const bool forwards =
         about.is_holdfast() && !is_error(server.call({"EXISTS", ""}), resp::ErrorCode::kMoved);
     about.is_cluster = about.is_shard || (!cluster.fields.empty() && !forwards);
@@ -233,8 +233,8 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
 }
 
 // Throws if this master is migrating slots. Only the two masters involved know of an unfinished
-// migration, so the master itself is asked. The receiver may have no slots yet, in which case the
-// import does not watch it.
+// migration. The other one may have no slots yet, and then the import never asks it. So this master
+// must be asked directly.
 void Source::require_settled() {
   if (!cluster_) return;
   Link link = connect_again();
@@ -248,9 +248,9 @@ bool Source::is_failing_over() {
   return master.is_in_doubt || master.node.announced != announced();
 }
 
-// The task polls the sentinels or the other nodes, because a hung or partitioned master does not
-// close the replication link. If slots move, the task ends by throwing MustStartOver; the caller
-// gets the same error from its next connect().
+// The task detects a failover by polling the sentinels or the other nodes. The replication link
+// can't show it, because a hung or partitioned master leaves that link open. If slots move, the
+// task throws MustStartOver, and so does the caller's next connect().
 std::unique_ptr<Task> Source::watch_for_failover() {
   if (!has_failovers()) return nullptr;
   return environment_->spawn([this, source = *this](Environment& own) mutable {

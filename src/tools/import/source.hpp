@@ -18,7 +18,7 @@ inline constexpr const char* kFenceValue = "1000000";
 // A Redis server's description of itself at one moment.
 struct SourceInfo {
   Fields info = {};                    // empty if the server refuses INFO
-  bool is_empty = false;               // false if that is not known
+  bool is_empty = false;               // it is known to have no keys
   bool is_cluster = false;             // it is a node of a Redis Cluster
   bool is_shard = false;               // it has only a part of the keys of a Redis Cluster
   bool may_be_shard = false;           // it rejects CLUSTER INFO, so `is_shard` is unknown
@@ -35,8 +35,8 @@ struct SourceInfo {
   // Whether the server replicates a real master. Port 0 does not count, because Fence uses
   // REPLICAOF with that port only to block writes before Redis 7.
   bool is_replica() const { return info.number("master_port") != 0; }
-  // Whether INFO reports any function libraries. If a server rejects FUNCTION, this shows whether
-  // it hides existing functions, as a hosted server may, or has none, as before Redis 7.
+  // Whether INFO reports any function libraries. This matters if the server rejects FUNCTION: a
+  // hosted server may have functions nevertheless, while one before Redis 7 has none.
   bool counts_functions() const { return info.number("number_of_libraries") > 0; }
   bool is_holdfast() const { return info.text("server_name") == "holdfast"; }
   // Whether INFO may miss keys: a Holdfast node may serve all shards' keys, but counts only its
@@ -56,7 +56,7 @@ std::string url_of_source(const Server& named, const std::string& sentinel_maste
 class Source {
  public:
   Source(Environment& environment, const Server& named, const Options& options);
-  // Stands for whichever master of the Redis Cluster has these slots.
+  // Makes a Source for one shard of a Redis Cluster. It connects to the current master of `slots`.
   Source(const Source& named, SourceCluster cluster, SlotSet slots);
   // Rebinds this object to the environment of another task.
   void use(Environment& environment) { environment_ = &environment; }
@@ -75,7 +75,7 @@ class Source {
   std::string name() const { return slots_.empty() ? url_ : server_.url(); }
   std::string label() const;  // REQUIRES: is_of_cluster()
 
-  // Receives the snapshot that the server has announced. Throws NoSnapshot if it can't save one.
+  // Receives the server's RDB snapshot. Throws NoSnapshot if the server fails to save it.
   File receive_snapshot(ReplicaLink& replica);
 
   bool has_sentinel() const { return !sentinels_.empty(); }
@@ -135,12 +135,11 @@ struct SourceView {
 // moves slots.
 SourceView look_at_source(Environment& environment, const Server& named, const Options& options);
 
-// The next two functions deal with a source's users, settings and replicas rather than its data.
-
-// Creates the users of all masters in the cluster; see create_users().
+// Copies the ACL users of all the source's masters to Holdfast; see create_users().
 void copy_users(Environment& environment, SourceView& source, Cluster& cluster);
 
-// Tells the user what applications will miss in the cluster, or will find different.
+// Tells the user what applications will miss or find different in Holdfast, apart from the data:
+// for example, the source's users, settings and replicas.
 void name_differences(Environment& environment, SourceView& source, Cluster& cluster);
 
 }  // namespace holdfast::tools::importing

@@ -59,10 +59,9 @@ SourceCluster::SourceCluster(SourceRoutes routes, Link& named)
       named_ids_(ask_for_own_ids(named)),
       nodes_{Node{named.address()}} {}
 
-// Returns the addresses to try for `node`, in order. Besides the announced address, these include
-// the host that the user has given, because containers often announce internal addresses but
-// publish their ports there. With several masters, the user's address is tried after the announced
-// one, because it may lead to any of them.
+// Returns the addresses to try for `node`, in order. A container often announces an internal
+// address, so the host that the user gave is tried too. If there are several masters, the user's
+// address may lead to a different one each time, so it comes after the announced address.
 std::vector<Address> SourceCluster::addresses_of(const Node& node) const {
   const Address& named = routes_.named().address;
   if (node.ids.empty() && node.announced == named) return {named};
@@ -160,8 +159,8 @@ SourceCluster::Layout SourceCluster::ask_node(Link& node) {
   return layout;
 }
 
-// Prefers the answer of a node that reports cluster_state:ok. That rules out a partitioned node,
-// which may still list an old master, because such a node reports the cluster as down.
+// Asks the nodes in turn, and prefers one that reports cluster_state:ok. A node that reports the
+// cluster as down may be partitioned, and may still list an old master.
 SourceCluster::Layout SourceCluster::ask(Environment& environment) {
   std::optional<Layout> doubtful;
   std::exception_ptr failure;

@@ -45,8 +45,8 @@ class SourceCluster {
   // Connects to `node`. Tries its possible addresses until the server that answers has the node's
   // id.
   Link open(Environment& environment, const Node& node);
-  // Throws MustStartOver if `master` is migrating slots, or no master owns exactly `slots` any
-  // more.
+  // Throws MustStartOver if the source is being resharded: `master` is migrating a slot, or `slots`
+  // is no longer the exact slot set of any master.
   void require_settled(Link& master, const SlotSet& slots);
 
  private:
@@ -57,7 +57,7 @@ class SourceCluster {
   SourceRoutes routes_;
   Words named_ids_;
   bool has_one_master_ = false;
-  std::vector<Node> nodes_;                 // the one that has answered last comes first
+  std::vector<Node> nodes_;                 // the node that answered most recently is first
   std::map<std::string, Address> reached_;  // announced address -> the address that last worked
 };
 

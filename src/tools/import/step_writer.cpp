@@ -20,7 +20,7 @@ std::string describe_command(const Pipeline::Command* command) {
 struct FailedCommand {
   const Pipeline::Command* command;  // null if it is not known
   std::string error;
-  bool is_executed = false;  // the error is the command's own, and does not come from a limit
+  bool is_executed = false;  // the command ran within EXEC, and failed with an error of its own
 };
 
 // Finds the command that made a batch's transaction fail. Either the command was rejected when it

@@ -15,8 +15,10 @@ struct ImportEnded : Failure {
 };
 
 // Sends the writes of one master to one shard for --follow. IMPORT STEP ensures that each batch is
-// applied once and in order; see kv/request/import_commands.cpp. Retries without a timeout. If a
-// write fails, Failure is thrown, and the stored position stays just before that write.
+// applied once and in order; see kv/request/import_commands.cpp.
+//
+// While the shard is unavailable, batches are retried forever. If the shard rejects a write for
+// good, Failure is thrown, and the import's stored position stays just before that write.
 class StepWriter : Pipeline::Guard {
  public:
   // `begun` is the reply to IMPORT BEGIN, and `master` an index into `begun.masters`. With

@@ -102,9 +102,10 @@ void StoreWriter::add_to(std::size_t shard, const Place& place, Args args) {
   writers_[shard].add({place, shard == 0 ? database_ : 0}, args);
 }
 
-// Function and index commands pass only from the master of slot 0, because clients send the same
-// ones to every master. FLUSHALL and FLUSHDB are limited to this master's slots. A key outside
-// these slots stops the import, because it shows that the source has moved slots.
+// Returns whether a command from one master of a Redis Cluster is passed on to the store.
+// - FUNCTION and FT.* pass only from the master of slot 0, as clients send them to every master.
+// - FLUSHALL and FLUSHDB don't pass. Only this master's slots are flushed instead.
+// - A key outside this master's slots stops the import, because the source has moved slots.
 bool StoreWriter::passes_from_cluster(const Place& place, Args args) {
   const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
   if (is("function") || kv::same_word(args[0].substr(0, 3), "ft.")) return slots_.contains(0);
@@ -168,7 +169,7 @@ void StoreWriter::flush_slot(const Place& place, std::uint16_t slot, bool in_all
 }
 
 void StoreWriter::end_write(std::uint64_t offset) {
-  // If this write is a new example of a cross-slot request, store the warning (IMPORT NOTE) before
+  // If this write spans slots and has caused a new warning, store the warning (IMPORT NOTE) before
   // the write. A switch-over that finds the write stored is then sure to find the warning too.
   if (spanning_.has_news()) {
     flush();

@@ -20,8 +20,8 @@ namespace holdfast::tools::importing {
 class StoreWriter : public Destination {
  public:
   // `begun` has the shards' replies to IMPORT BEGIN, and `master` is an index into their `masters`.
-  // `slots` are the master's slots, or empty for a single master. For `skips_errors`, see
-  // StepWriter.
+  // `slots` are the master's slots, or empty for a single master. With `skips_errors`, a command
+  // that fails because of the data is logged and skipped.
   StoreWriter(Environment& environment, TargetShards& shards, const ImportRecords& begun,
               std::size_t master, SlotSet slots, const Target& target, bool skips_errors);
 
@@ -34,8 +34,8 @@ class StoreWriter : public Destination {
   void begin_stream(const Position& position);
 
   void add(const Place& place, Args args) override;
-  // Checks a command for cross-slot keys (see SpanningWrites). Use it for commands that bypass
-  // add().
+  // Call this for each command that bypasses add(), so that the user is still warned if its keys
+  // are in several slots.
   void note_request(Args args);
   // Adds the commands that make the cluster's indexes equal to `wanted`.
   void set_indexes(const kv::IndexDefinitions& wanted, const DatabaseChoice& databases);

@@ -16,10 +16,11 @@ using StoredNumbers = std::span<const std::uint64_t>;
 constexpr std::uint64_t kStoredTag = 0x08;
 constexpr std::uint64_t kStoredVector = 0x10;
 
-// Decodes a vector field's options. `numbers` has the vector's size in bytes, the algorithm, the
-// element type, the dimensions and the metric. For HNSW it ends with M, EF_CONSTRUCTION and
-// EF_RUNTIME. Since RediSearch 2.8, HNSW is algorithm 2, and two more numbers precede the element
-// type.
+// Decodes a vector field's options. `numbers` has, in this order:
+// - the vector's size in bytes, and the algorithm;
+// - two more numbers if the algorithm is 2, which means HNSW since RediSearch 2.8;
+// - the element type, the dimensions and the metric;
+// - for HNSW, at the very end: M, EF_CONSTRUCTION and EF_RUNTIME.
 search::VectorFormat stored_vector_format(StoredNumbers numbers) {
   using enum search::Metric;
   constexpr std::array kMetrics{kL2, kInnerProduct, kCosine};

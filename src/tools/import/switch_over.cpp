@@ -145,8 +145,8 @@ Positions SwitchOver::stop_writers(Instant end) {
   for (Fence& fence : fences_) is_paused = fence.pause(kPauseMax + 1s) && is_paused;
   if (is_paused) catch_up(kPauseMax);
   require_same_servers();
-  // Redis checks min-replicas-to-write before CLIENT PAUSE, so from here on writers get errors
-  // instead of waiting.
+  // From here on, writers get errors instead of waiting: raise() sets min-replicas-to-write, which
+  // Redis checks before CLIENT PAUSE.
   for (Fence& fence : fences_) fence.raise();
   catch_up(is_paused ? 2s : kPauseMax);
   if (fences_.front().has_unchecked_scripts()) {

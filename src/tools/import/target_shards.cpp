@@ -16,9 +16,9 @@ namespace {
 std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts attempts) {
   return cluster.run(attempts, [](Cluster::Node& node) -> std::optional<client::ShardMap> {
     const resp::Value read = node.link.call({"IMPORT", "STATUS"});
-    // Retry only after a transient error. After a permanent one (old release, no permission),
-    // accept a possibly stale map, because --follow and --switch-over can't run in that case
-    // anyway.
+    // Throw on a transient error, so that run() retries. After a permanent error (old release, no
+    // permission), go on with a map that may be stale. --follow and --switch-over never rely on
+    // such a map, because they can't run without IMPORT STATUS.
     if (read.is_error() && resp::classify_error(*error_in(read)).is_passing())
       node.link.throw_if_error(read, "IMPORT");
     if (!client::shard_in(node.link.call({"RAFT", "ID"}))) return std::nullopt;

@@ -30,7 +30,8 @@ class Translator : public Destination, public SnapshotSink {
   bool add_dumped(StoredKey key, std::string_view payload);
   // Sends the current batch of keys. Deletes a key whose value has only partly arrived.
   void flush();
-  bool is_selected() const { return database_.is_selected(); }  // see OneDatabase
+  // Whether the input's current database is one that is imported.
+  bool is_selected() const { return database_.is_selected(); }
 
   std::size_t part_bytes() const override;
   void add_command(const Place& place, Args args) override { add(place, args); }

@@ -13,14 +13,14 @@ namespace holdfast::tools::importing {
 using UserRules = std::map<std::string, Words>;  // by name, as ACL LIST shows them
 
 UserRules users_in(const resp::Value& acl_list);
-// Returns the users of an ACL file or a redis.conf. If it has mistakes, this names their lines, and
-// throws Failure.
+// Returns the users of an ACL file or a redis.conf. If the file has invalid lines, prints a notice
+// for each, and throws Failure.
 UserRules users_in_file(Environment& environment, std::string_view bytes, TextKind kind);
 // Returns the quoted names of the users that are in both maps with different passwords or rights.
 Words differing_users(const UserRules& wanted, const UserRules& present);
 
-// Creates the users that the cluster lacks, and returns those that it had before. Throws Failure if
-// any is refused.
+// Creates each of `users` that the cluster lacks. Returns all users that the cluster had before the
+// call. Throws Failure if the cluster refuses to create a user.
 UserRules create_users(Environment& environment, const UserRules& users, Cluster& cluster);
 // Calls create_users() with the users of a file, and prints the outcome. Throws Failure if an
 // existing user has different rules, unless `only_missing` is set.

@@ -36,8 +36,8 @@ std::string_view RdbInput::fetch(std::uint64_t size) {
 }
 
 void RdbInput::pass(std::uint64_t size) {
-  // No server writes an element or listpack above this size. So a greater length is corrupt, and is
-  // rejected before copying it exhausts the memory.
+  // No server writes an element or listpack above this size, so a greater length is corrupt. Reject
+  // it at once, because the copy could exhaust the memory.
   constexpr std::uint64_t kCopiedBytesMax = 1 << 30;
   if (copy != nullptr && size > kCopiedBytesMax) fail();
   while (size > 0) size -= fetch(std::clamp<std::uint64_t>(input_.peek().size(), 1, size)).size();

@@ -33,7 +33,7 @@ class RdbInput final : public kv::RdbReader {
   Input& input_;
 };
 
-// A value, or a part of one, in the RDB format with its type.
+// A value, or a part of one, in the RDB format. `bytes` begins with the type byte.
 struct ValuePart {
   std::string_view bytes;
   std::uint64_t unpacked = 0;  // the size of its strings without compression
@@ -51,13 +51,13 @@ class ValueReader {
     bool is_of_module = false;
   };
 
-  // A part exceeds `part_bytes` by about one element at most. If `take` is empty, values are
-  // skipped.
+  // Values are passed to `take` in parts of up to `part_bytes`, plus about one element. If `take`
+  // is empty, values are skipped.
   ValueReader(RdbInput& in, std::size_t part_bytes, TakePart take)
       : in_(in), part_bytes_(part_bytes), take_(std::move(take)) {}
 
-  // Reads the value that follows a type and a key. `version` is that of the RDB format.
-  // REQUIRES: the type is one of kv::rdb::Type, or that of a string.
+  // Reads a value whose type and key the caller has already read. `version` is the RDB version.
+  // REQUIRES: `type` is a kv::rdb::Type or kv::kRdbString.
   Outcome read(unsigned type, unsigned version);
 
  private:

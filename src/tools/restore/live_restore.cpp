@@ -53,8 +53,8 @@ void send_restored_pair(std::uint32_t database, const kv::Pair& pair, RestoreTar
   if (pair.type != kv::Type::kString) out.put(pair.piece);
 }
 
-// Sends one shard the rest of the backup after its keys. Sessions and feeds have a TTL, so if they
-// were sent first, they could expire during a long restore.
+// Sends a shard everything but its keys. Call this after the keys are sent: sessions and feeds have
+// a TTL, and could otherwise expire during a long restore.
 void send_all_but_keys(const MergedStore& store, const kv::Feeds& feeds, bool long_numbers,
                        RestoreTarget& target) {
   for (const kv::ScriptSource& script : store.scripts()) {
@@ -111,7 +111,8 @@ class LiveRestore {
       needs.front().highest_database = std::max(needs.front().highest_database, name.first);
     const kv::Feeds feeds = backup.feeds();
     if (is_restored(source)) {
-      home().commit(catalog.encoded());  // repeated only to wait until all shards serve
+      // An earlier run has committed already. Committing again just waits until all shards serve.
+      home().commit(catalog.encoded());
       return environment_.print(
           "This backup is restored already, and no key has changed since. Later changes of users, "
           "functions and indexes stay.\n");
@@ -138,8 +139,8 @@ class LiveRestore {
         targets_.size() == 1 ? "the cluster" : fmt::format("{} shards", targets_.size())));
   }
 
-  // Aborts an unfinished restore on all shards. Shard 1 comes first: it decides the commit, so
-  // after that no other process can commit while the remaining shards drop their data.
+  // Aborts an unfinished restore on all shards, starting with shard 1, which decides the commit.
+  // Once shard 1 has aborted, no other process can commit while the other shards drop their data.
   bool abort() {
     if (is_committed() && std::ranges::any_of(targets_, [&](const RestoreTarget& target) {
           return target.is_restoring() &&
@@ -217,7 +218,8 @@ class LiveRestore {
   }
 
   // Closes all shards to clients. A shard refuses if a client has written since expect_empty(), or
-  // a slot move has begun. The restore is then aborted, unless an earlier run had begun it.
+  // a slot move has begun. A refusal aborts a new restore. If an earlier run had already closed the
+  // store, the restore stays unfinished instead.
   void close_store(const RestoreSource& source) {
     const std::string stored = home().state().text("source");
     const bool was_closed = home().is_restoring();

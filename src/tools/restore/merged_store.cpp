@@ -123,8 +123,8 @@ void MergedStore::add_script(const StoreBackup::Part& part, const kv::ScriptSour
   }
 }
 
-// Merges one shard's copy of a session into `sessions_`. A copy can detect retries only for the
-// slots outside its `excluded`, so the merged session excludes the slots that all copies exclude.
+// Merges one shard's copy of a session into `sessions_`. `excluded` lists the slots for which a
+// copy can't detect retries. A slot stays excluded only if every copy excludes it.
 void MergedStore::add_session(const StoreBackup::Part& part, const kv::Session& session) {
   const auto [found, is_new] = sessions_.try_emplace(session.id);
   kv::Session& merged = found->second;

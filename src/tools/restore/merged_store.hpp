@@ -37,7 +37,9 @@ class MergedStore {
 
   const StoreBackup& backup_;
   kv::StateHeader header_;
-  std::map<std::string, Index> scripts_;  // source text -> kv::ScriptSource::used
+  // Maps a script's text to the log index of its last use, or to zero if SCRIPT LOAD keeps it.
+  // If several shards have the script, the lowest value counts.
+  std::map<std::string, Index> scripts_;
   std::vector<std::string> libraries_;
   std::map<std::uint64_t, kv::Session> sessions_;
   std::uint64_t pair_bytes_ = 0;

@@ -24,9 +24,9 @@ Failure lacks_shard(const RestoreOptions& options) {
   return Failure(fmt::format("{} has no shard {}", options.file, options.shard.value()));
 }
 
-// Creates a data directory from one backup file, after verifying the file. If the file holds one of
-// several shards, `whole` is the id of the backup or archive restore point that they all come from.
-// Otherwise it is zero.
+// Creates a data directory from one backup file, after verifying the file. If the file is one
+// shard's part of a backup or of an archive's restore point, `whole` is the id that all parts
+// share. Otherwise `whole` is zero.
 BackupSummary restore_file(Environment& environment, storage::File& file, const std::string& name,
                            const RestoreOptions& options, std::uint64_t whole = 0) {
   BackupSummary backup = or_throw(read_backup(file, name));
@@ -106,8 +106,8 @@ BackupSummary restore_shard_of_archive(Environment& environment, const RestoreOp
                       archive.has_shards() ? checksum(options.replay.until) : 0);
 }
 
-// Whether --until names a log entry, whose meaning does not depend on the current time as "10m ago"
-// does. Also true for a Unix time, which is harmless, because that is absolute too.
+// Whether --until looks like the name of a log entry. A Unix time also consists of digits, and so
+// matches too. That is harmless: both are absolute already, unlike "10m ago".
 bool names_entry(const std::string& until) {
   return until.find_first_not_of("0123456789") == std::string::npos || until.contains('/');
 }

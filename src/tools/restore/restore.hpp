@@ -34,9 +34,10 @@ int load_into_store(Environment& environment, const Endpoints& endpoints, const 
                     const RestoreOptions& options, RestoreSource::Choice choice = {});
 int abort_restore(Environment& environment, const Endpoints& endpoints);
 
-// A restore makes key revisions jump ahead, because clients use them as fencing tokens. This warns
-// if the new revisions have more digits than Lua prints, or may still be below ones that clients
-// have seen.
+// Clients use key revisions as fencing tokens, so a restore makes revisions jump ahead, to get past
+// those issued since the backup. This function warns in two cases:
+// - The new revisions have more digits than Lua prints.
+// - The jump may be too short, if another restore has taken place since the backup.
 void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers);
 // Says how many search indexes were restored, if there are any.
 void mention_indexes(Environment& environment, const kv::StateHeader& state);

@@ -17,7 +17,8 @@ constexpr std::uint64_t kSourceIsEnd = 2;
 constexpr int kSourceChoiceShift = 22;
 constexpr std::uint64_t kSourceIdMask = (1 << kSourceChoiceShift) - 1 - kSourceKindMask;
 constexpr std::uint64_t kSourceChoices = std::uint64_t{1} << 41;
-constexpr std::uint64_t kSourceEpochMs = 1'577'836'800'000;  // the times reach from 2020 to 2089
+// The --until time is stored as milliseconds since the start of 2020. Its 41 bits last until 2089.
+constexpr std::uint64_t kSourceEpochMs = 1'577'836'800'000;
 
 }  // namespace
 

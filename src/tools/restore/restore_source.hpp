@@ -8,23 +8,25 @@ namespace holdfast::tools {
 
 // The number that a store records to identify the backup being restored into it.
 //
-// For a backup, it is StoreBackup::id(), which is odd. For an archive, that id is not enough to
-// recognize a rerun of the same command: "10m ago" and the archive's end both move, and so select
-// different data. An archive's number is even, and adds the chosen time or the archive's cluster id
-// to a part of the backup id.
+// For a plain backup, the number is StoreBackup::id(), which is odd.
+//
+// For an archive, that id can't identify a rerun of the same command. For example, `--until '10m
+// ago'` selects newer data each time, and so does a restore to the archive's end. The number then
+// combines a part of the id with the user's Choice, and is even.
 class RestoreSource {
  public:
-  // How the user has chosen the restore point in an archive. Both fields are zero for a plain
-  // backup, and if --until names a log entry.
+  // How the user has chosen the restore point in an archive. Both fields are zero if the source is
+  // a plain backup, or if --until names a log entry.
   struct Choice {
     std::uint64_t until_ms = 0;
-    std::uint64_t end_of_cluster = 0;  // without --until: the id of the archive's first cluster
+    std::uint64_t end_of_cluster = 0;  // without --until: the cluster id in the archive's head
   };
 
   RestoreSource(std::uint64_t backup_id, Choice choice);
 
   std::uint64_t number() const { return number_; }
-  // In the next three, `stored` is the field `source` of IMPORT CHECK, such as "backup://NUMBER".
+  // In the next three functions, `stored` is the source that the store has recorded, such as
+  // "backup://NUMBER". It comes from the reply to IMPORT CHECK.
   static std::uint64_t number_in(std::string_view stored);
   bool has_same_data(std::string_view stored) const;
   bool is_later_end_than(std::string_view stored) const;

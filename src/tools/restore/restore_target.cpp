@@ -107,9 +107,9 @@ void RestoreTarget::prepare(std::uint64_t attempt, std::uint64_t backup) {
   is_skipping_ = state_.number("records") > 0;
 }
 
-// First sends the pending batch if it exceeds 512 KiB or half of max-value-bytes. A request may
-// have at least twice max-value-bytes, so the batch then fits even if the next record is very
-// large.
+// Begins a record. First sends the pending batch if it exceeds 512 KiB or half of max-value-bytes.
+// That leaves space for even a very large record, because the size limit of a request is at least
+// twice max-value-bytes.
 Writer RestoreTarget::next_record(kv::RestoreRecord kind) {
   constexpr std::uint64_t kRequestBytes = 512 << 10;
   if (unsent_.size() > std::min(kRequestBytes, value_bytes_max_ / 2)) send_records();

@@ -43,11 +43,12 @@ class RestoreTarget {
   void refresh();
   // Whether the store's existing ACL logins still work after commit() has added the backup's users.
   bool keeps_logins() const { return kv::has(rules_, kv::feature::kLoginsOfBoth); }
-  // Stores the user `default` in the replicated state, so that commit() can keep its login. Until
-  // then, its password is only in the nodes' settings.
+  // Stores the user `default` in the replicated state, so that commit() can keep its login. Without
+  // this call, its password may exist only in the nodes' settings.
   void store_default_user() { demand({"ACL", "SETUSER", std::string(kv::kDefaultUser)}); }
 
-  // These throw if the shard's settings, or the memory or disk of a member, don't suffice.
+  // These throw if the backup does not fit. check_limits() checks the settings `max-value-bytes`
+  // and `databases`. check_room() checks each member's free memory and disk space.
   void check_limits(const RestoreNeeds& needs);
   void check_room(const RestoreNeeds& needs);
 

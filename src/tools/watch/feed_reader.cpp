@@ -50,8 +50,9 @@ Nodes::~Nodes() {
   cluster_.while_waiting({});
 }
 
-// Throws OutputClosed if the output is closed, to end a call that would retry forever. Calls with a
-// timeout are exempt, because the final FEED DROP must work with a closed output.
+// Throws OutputClosed if the output is closed and the current request has no timeout. Such a
+// request could otherwise be retried forever. The final FEED DROP has a timeout, so it still works
+// after the output is closed.
 void Nodes::stop_if_output_is_closed() {
   if (patience_ == Attempts::kForever) environment_.print({});
 }
@@ -260,8 +261,8 @@ std::vector<Change> FeedReader::read() {
   if (end_ < position_) throw FeedGap("the cluster has gone back to earlier data");
   const resp::Value reply = read_entries();
   const auto& streams = items_in(reply);
-  // An empty reply although more entries are known to exist means that the feed's stream was
-  // deleted or trimmed.
+  // If more entries are known to exist but the reply is empty, the feed's stream was deleted or
+  // trimmed.
   if (streams.empty() && (is_behind() || is_inside_request())) {
     throw FeedGap("changes are missing in the feed");
   }

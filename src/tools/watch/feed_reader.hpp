@@ -42,16 +42,16 @@ class Nodes {
   // Sends a pipeline, and returns its replies. WRONGTYPE and "reply too long" errors are returned
   // like other replies. Any other error reply is thrown as Failure.
   // Throws FeedGap if another cluster has taken the place of the old one, as after a restore.
-  // REQUIRES: the commands may be executed several times.
+  // REQUIRES: the commands are safe to repeat.
   std::vector<resp::Value> call_all(const std::vector<Words>& commands);
-  resp::Value call(const Words& words);  // unlike call_all(), throws if the reply is too long
+  resp::Value call(const Words& words);  // like call_all(), but "reply too long" throws too
   // Like call() above, but rebuilds the command for each attempt.
   resp::Value call(const std::function<Words()>& make_command);
   // Sends a keyless command to the shard that owns the prefix. Such a command never gets MOVED, so
   // ownership is checked before and after it.
   resp::Value call_at_owner(const Words& words);
-  // For cleanup: tries each node at most once, even if the output is closed. Returns false on
-  // failure.
+  // Sends a cleanup command, even if stdout is closed. Tries each node at most once, and returns
+  // false on failure.
   bool try_last_call(const Words& words);
 
  private:

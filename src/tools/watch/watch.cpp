@@ -21,8 +21,8 @@ namespace {
 
 namespace utf = boost::locale::utf;
 
-// Quotes `bytes` as a JSON string, or in redis-cli's syntax. JSON strings must be valid UTF-8, so
-// other bytes become the object {"hex":"…"}.
+// Quotes `bytes` as a JSON string, or in redis-cli's syntax. If `bytes` is not valid UTF-8, the
+// JSON result is the object {"hex":"…"} instead of a string.
 std::string as_string(std::string_view bytes, bool json) {
   std::string text = "\"";
   for (std::string_view rest = bytes; !rest.empty();) {

@@ -15,8 +15,9 @@ struct WatchOptions {
   std::string feed_suffix = {};  // appended to the key of the feed that the watch creates
 };
 
-// Prints the keys with a prefix, and then their changes, until it is interrupted or the output is
-// closed. `timeout` limits only the wait for the first reply; later requests are retried forever.
+// Prints the keys that begin with `options.prefix`, and then their changes. Runs until it is
+// interrupted or the output is closed. `timeout` limits only the wait for the first reply; later
+// requests are retried forever.
 int watch_prefix(Environment& environment, Cluster& cluster, const WatchOptions& options,
                  Duration timeout);
 
