@@ -72,7 +72,7 @@ enum class Effort : std::uint8_t {
   // JSON
   kJsonStep,     // bytes that a search reads
   kJsonNames,    // object members that a search skips
-  kJsonParsing,  // counted once per value; units: bytes of input, if it contains escapes
+  kJsonParsing,  // bytes; the parser also counts the fixed price for each name and value
   kJsonDouble,   // digits
   kJsonPath,     // bytes
   kJsonChange,   // bytes of new blocks
@@ -86,9 +86,9 @@ struct EffortPrice {
 };
 extern const std::array<EffortPrice, kEffortCount> kEffortPrices;
 
-// Measures the work that this thread counts during the meter's lifetime. Meters nest, and only the
-// innermost one sees the work. So a meter that is never read excludes code from the count, which is
-// required for code whose work differs between replicas.
+// Measures the work that this thread counts during the meter's lifetime. Meters nest, and an inner
+// meter hides its work from the outer ones. Code whose work differs between replicas must be hidden
+// in this way, by giving it a meter of its own.
 class WorkMeter {
  public:
   WorkMeter() : outer_ps_(std::exchange(counted_ps_, 0)) {}
@@ -107,9 +107,9 @@ class WorkMeter {
   std::uint64_t outer_ps_;
 };
 
-// Tells whether the work that this thread has counted since this object was created has reached a
-// limit. A command polls it if its work can't be estimated in advance. All amounts are nanoseconds.
-// REQUIRES: when the limit is queried, no WorkMeter that was created after it is still alive.
+// Tells whether this thread's work since the object's creation has reached a limit. Commands whose
+// work can't be estimated in advance poll it as they go. All amounts are nanoseconds.
+// REQUIRES: at each query, no WorkMeter younger than this object is alive.
 class WorkLimit {
  public:
   explicit WorkLimit(std::uint64_t most = UINT64_MAX) : most_(most) {}

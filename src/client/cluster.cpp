@@ -8,8 +8,8 @@ namespace {
 
 using resp::ErrorCode;
 
-// The maximum timeout for detecting a hung node. The timeout doubles while no node responds in
-// time, because the cause may be a slow network or a long command rather than a hang.
+// A node counts as hung if it does not respond within `hang_time_`. If no node responds in time,
+// the cause may be a slow network or a long command, so `hang_time_` doubles, up to this limit.
 constexpr Duration kHangTimeMax = std::chrono::seconds(16);
 // The user is only told about a wait after this long, so that a normal failover stays silent.
 constexpr Duration kQuietTime = std::chrono::seconds(2);

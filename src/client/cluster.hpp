@@ -29,9 +29,9 @@ struct Attempts {
 };
 
 // The blocking client of one cluster, which all tools use. It does the I/O, and its Group chooses
-// the nodes. It sends no password or request to a node of another cluster, fails over to another
-// node, and gives up on a hung node within seconds. Not thread-safe: give each thread its own
-// Cluster, made from a copy of group().
+// the nodes. It fails over between nodes, and gives up on a hung node within seconds. It never
+// sends a password or request to a node of another cluster. Not thread-safe: give each thread its
+// own Cluster, made from a copy of group().
 class Cluster {
  public:
   // A connection to a node whose cluster id has been checked.
@@ -55,8 +55,7 @@ class Cluster {
   // Calls work(node), and returns its result. If `work` throws LinkLost, it is retried at another
   // node until `attempts.patience` runs out; then run() throws LinkLost with each node's error.
   // Other exceptions close the connection and propagate. After a success, the connection is reused.
-  // REQUIRES: `work` reads the replies to all its requests, or else the `work` of the next run() is
-  // prepared to receive them.
+  // So if `work` leaves replies unread, the `work` of the next run() must expect them.
   template <class Work>
   auto run(Attempts attempts, const Work& work) {
     for (Search search = begin_search(attempts);;) {

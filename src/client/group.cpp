@@ -162,8 +162,8 @@ std::optional<Duration> Group::failed(const std::string& reason) {
 
 // Ends a round in which all nodes failed, and decides whether our cluster was replaced by a
 // restored one, which has a new id. If another cluster answers at a majority of the user's
-// addresses, a restore is assumed at once. At fewer addresses, our cluster may just be down while
-// an address was reused, so that state must first last for kRoundsOfAnOutage rounds.
+// addresses, a restore is assumed at once. If it answers at fewer, our cluster may just be down,
+// with an address reused. Then a restore is assumed only after kRoundsOfAnOutage such rounds.
 void Group::end_round() {
   constexpr std::size_t kRoundsOfAnOutage = 40;
   const auto given = std::ranges::count(nodes_, Node::Origin::kGiven, &Node::origin);

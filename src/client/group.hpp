@@ -103,7 +103,8 @@ class Group {
   void answered(const resp::ErrorRow& error);
   bool may_be_executed() const { return open_attempts_ > 0; }
 
-  // See Cluster::accept_shards() and Cluster::shard().
+  // Whether the cluster may be one shard of a larger store. If so, `shard` is its number, or zero
+  // until a node has reported it.
   bool accepts_shards = false;
   ShardId shard;
 
@@ -122,7 +123,7 @@ class Group {
   };
 
   std::size_t find_or_add(const Address& address, Node::Origin origin);
-  // Makes the next node in the state `turn` the target. Returns false if there is none.
+  // Moves target() to the next node whose state is `turn`. Returns false if there is none.
   bool move_on(Node::Turn turn);
   // Forgets the nodes for which the condition holds, except for the target.
   template <class Condition>

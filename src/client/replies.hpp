@@ -16,7 +16,6 @@ namespace holdfast::client {
 using Words = std::vector<std::string>;
 
 const std::string* error_in(const resp::Value& reply);
-// Whether the reply is an error with this code.
 bool is_error(const resp::Value& reply, resp::ErrorCode code);
 std::string text_in(const resp::Value& reply);  // accepts a bulk string, status or integer
 std::optional<std::uint64_t> number_in(const resp::Value& reply);

@@ -10,8 +10,8 @@ namespace holdfast::client {
 struct Route {
   ShardMap map;
   bool is_map_stale = true;  // if set, the ClerkCore asks its node for a new map
-  // The slot of the command's key, as far as the client can guess which argument is the key. Empty
-  // for databases other than 0, which are not sharded.
+  // The slot of the command's key, as far as the client can guess which argument is the key. Only
+  // database 0 is sharded, so this is empty for all other databases.
   std::optional<std::uint16_t> slot;
   ShardId redirected_to;      // the shard in the last MOVED, which overrides `slot`
   bool is_elsewhere = false;  // the ClerkCore gave up, because the command is for another shard

@@ -225,8 +225,8 @@ void BitPages::write(std::uint64_t offset, std::string_view bytes) {
   }
 }
 
-// Defragments memory. Only the root block is considered for a move: a full page occupies a whole 4
-// KiB page of the operating system, so it causes no fragmentation.
+// Defragments memory, by reallocating the root block if that helps. The pages below it cause no
+// fragmentation, because a full one takes exactly 4 KiB.
 void BitPages::compact(Compaction& compaction) {
   merge_new_overlays();
   if (!root_ || root_->is_shared() || root_->kind == Block::Kind::kOverlay) return;

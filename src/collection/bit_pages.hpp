@@ -29,8 +29,8 @@ class BitPages {
 
   // Each page is allocated when it is first written, or by allocate().
   explicit BitPages(std::uint64_t words);
-  // The copy shares all pages with `original`. Shared pages can't be changed, so this first merges
-  // the recent overlays of `original` into their pages.
+  // The copy shares all pages with `original`. Before sharing them, this merges the recent overlays
+  // of `original` where it can, because an overlay can't be merged into a shared page.
   BitPages(const BitPages& original);
   BitPages& operator=(const BitPages& original) { return *this = BitPages(original); }
   BitPages(BitPages&&) noexcept = default;

@@ -65,7 +65,6 @@ class ConsumerGroups {
   // Returns the group, and adds it if it is missing. The reference may be used for changes until
   // this object is copied or another group is changed.
   ConsumerGroup& operator[](std::string_view name);
-  // Calls change(group) for each group.
   template <class Change>
   void change_all(const Change& change) {
     const ConsumerGroups before = *this;

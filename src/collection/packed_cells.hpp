@@ -15,10 +15,10 @@
 
 // Many cells (the elements in a tree's leaves) have two encodings: plain, and packed to save
 // memory. A packed cell has Cell::mark set. Replicas may differ in which cells they pack, so a
-// cell's digest and weight are always those of its plain form.
+// collection's digest and weight are computed as if all of its cells were plain.
 //
-// In the classes below, plain_digest() returns that digest, and saved_bytes() returns how much less
-// the cell weighs than its plain form; see Leaf::Notes. Both require that Cell::mark is set.
+// In the classes below, plain_digest() returns the digest of a cell's plain form. saved_bytes()
+// returns how much smaller the cell is than that form. Both require that Cell::mark is set.
 
 namespace holdfast::collection {
 
@@ -147,7 +147,7 @@ class EntryCell {
   static std::uint64_t key(const Cell& cell) { return parts(cell).id.ms; }
   static std::size_t fields_bytes(const Cell& cell);
   static Parts parts(const Cell& cell);
-  // The fields in the plain form. The result may be a view of `buffer`.
+  // plain_fields() returns the fields in the plain form. The result may be a view of `buffer`.
   using Buffer = std::array<char, kIdBytes + NewCell::kShortMax + kNamesBytesMax>;
   static std::string_view plain_fields(const Cell& cell, Buffer& buffer);
 
@@ -165,7 +165,8 @@ struct OwnerCell {
   StreamId id;
   std::string_view consumer;
 
-  NewCell make(const Ref<Blob>& name) const;  // REQUIRES: `name` is null only for a short name
+  // `name` is the shared blob that holds `consumer`. It may be null only if `consumer` is short.
+  NewCell make(const Ref<Blob>& name) const;
   static OwnerCell read(const Cell& cell);
   static std::uint64_t key(const Cell& cell) { return read(cell).consumer.size(); }
 };
@@ -181,7 +182,8 @@ struct PendingCell {
   std::uint64_t delivered_ms = 0;
   std::uint64_t deliveries = 0;
 
-  NewCell make(const Ref<Blob>& name) const;  // REQUIRES: `name` is null only for a short name
+  // `name` is the shared blob that holds `consumer`. It may be null only if `consumer` is short.
+  NewCell make(const Ref<Blob>& name) const;
   static PendingCell read(const Cell& cell);
   static StreamId id_of(const Cell& cell);
   static std::uint64_t key(const Cell& cell) { return id_of(cell).ms; }

@@ -8,9 +8,9 @@
 
 namespace holdfast::collection {
 
-// Saves memory for stream entries that would otherwise each store their own field names. If recent
-// entries have the same names, they share one blob with these names, which lives as long as they
-// do. This only affects the packed form of an EntryCell, so it is not part of the replicated state.
+// Saves memory by letting recent stream entries with equal field names share one blob of these
+// names. The blob lives as long as an entry uses it. Sharing only affects how an EntryCell is
+// packed, so it is not part of the replicated state.
 class RecentNames {
  public:
   // Records that an entry has these field names. Returns their shared blob, or null if they are too

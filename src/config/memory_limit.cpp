@@ -20,9 +20,9 @@ std::uint64_t request_bytes_of(const Options& options) {
   return std::min<std::uint64_t>(options.memory_limit / 16, 1 << 30);
 }
 
-// Returns the memory to set aside for everything but the data. A request may use its limit three
-// times: for Lua, for its replies, and for the data that it adds. `pending_bytes_max` counts twice,
-// because writes and reads have separate queues.
+// Returns the memory to set aside for everything but the data. request_bytes_of() counts three
+// times: a request may use that much for Lua, again for its replies, and again for the data that it
+// adds. `pending_bytes_max` counts twice, because writes and reads have separate queues.
 std::uint64_t bytes_besides_data(const Options& options) {
   const auto clients =
       static_cast<std::uint64_t>(std::max<std::int64_t>(options.maxmemory_clients, 0));

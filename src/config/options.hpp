@@ -98,7 +98,7 @@ struct Options {
   std::uint64_t key_bytes_max{};
   std::uint64_t value_bytes_max{};
 
-  std::uint64_t memory_limit{};  // see config/memory_limit.hpp
+  std::uint64_t memory_limit{};  // bytes for the whole process; other limits derive from it
   std::uint64_t maxmemory{};
   bool defragments{};
   std::int64_t maxmemory_clients{};  // -5 is 5 % of `maxmemory`; see client_bytes_max()
@@ -117,7 +117,7 @@ struct Options {
   std::optional<std::string> script_bytes_max;
   std::optional<std::string> guards_scripts;
   std::optional<std::string> cross_slot_commands;
-  std::optional<std::string> read_mode;  // "lease" is an exception: it is not cluster-wide
+  std::optional<std::string> read_mode;  // if "lease", it applies only to this node
   bool allows_client_eviction{};
 
   bool has_leader_lease() const { return read_mode == "lease"; }
@@ -154,8 +154,8 @@ using Change = std::function<void(Options&)>;
 
 // How the nodes of a cluster prove to each other that they belong to it.
 enum class PeerProof : std::uint8_t {
-  kNone,         // no authentication
-  kSecret,       // a shared secret
+  kNone,
+  kSecret,
   kCertificate,  // certificates with the names that node::certificate_name() returns
 };
 PeerProof peer_proof(const Options& options);

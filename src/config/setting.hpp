@@ -43,8 +43,8 @@ enum class Owner : std::uint8_t {
 // The ways in which a setting can change while the node runs.
 enum class Changes : std::uint8_t { kNever, kByReload, kByReloadOrCommand };
 
-// Whether a setting is a secret, whose value is never shown. A secret NAME can be read from the
-// file that the setting NAME-file names.
+// Whether a setting is a secret, whose value is never shown. A secret can also be read from a file:
+// for the setting NAME, the setting NAME-file gives the path.
 enum class Secret : std::uint8_t {
   kNo,
   kYes,

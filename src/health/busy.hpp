@@ -31,10 +31,11 @@ struct Busy {
 // A thread-safe callback that returns nullopt unless the node is busy.
 using AskBusy = std::function<std::optional<Busy>()>;
 
-// `busy` is a Busy::text(). The address names the node if its id is not known.
+// Describes a busy node. `busy` is a Busy::text(). If `node` is zero, the text shows `address`.
 Problem busy_problem(NodeId node, const std::string& address, const std::string& busy);
 
-// Returns e.g. "the script 'work' of the user 'shop'". Takes the names from kv::ThrottledCalls.
+// Returns e.g. "the script 'work' of the user 'shop'". The arguments may also be the placeholders
+// "any script" and "any user".
 std::string script_text(std::string_view script, std::string_view user);
 
 }  // namespace holdfast::health

@@ -9,7 +9,8 @@
 namespace holdfast::health {
 
 // Decides whether a node has caught up. Under load, a follower always lacks some entries, so the
-// measure is time: how long it has known of the oldest entry that it has not applied.
+// lag is measured in time. It counts from when the node learned that its oldest unapplied entry was
+// committed.
 //
 // After a start or a reset(), the node must first apply all that is committed at that time.
 class CatchUp {

@@ -49,7 +49,7 @@ struct Voters {
   std::vector<NodeId> down;
 };
 
-// Collects the problems of one view.
+// Runs the health checks on one node's view of the cluster, and collects the problems.
 class Examination {
  public:
   explicit Examination(const View& view) : view_(view) {}
@@ -108,8 +108,8 @@ class Examination {
     return text;
   }
 
-  // Returns the advice ", or delete keys" if clients can delete keys now, which requires a majority
-  // and that no import is running.
+  // Returns the advice ", or delete keys". Returns "" if clients can't do that now, because there
+  // is no majority or an import is running.
   std::string or_delete_keys(const Facts& facts) const {
     return has_majority(view_) && facts.obstacles.import_source.empty() ? ", or delete keys" : "";
   }

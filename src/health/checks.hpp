@@ -31,17 +31,16 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
      "uneven",          "shared_machine", "lost_writes",     "busy",       "runaway_script",
      "shard_stopped",   "index_memory",   "lost_files",      "old_shard",  "lease_lost"});
 
-// Returns the problems of the view's own cluster, the critical ones first. See also judge().
+// Returns the problems of the view's own Raft cluster (one shard), the critical ones first.
 std::vector<Problem> examine_cluster(const View& view);
 // Returns the problems of the whole store.
 std::vector<Problem> examine(const View& view);
-// Returns the differences between the members' settings and the cluster's state. `is_problem`
-// selects either the real problems or the differences that may be intended. A difference that
-// several members report is listed once.
+// Lists where a member's settings disagree with the cluster's state, such as its membership. With
+// `is_problem`, returns only the real problems, and otherwise only the differences that may be
+// intended. A difference that several members report is listed once.
 std::vector<Problem> drift_in(const View& view, bool is_problem);
 
 // Whether at least one running member reports that it is in contact with a leader and a majority.
-// See also serves().
 bool has_majority(const View& view);
 // Returns the number of voters that meet the condition, minus the quorum size. In a joint
 // membership, returns the lower result of the two voter sets.

@@ -41,7 +41,9 @@ struct DiskFacts {
   bool is_full = false;          // the node refuses writes
   std::uint64_t sync_us = 0;     // the median of the log's recent syncs; zero if there were none
   std::uint64_t syncing_ms = 0;  // how long the running sync has taken so far
-  std::string lost_writes = {};  // a folder with acknowledged writes that the cluster lacks
+  // If the cluster has lost acknowledged writes that this node still had, this is the folder in
+  // which the node has set them aside.
+  std::string lost_writes = {};
   // Describes the files that have vanished from the data directory. If set, `is_full` is set too.
   std::string lost_files = {};
 };
@@ -189,12 +191,14 @@ void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
 struct SpanFacts {
   bool is_counted = false;
   std::uint64_t requests = 0;
-  std::string examples = {};  // see kv::SpanningExamples
+  // Comma-separated examples of such requests. The splittable ones would work with
+  // `cross-slot-commands split`.
+  std::string examples = {};
   std::string splittable_examples = {};
 };
 
-// A script that the node has recently aborted for exceeding a limit. `script` and `user` are the
-// names that kv::ThrottledCalls uses.
+// A script that the node has recently aborted for exceeding a limit. `script` is a SHA-1 hash or a
+// function's name. `script` and `user` may also be the wildcards kv::kAnyScript and kv::kAnyUser.
 struct ScriptFacts {
   std::string script;
   std::string user;
@@ -245,12 +249,13 @@ struct Facts {
   BackupFacts backups = {};
   PortFacts ports = {};
   LinkFailures link_failures = {};
-  bool waits_to_stop = false;           // see awaited_before_stop()
+  // The node was told to stop, but waits because it is still needed; see awaited_before_stop().
+  bool waits_to_stop = false;
   std::uint64_t shard = 0;              // zero: the store has no shards
   std::vector<ShardFacts> shards = {};  // empty until this shard has joined its store
   SpanFacts spans = {};
   std::vector<ScriptFacts> stopped_scripts = {};
-  std::string busy = {};  // Busy::text() if a long request delays others, or empty
+  std::string busy = {};  // describes the long request that delays others; empty if none
   MoveFacts moves = {};
   IndexFacts indexes = {};
 };
@@ -356,8 +361,10 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
 
 struct Member {
   NodeId id;
-  std::string address = {};  // the client address, or the peer address if it never connected
-  bool votes = true;         // is a voter; `voted` is for the old set of a joint membership
+  std::string address = {};  // the client address if it is known, or else the peer address
+  // `votes` says whether the member is a voter. During a joint membership, `votes` refers to the
+  // new set of voters, and `voted` to the old one.
+  bool votes = true;
   bool voted = true;
   bool is_connected = false;
   bool is_up = false;

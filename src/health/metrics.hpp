@@ -44,13 +44,13 @@ struct Host {
   DiskFacts disk = {};  // `is_full` is not filled in
   Buckets syncs = {};
   std::uint64_t resident_bytes = 0;
-  std::uint64_t memory_bytes = 0;  // see MemoryFacts::machine_bytes
+  std::uint64_t memory_bytes = 0;  // the machine's memory, or the cgroup's limit
   std::uint64_t processor_us = 0;
   std::uint64_t started_unix_seconds = 0;
   std::vector<CertificateEnd> certificates = {};  // the node's own certificate, then the CAs'
   LinkFailures link_failures = {};
   std::optional<Busy> busy = {};
-  std::uint64_t machine_id = 0;    // see MemoryFacts
+  std::uint64_t machine_id = 0;    // equal for nodes that compete for the same memory
   std::uint64_t folder_bytes = 0;  // disk space used by the log and the snapshots
 };
 
@@ -95,7 +95,7 @@ struct CacheSample {
   std::uint64_t budget_bytes = 0;
 };
 
-// See kv::IndexStatus.
+// The state of a search index on this node's shard. The fields are those of kv::IndexStatus.
 struct IndexSample {
   std::uint32_t database = 0;
   std::string name;
@@ -120,7 +120,7 @@ struct Sample {
   LogSample log = {};
   Events events = {};
   Traffic traffic = {};
-  Duration work_patience = {};  // see replica::Replica::work_patience()
+  Duration work_patience = {};  // a node that executes one request for longer counts as hung
   std::vector<CacheSample> caches = {};
   std::vector<ScriptSample> scripts = {};
   std::vector<IndexSample> indexes = {};

@@ -45,8 +45,8 @@ std::vector<Condition> conditions_of(const View& view, const Facts& facts) {
                              {"majority", facts.raft.has_majority ? "" : no_majority},
                              {"caught_up", facts.raft.is_caught_up ? "" : behind_text(facts.raft)},
                              {"disk", trouble_of(facts.disk), true}};
-  // The remaining conditions are listed only if they fail, because programs may compare the
-  // response of a ready node with a fixed text.
+  // Programs may compare a ready node's response with a fixed text. To keep that text unchanged,
+  // the remaining conditions are listed only if they fail.
   if (std::string refusal = refusal_of_writes(facts.obstacles); !refusal.empty() && is_ready(all))
     all.push_back({"writes", std::move(refusal), true});
   if (facts.indexes.is_rebuilding) all.push_back(rebuilding_condition(facts));

@@ -6,9 +6,9 @@
 
 #include "health/facts.hpp"
 
-// Answers the question "would a request be served here now?". The probes, the state of a store, the
-// exit code of `holdfast status`, the page and the alerts all follow from this answer. So a new
-// reason to refuse or hold requests needs only a line in conditions_of().
+// Answers the question "would a request be served here now?". The HTTP probes, a store's reported
+// state, the exit code of `holdfast status`, the status page and the alerts all use this answer. So
+// a new reason to refuse or delay requests needs only a line in conditions_of().
 namespace holdfast::health {
 
 // A condition that a node must meet to serve requests.
@@ -18,9 +18,10 @@ struct Condition {
   bool spares_reads = false;  // a failure concerns only writes or searches
 };
 
-// Returns the conditions of /readyz for the view's observer. REQUIRES: the view has an observer.
+// Returns the conditions of /readyz for the node whose view this is.
+// REQUIRES: view.observer is not zero.
 std::vector<Condition> readiness(const View& view);
-// Returns the conditions of /servez for the view's observer. REQUIRES: the view has an observer.
+// Like readiness(), but for /servez.
 std::vector<Condition> readiness_for_clients(const View& view);
 bool is_ready(const std::vector<Condition>& conditions);
 

@@ -111,8 +111,8 @@ void compare_addresses(const std::vector<ShardHealth>& shards, std::vector<Probl
 }
 
 // Warns if nodes of several shards share a machine, and their memory limits add up to more than it
-// has. A machine is identified by both host and machine id, because clones of a running VM have the
-// same id.
+// has. Nodes share a machine if they have the same machine id, and the same host in their address.
+// The id alone is not enough, because clones of a running VM have the same id.
 void compare_memory(const std::vector<ShardHealth>& shards, std::vector<Problem>& found) {
   struct Machine {
     std::vector<std::uint64_t> shards;

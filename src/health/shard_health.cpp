@@ -9,8 +9,8 @@ namespace holdfast::health {
 
 namespace {
 
-// Returns the entry of kCheckNames that equals `name`, which Problem::check (a string_view) can
-// safely keep. An unknown name, sent by a node of a later release, becomes "other".
+// Returns `name` with static lifetime, because Problem::check is only a string_view. An unknown
+// name, sent by a node of a later release, becomes "other".
 std::string_view lasting_check_name(std::string_view name) {
   const auto* const known = std::ranges::find(kCheckNames, name);
   return known == kCheckNames.end() ? std::string_view("other") : *known;

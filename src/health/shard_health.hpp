@@ -36,10 +36,9 @@ struct ShardHealth {
     std::string address = {};  // for clients
     std::string shard_address = {};
     bool is_up = false;
-    // See MemoryFacts.
-    std::uint64_t machine_id = 0;
-    std::uint64_t machine_bytes = 0;
-    std::uint64_t limit_bytes = 0;
+    std::uint64_t machine_id = 0;     // equal for nodes that compete for the same memory
+    std::uint64_t machine_bytes = 0;  // the memory of the machine, or the cgroup's limit
+    std::uint64_t limit_bytes = 0;    // --memory-limit, or else --maxmemory
   };
 
   std::uint64_t shard = 0;

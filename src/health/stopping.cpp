@@ -22,8 +22,8 @@ bool is_needed_by_store(const Facts& own) {
 // In shard 1, the highest id stops first. In other shards the lowest id does, because a recreated
 // Kubernetes StatefulSet starts no pod while an old pod with a lower number exists.
 //
-// All members must use the same order, and release 0.4.0 always stops the highest id first. So that
-// order applies if any member runs 0.4.0, which shows in its not reporting a shard port.
+// All members must use the same order. So if any member runs release 0.4.0, the highest id stops
+// first, as it always does in that release. Such a member reports no shard port.
 bool stops_earlier(const View& view, NodeId other) {
   const auto is_old = [](const Member& member) {
     return member.current() != nullptr && member.facts->ports.shard.empty();

@@ -6,14 +6,18 @@
 
 namespace holdfast::health {
 
-// Returns the voters that this node (the view's observer) must wait for before it can stop without
-// breaking the quorum: those that are down, behind, rebuilding indexes, out of disk space or about
-// to stop. Empty if it may stop now. Several waiting nodes stop one at a time, ordered by id.
+// Returns the voters that this node must wait for, so that its stop does not break the quorum.
+// These are voters that are down, behind, rebuilding indexes, out of disk space or about to stop.
+// If several nodes are waiting, their ids decide which stops first.
 //
-// The node does not wait if the cluster has no leader anyway, or has fewer than three voters. If
-// all nodes of the cluster are told to stop, they wait only if the store still needs them: they are
-// a shard other than shard 1, they own slots, and shard 1 is up.
-// REQUIRES: the view has an observer.
+// The result is empty if the node may stop now, that is, in any of these cases:
+// - Enough healthy voters remain, or this node is not a voter.
+// - The cluster has no leader anyway, or has fewer than three voters.
+// - All nodes of the cluster are told to stop, and the store does not need this shard.
+//
+// The store needs a shard that owns slots as long as shard 1 is up. Shard 1 itself never counts as
+// needed, so it goes first when a whole store is stopped.
+// REQUIRES: `view.observer` is set. It names this node.
 std::vector<NodeId> awaited_before_stop(const View& view);
 
 }  // namespace holdfast::health

@@ -10,7 +10,7 @@ struct Verdict {
   bool serves = false;   // all keys can be used
   int spare_voters = 0;  // the minimum over all shards
   std::string summary = {};
-  // Critical problems come first. Only problems of the view's own cluster have `node` set.
+  // Critical problems come first. Problem::node is not set for the problems of other shards.
   std::vector<Problem> problems = {};
   std::vector<ShardHealth> shards = {};  // sorted by number; empty if the store has no shards
 

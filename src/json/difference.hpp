@@ -20,7 +20,7 @@ class Difference {
     std::string added;
   };
 
-  // `before` may be a document without text.
+  // `before` may be an empty, default-constructed Document.
   Difference(const Document& before, Document after);
 
   // The cost of finding the difference. As for TreeDifference::step(), one unit is about the time

@@ -19,8 +19,10 @@ class Edits {
   enum class Error : std::uint8_t { kTooDeep, kTooLong };
   struct Result {
     Document document;
-    std::size_t changes = 0;           // the number of changes that took effect
-    std::uint64_t unshared_bytes = 0;  // estimated bytes of old text not shared with `document`
+    std::size_t changes = 0;  // the number of changes that took effect
+    // The old and the new document share most of their memory. This estimates the bytes of the old
+    // one that are not shared, because they were removed or had to be copied.
+    std::uint64_t unshared_bytes = 0;
   };
 
   // The document may not grow beyond `bytes_max`.

@@ -130,8 +130,8 @@ class CompactWriter {
     members_.add(out_ += ':', begin);
     return true;
   }
-  // Boost calls this if the input ends inside a number. It gets the whole text in one call, so no
-  // further part can follow, and there is nothing to store.
+  // Boost calls this if the input ends inside a number. We pass the whole text to Boost at once, so
+  // no further digits can follow, and there is nothing to store.
   static bool on_number_part(Text, Code&) { return true; }
   bool on_int64(std::int64_t, Text text, Code&) { return add(text == "-0" ? Text("-0.0") : text); }
   bool on_uint64(std::uint64_t, Text text, Code&) { return add(text); }

@@ -83,8 +83,8 @@ class Evaluation {
   }
 
   // Whether the filter condition is true for `current`. An operand such as `@.*` may have several
-  // values, and a comparison is true if it holds for any of them. `a != b` is evaluated as `!(a ==
-  // b)`.
+  // values, and a comparison is true if it holds for any of them. `!=` is the negation of `==`, so
+  // it is true only if no values are equal.
   bool holds(const Condition& condition, const Value& current) const {
     const auto part_holds = [&](const Condition& part) { return holds(part, current); };
     if (condition.test == Test::kAny) return std::ranges::any_of(condition.parts, part_holds);

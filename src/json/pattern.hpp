@@ -39,7 +39,7 @@ class Pattern {
   // The characters from `starts_[i]` up to the next start have the symbol `symbols_[i]`.
   std::vector<char32_t> starts_;
   std::string symbols_;
-  std::uint64_t size_ = 0;                   // see ParsedPattern::size
+  std::uint64_t size_ = 0;                   // the number of character sets and operators
   std::shared_ptr<const re2::RE2> matcher_;  // null for a malformed pattern
 };
 

@@ -9,8 +9,9 @@ constexpr std::size_t kLeafBytesMin = 700;
 constexpr std::size_t kLeafBytesUsual = 1536 - sizeof(Block);
 constexpr std::size_t kChildrenMin = Block::kChildrenMax / 4;
 
-// Returns how many bytes of `text` go into the next leaf. It tries to cut at the comma before a
-// member. A name that is cut in two is in no Bloom filter, so every lookup would scan the leaf.
+// Returns how many bytes of `text` go into the next leaf. Tries to cut at the comma before an
+// object member, so that the member's name stays in one leaf. A split name can't be put into a
+// NameFilter, so no lookup could skip that leaf.
 std::size_t first_leaf_bytes(std::string_view text) {
   constexpr std::size_t kSearched = 256;
   const std::size_t most = std::min(kLeafBytesUsual, text.size() - kLeafBytesMin);
@@ -34,9 +35,9 @@ void RopeBuilder::append(std::string_view text) {
   }
 }
 
-// Appends a range of `rope`, and shares the blocks inside the range instead of copying them. A
-// block that ends exactly where the range ends is not shared, because it may be nearly empty. The
-// root is not shared either, because it lacks the NameFilter that an inner block needs.
+// Appends a range of `rope`. The blocks inside the range are shared instead of copied, except:
+//  - The root, because it lacks the NameFilter that an inner block needs.
+//  - A block that ends where the range ends. It may be the last of its level, and so nearly empty.
 void RopeBuilder::append(const BlockRef& rope, Range range) {
   if (range.empty() || range.begin >= rope->bytes) return;
   if (rope->is_leaf()) return append(rope->text().substr(range.begin, range.size()));
@@ -67,9 +68,9 @@ void RopeBuilder::add_leaf(std::string_view text) {
   blocks_.push_back(Block::make_leaf(text, lexing()));
 }
 
-// Appends `block` without copying it. Returns false if that would leave an undersized block before
-// it. Also returns false if the block was scanned from a different lexer state (such as inside a
-// string) than it would start in now.
+// Appends `block` without copying it. Returns false instead in two cases:
+//  - The preceding block would be left too small.
+//  - `block` was scanned for another lexer state. For example, it began in a string, but now won't.
 bool RopeBuilder::try_share(const BlockRef& block) {
   if (!text_.empty()) {
     if (text_.size() < kLeafBytesMin) return false;
@@ -97,9 +98,9 @@ void RopeBuilder::note_opened(const Block& block) {
   if (opened.empty() || opened.back() != &block) opened.push_back(&block);
 }
 
-// Distributes the last `count` blocks evenly among new parents. If these replace the same number of
-// parents in the old rope, they reuse their NameFilters. The root gets no filter, because a filter
-// only serves to skip a block, and no search skips the root.
+// Distributes the last `count` blocks evenly among new parents. If the new parents replace equally
+// many old parents, each takes over its predecessor's NameFilter. The root gets no filter, because
+// a filter only serves to skip a block, and no search skips the root.
 void RopeBuilder::give_parents(std::size_t count, bool is_root) {
   const std::size_t level = blocks_.back()->level;
   const bool has_names = level < opened_.size() && !is_root;

@@ -20,8 +20,8 @@ class RopeBuilder {
   void append(std::string_view text);
   // Appends a range of the text of `rope`. REQUIRES: the range lies within that text.
   void append(const BlockRef& rope, Range range);
-  // Appends the text of `rope` from `offset` on. Returns the root of the finished rope, or null if
-  // that rope has no text.
+  // Appends the text of `rope` from `offset` on. Returns the root of the new rope, or null if the
+  // new rope is empty.
   BlockRef finish(const BlockRef& rope = {}, std::uint32_t offset = 0);
 
  private:

@@ -64,9 +64,10 @@ class Scanner {
   Lexing lexing() const {
     return lexing_;
   }
+  // How many bytes shorter the scanned text would be after unescaping.
   std::uint32_t escape_bytes() const {
     return escape_bytes_;
-  }  // see Block::escape_bytes
+  }
 
  private:
   using Lanes = char __attribute__((vector_size(16)));

@@ -11,9 +11,9 @@ struct SyntaxError {
   std::size_t offset = 0;
 };
 
-// Explains why the parser rejected a text. Scripts see the result, so it must be equal on all
-// replicas, whereas Boost's errors change with its version. Returns nullopt if it reaches the end
-// of the text, or a nesting depth above kDepthMax, without finding an error.
+// Explains why Boost's parser rejected a text. We can't use Boost's own error: it changes with the
+// version, and scripts must see the same one on all replicas. Returns nullopt if no error is found
+// before the end of the text, or before the nesting exceeds kDepthMax.
 std::optional<SyntaxError> find_syntax_error(std::string_view text);
 
 }  // namespace holdfast::json

@@ -36,9 +36,11 @@ Place after_label(Place place) {
   return place;
 }
 
-// Scans forward through an array or object, from the start of one of its items. It stops at the
-// first of these: the container's `number`-th comma from there, the comma before the member named
-// by `label`, or the closing bracket.
+// Scans forward through an array or object, from the start of one of its items, and skips nested
+// values. It stops at whichever comes first:
+// - the `number`-th comma,
+// - the comma before the member named by `label`,
+// - the closing bracket.
 class CommaSearch {
  public:
   CommaSearch(const Place& from, std::uint32_t number, std::string_view label = {})

@@ -49,7 +49,8 @@ constexpr auto kErrorRows = [] {
       {kTransferInProgress, "ERR a leadership transfer is already in progress"},
       {kClusterDown, "CLUSTERDOWN {}", kNo, kLater},
       {kStillLearner, "TRYAGAIN {} is a learner and has {}", kPerhaps, kLater},
-      {kSlotMoving, "TRYAGAIN slot {} is changing its shard", kNo, kLater},  // see HeldRequests
+      // Clients do not see this error: node::HeldRequests holds the request until the move ends.
+      {kSlotMoving, "TRYAGAIN slot {} is changing its shard", kNo, kLater},
       {kTryAgain, "TRYAGAIN {}", kNo, kLater},
       {kDamaged, "LOADING the data of this node is damaged; ask another node", kNo, kLater},
       {kLoading, "LOADING {}", kNo, kLater},

@@ -27,7 +27,6 @@ class CodeCache {
   }
   std::size_t bytes() const { return bytes_; }
 
-  // Returns null if the code is not there.
   Pointer find(std::string_view name) {
     const auto found = items_.find(name);
     if (found == items_.end()) return nullptr;

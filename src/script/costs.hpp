@@ -45,10 +45,12 @@ inline constexpr Rate kCollectedSlots = {100, 4};    // units: bytes of tables a
 // Tables
 inline constexpr std::int64_t kElementRead = 5;
 inline constexpr std::int64_t kElementWrite = 7;
-inline constexpr Rate kLength = {2, 64};              // units: steps of the binary search for `#t`
-inline constexpr Rate kNext = {14, 36};               // units: empty slots that next() skips
-inline constexpr Rate kCountedArray = {20, 32};       // units: array slots
-inline constexpr Rate kRehashedArray = {20, 64 * 2};  // units: array slots
+inline constexpr Rate kLength = {2, 64};  // units: steps of the binary search for `#t`
+inline constexpr Rate kNext = {14, 36};   // units: empty slots that next() skips
+// A rehash costs kRehashedArray if it resizes the table's array part, and otherwise kCountedArray.
+// The units are array slots.
+inline constexpr Rate kCountedArray = {20, 32};
+inline constexpr Rate kRehashedArray = {20, 64 * 2};
 inline constexpr std::int64_t kRehashedNode = 18;
 inline constexpr std::int64_t kMetamethod = 8;
 
@@ -101,7 +103,7 @@ inline constexpr std::int64_t kTanh = 1400;
 inline constexpr std::int64_t kPow = 3000;
 
 // The next three constants apply only under Rules::kSearches and later versions.
-inline constexpr std::size_t kFreeLinks = 8;  // a lookup passes this many colliding keys for free
+inline constexpr std::size_t kFreeLinks = 8;  // a lookup skips this many colliding keys at no cost
 // The cost of walking a linked list. The units are its nodes, or in a hash chain only the nodes
 // beyond kFreeLinks.
 inline constexpr Rate kChain = {0, 96};

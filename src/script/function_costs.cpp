@@ -36,8 +36,8 @@ constexpr auto kFunctionCosts = std::to_array<FunctionCost>({
     {"bit", "band", {0, 64 * 3}},
     {"bit", "bor", {0, 64 * 3}},
     {"bit", "bxor", {0, 64 * 3}},
-    // Instructions are only charged about every hundredth one (see instructions.cpp), so the last
-    // ones of a coroutine would be free. These prices include an allowance for them.
+    // Instructions are charged in batches of about 100 (see instructions.cpp). A coroutine's last,
+    // incomplete batch is never charged, so these prices include an allowance for it.
     {"coroutine", "create", {150, 0}},
     {"coroutine", "wrap", {150, 0}},
     {"coroutine", "yield", {40, 128}},

@@ -1,6 +1,6 @@
-// Charges for work inside Lua and cjson. A fixed price per instruction or library call can't cover
-// it, because a single one may do any amount of this work. The linker redirects calls of the
-// internal functions to these wrappers; see CMakeLists.txt and cjson_symbols.txt.
+// Charges for work inside Lua and cjson. One instruction or library call may do any amount of work
+// there, so a fixed price for each is not enough. The linker redirects calls of the internal
+// functions to these wrappers; see CMakeLists.txt and cjson_symbols.txt.
 
 #include <algorithm>
 #include <cstring>

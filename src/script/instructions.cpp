@@ -78,8 +78,7 @@ constexpr std::array<InstructionCost, 38> kInstructionCosts = {{
 
 std::int64_t tenths_of_lookup(const LuaValue& value) {
   if (value.type != LUA_TTABLE) return 0;
-  // A lookup has two cache misses: the key, and the table's node. The other factor, 10, converts to
-  // tenths of a nanosecond.
+  // 20 = 2 cache misses (the key and the table's node) * 10 tenths per nanosecond.
   return 20 * cost::cache_miss(value.table->node_count() * sizeof(LuaNode));
 }
 

@@ -123,9 +123,9 @@ Part Aggregation::run(const Corpus& corpus, const Scope& scope, const Paging& pa
   return part;
 }
 
-// Completes the rows of a cursor's page from this shard's documents, and omits the other rows.
-// Row::order gets each row's position in the page, so that the shards' results can be merged in
-// order.
+// Loads the missing properties for one page of a cursor. Returns only the rows whose documents are
+// at this shard. Row::order is set to each row's position in the page, so that the shards' results
+// can be merged in order.
 Part Aggregation::load_page(const Corpus& corpus, const Scope& scope, const Loader& loader,
                             const Part& page) const {
   Part part;
@@ -183,7 +183,7 @@ void Aggregation::merge(Part& parts, std::uint64_t margin) const {
   if (begun == nullptr) std::ranges::sort(rows, {}, &Row::key);
   parts.keep_nearest();
   // The reply's total must include the rows that SORTBY or LIMIT drops. So after such a step,
-  // `is_cut` freezes `parts.total` until the next GROUPBY.
+  // `parts.total` is no longer updated, until a GROUPBY replaces the rows with groups.
   bool is_cut = false;
   for (const Step& step : std::span(pipeline_.steps).subspan(parts.nearest ? 0 : row_steps_)) {
     if (const auto* order = std::get_if<Arrange>(&step)) {

@@ -43,8 +43,8 @@ class Aggregation {
   // Runs an APPLY or a FILTER, and returns whether the row stays.
   bool transform(const Step& step, Row& row) const;
   void arrange(const Arrange& step, const Window& window, std::vector<Row>& rows) const;
-  // Returns the first step after the leading APPLYs and FILTERs, which each shard starts and
-  // merge() completes. Returns null if there is no such step, or if its type is not T.
+  // Returns the step that each shard begins and merge() completes. It is the first one after the
+  // leading APPLYs and FILTERs. Returns null if there is no such step, or if its type is not T.
   template <class T>
   const T* shared_step(const Part& part) const {
     return part.nearest || row_steps_ == pipeline_.steps.size()

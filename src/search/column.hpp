@@ -50,8 +50,8 @@ class Column {
   }
 
   std::uint64_t bytes() const { return pages_ ? pages_->size() * sizeof(Page) : 0; }
-  // Frees one page, so that a large column can be destroyed gradually. Returns false if it is
-  // empty.
+  // Frees one page, so that a large column can be destroyed gradually. Returns false if there was
+  // no page left.
   bool drop_last_page() {
     if (bytes() == 0) return false;
     pages_.edit().pop_back();

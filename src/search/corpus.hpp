@@ -14,7 +14,7 @@
 
 namespace holdfast::search {
 
-// The documents of an index, and their postings. A copy takes constant time for each field.
+// The documents of an index, and their postings. Copying a Corpus takes O(number of fields).
 //
 // Erasing a document only marks it as erased. Its postings stay until clean_up() removes them, so
 // searches must skip them, and must exclude them from the statistics for scoring.
@@ -22,7 +22,7 @@ class Corpus {
  public:
   explicit Corpus(Definition definition);
 
-  // See Index for these functions.
+  // These add and remove documents incrementally. Index wraps them, and documents the details.
   std::uint64_t put(std::string_view key, Source source, std::uint64_t expires_ms,
                     std::uint64_t work_max = UINT64_MAX);
   std::uint64_t erase(std::string_view key);

@@ -67,7 +67,7 @@ struct Definition {
   std::vector<std::string> prefixes;  // at least one key prefix; "" matches all keys
   double score = 1;
   std::optional<std::vector<std::string>> stop_words;  // nullopt means the English defaults
-  const char* language = english();                    // see find_language()
+  const char* language = english();                    // a canonical name; compare by pointer
   // Redis's options for saving memory, such as NOHL. They appear in FT.INFO, but have no effect.
   std::vector<std::string_view> savings;
   std::vector<Field> fields;

@@ -7,7 +7,8 @@
 
 namespace holdfast::search {
 
-// FT.INFO, with the same interface as Ranking. Each shard returns one row with its statistics.
+// Executes FT.INFO. Each shard returns one row with its statistics. The methods match those of
+// Ranking, which executes FT.SEARCH.
 class Description {
  public:
   Description(Words words, Budget& budget);

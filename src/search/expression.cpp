@@ -101,8 +101,8 @@ void Expression::parse_binary(Scanner& in, int precedence_min) {
         std::ranges::find_if(kOperators, [&](const Operation& each) { return in.sees(each.name); });
     if (next == std::end(kOperators) || next->precedence < precedence_min) break;
     in.expect(next->name);
-    // The right operand may only contain tighter operators, which makes this one left-associative.
-    // The cap lets `^`, the tightest, contain another `^`, so it is right-associative.
+    // The right operand takes only operators of higher precedence, so a-b-c means (a-b)-c. The
+    // std::min() makes an exception for `^`, so a^b^c means a^(b^c).
     parse_binary(in, std::min(next->precedence + 1, kPowerPrecedence));
     steps_.emplace_back(next);
   }

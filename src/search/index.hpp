@@ -21,8 +21,9 @@ struct Failures {
   std::size_t last_field = 0;
 };
 
-// One search index of one shard. It holds a shared copy of each document, so a search never
-// accesses the keyspace. Its work is not counted by the caller's WorkMeter.
+// One search index of one shard. It holds a copy of each document, so a search never accesses the
+// keyspace. The copies share their memory with the originals. The index's work is not counted by
+// the caller's WorkMeter.
 class Index {
  public:
   explicit Index(Definition definition);

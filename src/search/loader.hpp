@@ -46,7 +46,7 @@ class PropertyReader {
   double radius_ = HUGE_VAL;
 };
 
-// Makes rows from documents.
+// Builds the rows of a search result, by reading the requested properties of each found document.
 class Loader {
  public:
   Loader(const Corpus& corpus, const Query& query, Budget& budget);

@@ -9,7 +9,7 @@
 namespace holdfast::search {
 namespace {
 
-// Calls visit(hit, distance) for the hits that have a vector.
+// Calls visit(hit, distance) for each hit that has a vector, with its distance from `near.vector`.
 template <class Visit>
 void measure_distances(const Corpus& corpus, const NearVector& near, const Hits& hits,
                        Budget& budget, const Visit& visit) {

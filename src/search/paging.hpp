@@ -19,7 +19,7 @@ namespace holdfast::search {
 struct Paging {
   enum class Kind : std::uint8_t {
     kWhole,       // one request does everything
-    kLatePage,    // for a large LIMIT offset: shards search, but load only the keys in `rows`
+    kLatePage,    // for a large LIMIT offset: searches, but loads documents only for `rows`
     kOpenCursor,  // returns all rows, with only the fields that the pipeline's steps use
     kCursorPage,  // loads the remaining fields of `rows`, which are one page of a cursor
   };

@@ -24,8 +24,8 @@ std::string number_term(double number);
 double number_of_term(std::string_view term);
 
 // A set of (term, document) pairs, sorted by term and then by id. A copy takes constant time, and
-// counting a range takes O(log n). A zero byte ends each stored term.
-// REQUIRES: no term starts with another term and a zero byte, as "a\0b" does with "a".
+// counting a range takes O(log n).
+// REQUIRES: a set never has two terms like "a" and "a\0b", because a zero byte ends a stored term.
 class Postings {
  public:
   // A half-open range of indexes into the sorted postings.

@@ -27,7 +27,7 @@ double next_inside(double bound, double inwards) {
   return bound == inwards ? std::nan("") : std::nextafter(bound, inwards);
 }
 
-// Removes the escaping backslashes from a tag. As in Redis, one before a letter or a digit is kept.
+// Unescapes a tag. As in Redis, a backslash before a letter or a digit is kept.
 std::string unescaped_tag(std::string_view text) {
   std::string plain;
   for (std::size_t i = 0; i < text.size(); ++i) {

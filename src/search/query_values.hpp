@@ -25,10 +25,11 @@ class QueryValues {
   std::optional<std::size_t> field();
   // Reads `@name`, and returns the field's index. Throws a Refusal if the schema has no such field.
   std::size_t known_field();
-  // Whether the field is indexed and has this type. If it has another type, this throws a Refusal
-  // in dialect 2, or if `type` is kVector. Otherwise it just returns false.
+  // Whether the field is indexed and has this type. A wrong type throws a Refusal in dialect 2. In
+  // dialect 1, it throws only if `type` is kVector.
   bool check_type(std::size_t field, FieldType type) const;
-  std::size_t fields_end() const { return fields_end_; }  // see Query::fields_end
+  // One past the highest schema position of the fields that the query has used so far.
+  std::size_t fields_end() const { return fields_end_; }
 
   Condition term(const FieldList& fields, std::string text, HasTerm::Match match,
                  unsigned edits = 0);

@@ -144,10 +144,9 @@ Part Ranking::run(const Corpus& corpus, const Scope& scope, const Paging& paging
   std::vector<Ranked> best =
       rank(corpus, query, std::move(hits), query.nearest ? part.total : window_.end());
   if (is_alone) window_.cut(best);
-  // Only the first `possible` rows can end up in the requested page, so only they are loaded. If
-  // KNN results are sorted by distance, these are the rows up to the end of the page. In another
-  // order, any row may move up into the page, because merge() drops rows that are not among the k
-  // nearest.
+  // Load only the rows that can end up in the requested page. If KNN results are sorted by
+  // distance, rows after the end of the page can't. In another order any row can, because merge()
+  // may drop the rows before it: they may not be among the k nearest of all shards.
   const bool is_nearest_first =
       query.nearest && !is_descending_ && (!sort_by_ || *sort_by_ == query.distances.back().name);
   const std::uint64_t possible = is_nearest_first ? window_.end() : best.size();

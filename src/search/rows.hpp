@@ -15,8 +15,8 @@
 
 namespace holdfast::search {
 
-// A value in a result: nothing, a number, a string, or the list of a TOLIST.
 using List = std::vector<std::string>;
+// A value in a result: nothing, a number, a string, or the list of a TOLIST.
 using Value = std::variant<std::monostate, double, std::string, List>;
 
 inline bool is_null(const Value& value) {

@@ -106,8 +106,8 @@ Unfinished finish(const Command& command, Paging paging, Part result, resp::Repl
   return std::nullopt;
 }
 
-// The work limit (10 ms) for parsing a command in plan_of() and uses_fields_from(). It is low
-// because they block the node's event loop.
+// The work limit (10 ms) for parsing a command in plan_of() and uses_fields_from(). The limit is
+// low, because both functions block the node's event loop.
 constexpr Scope kQuickLook{.work_max = 10'000'000};
 
 }  // namespace

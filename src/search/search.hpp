@@ -34,8 +34,9 @@ struct CursorOptions {
 
 // The client's node uses a Plan to decide whether a command needs several requests; see paging.hpp.
 struct Plan {
-  // The number of documents before the requested page (LIMIT's offset). With a single request, each
-  // shard must load that many extra, because it can't know which of its rows fall into the page.
+  // The number of documents before the requested page (LIMIT's offset). A shard can't know which of
+  // its rows fall into the page. So to answer LIMIT 1000 10 in a single request, each shard must
+  // load 1010 documents.
   std::uint64_t skipped_documents = 0;
   std::optional<CursorOptions> cursor = {};
 };
@@ -71,8 +72,8 @@ std::expected<Unfinished, Error> merge(std::span<const std::string_view> parts, 
 // Parses the command, and returns its Plan. If the command is invalid or too costly to parse,
 // returns the default Plan, which means a single request.
 Plan plan_of(Verb verb, Words words);
-// Whether the command uses a field whose index in `definition.fields` is `first` or higher. Also
-// returns true if the command is invalid or too costly to parse.
+// Whether the command uses `definition.fields[first]` or a later field. Also returns true if the
+// command is invalid or too costly to parse.
 bool uses_fields_from(std::size_t first, const Definition& definition, Verb verb, Words words);
 
 // Returns the keys of up to `count` documents that a search would find.

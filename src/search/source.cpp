@@ -31,9 +31,9 @@ class FieldReader {
       }
       case FieldType::kVector:
         if (text.size() != field_.vector.bytes()) return false;
-        // A vector is normally referenced in place, but a very short one must be copied. If its
-        // bytes look like an integer, the hash may store it as one, and `text` then points to a
-        // temporary.
+        // A vector is normally referenced in place, but a very short one must be copied. A hash
+        // field whose bytes look like a number may be stored as an integer, and `text` then points
+        // to a temporary.
         if (text.size() <= sizeof(IntegerText)) return add(std::string(text));
         values_.shared_vector = text;
         return true;

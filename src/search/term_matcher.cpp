@@ -82,9 +82,9 @@ TermMatcher::Runs TermMatcher::runs_of(const HasTerm& test) {
   return runs;
 }
 
-// Returns the postings of the words with this stem, which match() scores in addition to the exact
-// word. They include the query's word unless it is the stem itself. So as in Redis, a search for
-// "walked" scores "walked" twice, and ranks it above "walking".
+// Returns the postings of the words with this stem. match() adds their scores to that of the exact
+// word. For the query "walked", they are "walk", "walking" and "walked" itself. So the exact word
+// scores twice and ranks higher, as in Redis. For the query "walk", the stem itself is left out.
 TermMatcher::Runs TermMatcher::other_forms(const HasTerm& test, std::string_view stem) {
   Runs runs;
   for (const std::size_t field : test.fields) {

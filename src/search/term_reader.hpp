@@ -13,7 +13,7 @@ namespace holdfast::search {
 
 struct Occurrence {
   std::string term;
-  std::uint32_t position;  // see Positions
+  std::uint32_t position;  // the term's position in the field, counted in terms from 1
 
   auto operator<=>(const Occurrence&) const = default;
 };

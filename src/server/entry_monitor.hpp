@@ -45,26 +45,26 @@ class BusyMeter {
  private:
   std::uint64_t request_ = 0;  // the request at the previous look()
   std::optional<Instant> since_;
-  int short_looks_ = 0;  // calls of look() since one last saw a long request
+  int short_looks_ = 0;  // consecutive calls of look() that saw no long request
   Duration reported_{};
   std::optional<health::Busy> busy_;
 };
 
-// If the execution of a log entry ends the process, it probably does so on every node, and again at
-// each start. The operator then needs the index of this entry, so the last line on standard error
-// must name it:
+// Tells the operator which log entry was executing when the process died. Such an entry probably
+// kills every node, and does so again at each start. So the last line on standard error must give
+// its index:
 //
 //  - For a crash or a failed CHECK, a signal handler writes that line.
 //  - For an exception, the code that catches it calls exit_if_executing().
-//  - The kernel's SIGKILL for lack of memory can't be handled. So a thread reports CostlyEntries
-//    before that.
+//  - The kernel's SIGKILL for lack of memory can't be handled. So a background thread reports in
+//    advance each entry that takes much time or memory; see CostlyEntries.
 //
 // The same thread finds out whether the node is busy, and with what.
 //
 // REQUIRES: a process has one such object at a time.
 class EntryMonitor {
  public:
-  // `report` is called on the thread of this object.
+  // `report` writes a line to the server's log. It is called on the background thread.
   explicit EntryMonitor(std::function<void(const std::string&)> report);
   ~EntryMonitor();
   EntryMonitor(const EntryMonitor&) = delete;

@@ -12,7 +12,7 @@
 
 extern "C" {
 
-// These functions are null in a program that is linked without jemalloc, or without a sanitizer.
+// The mallctl functions are null without jemalloc. The last function is null without a sanitizer.
 [[gnu::weak]] int mallctl(const char* name, void* old_value, std::size_t* old_size, void* new_value,
                           std::size_t new_size);
 [[gnu::weak]] int mallctlnametomib(const char* name, std::size_t* mib, std::size_t* mib_size);

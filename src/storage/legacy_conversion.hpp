@@ -23,15 +23,15 @@ namespace holdfast::storage::legacy {
 // Receives lines about the progress, for the server's log.
 using Report = std::function<void(const std::string& line)>;
 
-// Writes the converted copies, and replaces the identity file (steps 1 and 2 above). `folder` is
-// the content of DIR/identity. If the folder is damaged or the disk is full, the folder stays as it
-// was. `report` may be empty. REQUIRES: the caller holds the folder's lock.
+// Writes the converted copies, and replaces the identity file (steps 1 and 2 above). If the data is
+// damaged or the disk is full, `dir` stays as it was. The argument `folder` is the content of the
+// old identity file. `report` may be empty. REQUIRES: the caller holds the lock of `dir`.
 [[nodiscard]] std::expected<void, StorageError> convert_folder(Disk& disk, const std::string& dir,
                                                                const IdentityFile& folder,
                                                                const Report& report);
 
-// Does step 3: renames all remaining copies over their segments.
-// REQUIRES: the new identity file is durable, and the caller holds the folder's lock.
+// Replaces each log segment by its converted copy, if that is not done yet (step 3 above).
+// REQUIRES: the new identity file is durable, and the caller holds the lock of `dir`.
 [[nodiscard]] IoResult<void> finish_conversion(Disk& disk, const std::string& dir);
 
 }  // namespace holdfast::storage::legacy

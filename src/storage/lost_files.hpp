@@ -11,9 +11,10 @@
 namespace holdfast::storage {
 
 // Checks that DIR still has its identity file and its folder for snapshots; the error says what is
-// missing. Returns the last index that the newest snapshot covers, or zero if there is none. If
-// listing the snapshots fails for another reason, it returns INT64_MAX, so that no snapshot is
-// taken for lost. See WalOptions::check_folder.
+// missing. Returns the last index that the newest snapshot covers, or zero if there is none.
+//
+// Returns INT64_MAX if the folder for snapshots exists but can't be listed. That keeps the caller
+// (see WalOptions::check_folder) from concluding that a snapshot was deleted.
 std::expected<Index, std::string> check_folder(Disk& disk, const std::string& dir);
 
 // Creates DIR and its folder for snapshots if they are missing. `directory` is the id of this

@@ -32,7 +32,8 @@ class CertificateReloader {
   const Context& context() const { return context_; }
 
  private:
-  // Returns a notice if the files differ from those in use.
+  // Replaces the context if the files have changed and are acceptable. Returns a notice of the
+  // success or failure, or nullopt if the files are unchanged.
   std::optional<Notice> reload(WallTime now);
   // Returns why `candidate` must not replace the context in use, if there is a reason.
   std::optional<std::string> objection_to(const Context& candidate, WallTime now) const;

@@ -73,9 +73,9 @@ class FieldWriter {
   void field(const std::optional<T>& value) {
     field(value.value_or(T()));
   }
-  // Writes an optional field: its tag, the length of its payloads, its own length, and the value.
-  // The lengths let a reader skip a tag that it does not know. Nothing is written for an empty
-  // value.
+  // Writes an optional field, unless the value is empty. The value is preceded by `tag` and two
+  // lengths: that of its Payloads, which go to payloads_, and that of its bytes in out_. The
+  // lengths let a reader skip a tag that it does not know.
   template <class T>
   void tagged(std::uint16_t tag, const T& value) {
     if (value == T()) return;

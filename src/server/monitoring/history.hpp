@@ -57,7 +57,7 @@ class History {
   std::uint64_t unix_ms_ = 0;
   std::optional<health::View> view_;  // during add(), the view of the previous sample
   std::uint64_t snapshots_ = 0;
-  std::uint64_t led_term_ = 0;  // the last term whose leader was noted
+  std::uint64_t led_term_ = 0;  // the term of the last "election" event
   std::optional<Instant> majority_lost_at_;
   bool has_caught_up_ = false;
   bool is_restored_ = false;

@@ -14,9 +14,8 @@
 
 namespace holdfast::server {
 
-// The port of --http-listen; see docs/monitoring.md. It has a thread of its own, so it answers
-// while the node reads its data or executes a long command, and none of its clients delays the
-// node.
+// The port of --http-listen; see docs/monitoring.md. It has its own thread, so it answers even
+// while the node is loading data or executing a long command. HTTP clients don't delay the node.
 class HttpPort {
  public:
   // REQUIRES: the mailbox outlives this object, and no node runs when this object is destroyed.

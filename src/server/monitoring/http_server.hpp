@@ -12,10 +12,10 @@
 namespace holdfast::server {
 
 struct HttpRequest {
-  std::string path;           // without the query
-  std::string host;           // the header Host
-  std::string authorization;  // the header Authorization
-  std::string address;        // the client's HOST:PORT
+  std::string path;  // without the query
+  std::string host;
+  std::string authorization;
+  std::string address;  // the client's HOST:PORT
   bool is_encrypted = false;
   std::optional<std::string> certificate_name = {};  // if the client has shown a certificate
 };
@@ -27,9 +27,9 @@ struct HttpResponse {
   std::string_view headers = {};  // further lines, each of which ends with \r\n
 };
 
-// Answers one GET or HEAD on each connection. A request has at most 16 KiB and no body, and must be
-// sent and its response read within ten seconds. Beyond 64 connections, the oldest one is closed,
-// so clients that stall can't keep a probe out.
+// Answers one GET or HEAD on each connection. A request has at most 16 KiB and no body. The client
+// has ten seconds to send it and read the response. Beyond 64 connections, the oldest one is
+// closed, so that stalled clients can't lock out a health check.
 class HttpServer {
  public:
   // Sends the response, or does nothing if the client is gone. It must be called in the event loop,
@@ -37,7 +37,7 @@ class HttpServer {
   using Respond = std::function<void(const HttpResponse&)>;
   using Handler = std::function<void(const HttpRequest&, Respond)>;
 
-  // REQUIRES: `io` outlives this object, and does not run while or after it is destroyed.
+  // REQUIRES: `io` outlives this object, and has stopped for good before this object is destroyed.
   HttpServer(asio::io_context& io, tcp::acceptor acceptor, std::optional<Security> security,
              Handler handler);
   ~HttpServer();

@@ -12,7 +12,7 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr std::size_t kVisitsMax = 128;  // keys and empty slots in one call of advance()
+constexpr std::size_t kVisitsMax = 128;  // advance() stops after this many keys or hash slots
 constexpr std::size_t kPrefixBytesMax = 100;
 constexpr std::size_t kTalliesMax = 512;
 constexpr std::size_t kPartTalliesMax = 32;  // for each prefix

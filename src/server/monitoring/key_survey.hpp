@@ -52,7 +52,7 @@ struct KeyReport {
 
   double share = 0;            // the fraction of keys visited; amounts count only these keys
   Duration age = {};           // the time since the survey began
-  bool is_restricted = false;  // the user's rights have hidden a key or a database
+  bool is_restricted = false;  // a key or a database was left out because of the user's ACL
   std::vector<Prefix> prefixes = {};
   Amount others = {};  // the keys of all prefixes that are not listed
   std::vector<Key> largest = {};

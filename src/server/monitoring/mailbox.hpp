@@ -32,7 +32,7 @@ class Mailbox {
   };
 
   void post(Task task);
-  // Returns when the current Opening was created, or Instant::max() if there is none.
+  // The time at which the current Opening was created, or Instant::max() if there is none.
   Instant open_since() const;
 
  private:

@@ -10,8 +10,9 @@
 
 namespace holdfast::server {
 
-// Gets samples from the node's thread, and notices when that thread does not answer. However many
-// requests arrive, it asks for one sample at a time, and for at most forty in a second.
+// Fetches copies of the node's status (samples) from the node's thread, and notices when that
+// thread does not answer. However many HTTP requests arrive, it asks for one sample at a time, and
+// for at most forty in a second.
 //
 // All functions must be called in the event loop `io`.
 class Sampler {

@@ -13,8 +13,7 @@ namespace {
 constexpr Duration kSurveyStep = std::chrono::microseconds(250);
 constexpr int kPausePerStep = 9;
 // After each slice of scanning, the survey pauses for kPausePerStep times as long as the slice
-// took, up to this limit. Without it, a slice during which the thread was descheduled would cause a
-// very long pause.
+// took. The pause is capped, because a slice can take very long if the thread is descheduled.
 constexpr Duration kSurveyPauseMax = std::chrono::milliseconds(100);
 constexpr Duration kSurveyRestMin = std::chrono::seconds(2);
 constexpr int kRestPerSurvey = 4;

@@ -10,16 +10,16 @@
 
 namespace holdfast::server {
 
-// Runs key scans (KeySurvey) for as long as somebody asks for their reports, and then discards
-// them. The scans run on the node's thread in short slices, which take at most about a tenth of its
-// time, however many users ask.
+// Runs key scans (KeySurvey) for as long as somebody keeps asking for reports. The scans run on the
+// node's thread in short slices. They take at most about a tenth of that thread's time, however
+// many users ask.
 class Surveyor {
  public:
   // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.
   Surveyor(asio::io_context& io, Mailbox& mailbox) : io_(io), mailbox_(mailbox) {}
 
-  // Reports the last finished survey for this user's permissions, or the running one if none has
-  // finished.
+  // Reports the user's last finished survey, or the running one if none has finished. Users with
+  // the same ACL rules share their surveys.
   // REQUIRES: this is called in a task of the mailbox, and the user may run SCAN.
   KeyReport report(const kv::StateMachine& machine, const kv::User& user);
 

@@ -15,8 +15,9 @@ Arrivals::Watch::Watch(Arrivals& arrivals, int socket, Of kind, std::function<vo
 // Buffers the input, and delivers it as soon as a small batch is full. If all input were delivered
 // at the end of the turn, processing it would escape the turn's time limit.
 //
-// Delivery is put off while posted handlers are pending. One of them may add a connection that
-// another thread has accepted, and the node must learn first if that connection has closed.
+// Delivery is put off while the event loop has posted handlers. Such a handler may add a connection
+// that another thread has accepted. If that connection is closed already, the node must learn of
+// the close before it gets this input.
 void Arrivals::add(Receiver& receiver, std::string_view bytes) {
   constexpr std::size_t kPortionInputs = 32, kPortionBytes = 16 << 10;
   inputs_.push_back({&receiver, bytes_.size(), bytes.size()});

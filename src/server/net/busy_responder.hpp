@@ -21,7 +21,8 @@ class BusyResponder {
   BusyResponder(asio::any_io_executor loop, tcp::acceptor* plain, health::AskBusy busy,
                 Transport::Accepted accepted);
 
-  // Takes a connection after its TLS handshake, if the node is busy. May be called on any thread.
+  // Offers a connection that has finished its TLS handshake. If the node is busy, this moves from
+  // `channel` and returns true. May be called on any thread.
   bool try_take(Channel& channel);
   // Sets how many more connections the process has file descriptors for.
   void set_room(std::size_t connections) { room_.store(connections, std::memory_order_relaxed); }

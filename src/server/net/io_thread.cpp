@@ -131,8 +131,8 @@ void IoThread::run() {
   }
 }
 
-// Passes this thread's reports to the node, and then executes the node's orders. In this sequence,
-// the node can process the new input while this thread writes to the sockets.
+// Passes this thread's reports to the node, and then executes the node's orders. The reports go
+// first, so that the node can process the new input while this thread writes to the sockets.
 void IoThread::end_turn() {
   const auto exchange = [this] {
     const bool has_reports = !reporting_.empty();

@@ -28,7 +28,7 @@ class IoThread {
       kConfirmInput,
       kStartReading,
       kStopReading,
-      kReadToEnd,  // see ClientSession::read_to_end()
+      kReadToEnd,  // the client has closed; read all remaining input
       kEnd,
       kAbort,
     };

@@ -76,8 +76,9 @@ class IoThreads::Stream final : public node::ClientStream {
     }
   }
 
-  // Returns true if the bytes count as sent at once, as most replies do. After every kWindowBytes
-  // it returns false, and the node must wait until the I/O thread confirms the write.
+  // Queues the bytes for the I/O thread, and usually returns true as if they were already sent. For
+  // flow control, it returns false after every kWindowBytes. The node must then wait until the I/O
+  // thread confirms the write.
   bool send(std::string bytes) override {
     unconfirmed_bytes_ += bytes.size();
     const bool fits = unconfirmed_bytes_ < IoThread::kWindowBytes;
@@ -218,9 +219,11 @@ void IoThreads::hand_over() {
   }
 }
 
-// Delivers the input that has already arrived on connection `id`. A stopping node calls this for
-// every client, so it waits for the I/O threads only once per turn. A report that the connection is
-// broken or closed stays queued, because the caller is still using the stream.
+// Delivers the input that has already arrived on connection `id`. A kBroken or kClosed report stays
+// queued, because the caller is still using the stream.
+//
+// A stopping node calls this for every client. To keep that fast, only the first call of a turn
+// waits for the I/O threads.
 void IoThreads::read_arrived(std::uint64_t id) {
   if (!std::exchange(has_caught_up_, true)) {
     hand_over();

@@ -34,8 +34,8 @@ class IoThreads {
   // Call this before each event-loop turn. Returns the deadline for the loop's wait.
   // `expects_answers` means that the node is waiting for replies from other nodes.
   Instant prepare_wait(bool expects_answers);
-  // Passes the threads' reports to the node. A close is delivered before any input that was read
-  // after it; see Arrivals. Call this at the start of each event-loop turn.
+  // Passes the threads' reports to the node. Call this at the start of each event-loop turn. The
+  // close of one connection is delivered before any later input of the others; see Arrivals.
   void deliver();
   // Gives the threads what the node has sent. To be called before the node's thread waits.
   void hand_over();
@@ -55,8 +55,8 @@ class IoThreads {
   boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Stream>> streams_;
   std::vector<IoThread::Report> reports_;
   std::size_t delivered_ = 0;  // the number of leading `reports_` already delivered
-  // The number of leading `reports_` that may be delivered, because the kernel was polled for
-  // closed connections after they were collected.
+  // The number of leading `reports_` that may be delivered. The others must wait for the next poll
+  // for closed connections, so that they can't overtake an earlier close.
   std::size_t cleared_ = 0;
   std::deque<std::uint64_t> closing_;  // streams whose end has not been delivered yet, in order
   bool is_busy_ = false;               // there were reports in this event-loop turn

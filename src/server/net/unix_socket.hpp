@@ -11,8 +11,8 @@
 
 namespace holdfast::server {
 
-// The file of --unixsocket, which is removed when this object is destroyed. Errors are one line for
-// the operator.
+// The file of --unixsocket, which is removed when this object is destroyed. The methods return
+// errors as one-line messages for the operator.
 class UnixSocket {
  public:
   UnixSocket() = default;

@@ -97,8 +97,8 @@ void SpareFiles::check_space() {
     clear();
     return;
   }
-  // The spare files may take as much space as is free above the minimum. Each removal both shrinks
-  // them and adds free space, so removing half of the excess restores that balance.
+  // The spare files may take as much space as is free above the minimum. Removing half of the
+  // excess is enough: with 10 files and free space for 4, removing 3 leaves 7 and space for 7.
   const std::size_t allowed = std::min(paths_.size(), (free - free_bytes_min_) / file_bytes_);
   surplus_ = std::max(surplus_, (paths_.size() - allowed + 1) / 2);
 }
