@@ -16,8 +16,8 @@ namespace {
 
 using Commands = Conversation::Commands;
 
-// The writes in flight must fit into a headroom above `maxmemory`, and that headroom is small if
-// `maxmemory` is. So these scenarios also use small batches.
+// These scenarios use a small `maxmemory`, which leaves little headroom for the writes in flight.
+// So the batches of writes must be small too.
 constexpr std::uint64_t kSmallestMaxmemory = 4 << 20;
 constexpr std::size_t kBatchBytes = 64 << 10;
 constexpr std::size_t kLongValueBytes = 8000;
@@ -141,8 +141,8 @@ void feed_fills_the_memory(ScenarioRun& run) {
   kv.end();
 }
 
-// Writes must proceed while a cache shrinks to a much lower budget. If the leader blamed the excess
-// bytes on new writes, it would make the writes wait for the eviction.
+// Writes must proceed while a cache shrinks to a much lower budget. The cache is over its budget
+// because of the new setting, not because of new writes, so they must not wait for the eviction.
 void writes_pass_a_shrinking_cache(ScenarioRun& run) {
   constexpr std::size_t kKeys = 20'000;
   constexpr std::uint64_t kBudget = 16 << 10;

@@ -59,7 +59,7 @@ void Backbone::connect_to(NodeId from, const std::map<NodeId, std::vector<Addres
 }
 
 // Returns the machine that `from` has dialled to reach `peer`. If it has dialled none, returns
-// `peer` itself, because machine ids and peer ids are equal in a shard's original cluster.
+// `peer` as a machine id. That id names the node in the cluster with which the shard started.
 NodeId Backbone::machine_of(NodeId from, NodeId peer) const {
   const auto found = dialled_.find({from, peer});
   return found == dialled_.end() ? peer : found->second;

@@ -55,7 +55,8 @@ class Backbone final : private Network::Receiver {
   Network network_;
   PeerLinks links_;
   std::vector<Cluster*> clusters_;
-  std::map<std::pair<NodeId, NodeId>, NodeId> dialled_;  // see machine_of()
+  // Maps (from, peer) to the machine that `from` has dialled to reach `peer`.
+  std::map<std::pair<NodeId, NodeId>, NodeId> dialled_;
 };
 
 }  // namespace holdfast::sim

@@ -69,9 +69,9 @@ void CacheClient::await_budget(int attempts) {
   });
 }
 
-// Removes the cache from the setting `caches`, and checks that no key is evicted afterwards. The
-// baseline key count is read directly from the nodes' state machines. Counting with a command would
-// hide a late eviction, because the command would run after any eviction that was in flight.
+// Removes the cache from the setting `caches`, and checks that no key is evicted afterwards, not
+// even by an eviction that was already in flight. So the first key count is read directly from the
+// nodes' state machines. A command would run after such an eviction, and not notice it.
 void CacheClient::end_declaration() {
   ask({{"CONFIG", "SET", "caches", ""}}, [this](std::int64_t) {
     count_keys(keys_in_states_without_caches(), [this](std::int64_t count) {
@@ -94,13 +94,13 @@ std::int64_t CacheClient::keys_in_states_without_caches() {
   return most;
 }
 
-// Checks that at least `at_least` keys remain. EXISTS is pipelined behind a DEL of a missing key,
-// because a read that follows a write goes through the log.
+// Checks that at least `at_least` keys remain. The DEL changes nothing, but makes the pipelined
+// EXISTS go through the log, behind any eviction that is already there.
 void CacheClient::count_keys(std::int64_t at_least, Then then) {
   ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
       [this, at_least, then = std::move(then)](std::int64_t count) {
-        // Under an older rules version, an eviction that was in flight still takes effect if a
-        // maxmemory-policy is set, so missing keys are tolerated in that case.
+        // Tolerate missing keys if the run may use older rules and may set a maxmemory-policy
+        // (has_drift). With both, an eviction that was in flight still takes effect.
         const Plan& plan = world_.plan();
         const bool may_be_old = plan.begins_old || plan.has_fault(FaultKind::kOtherVersion);
         if (count < at_least && !(plan.has_drift && may_be_old))

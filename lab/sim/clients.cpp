@@ -108,8 +108,8 @@ void Clients::run() {
   for (const auto& client : clients_) client->start();
   if (drift_) drift_->watch(world_.cluster());
   world_.run_for(plan_.duration);
-  // With several shards, wait for the nodes to catch up while the clients still run. With one
-  // shard, do not wait, so that check_progress() also limits the time of the recovery.
+  // Several shards get time to recover from the faults here, while the clients still run. A single
+  // shard must recover within the time limit of check_progress().
   if (plan_.shards > 1) world_.recover();
   for (const auto& client : clients_) client->stop();
   check_progress();

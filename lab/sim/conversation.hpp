@@ -15,8 +15,8 @@ namespace holdfast::sim {
 class Conversation final : private StreamEnd {
  public:
   using Commands = std::vector<std::vector<std::string>>;
-  // Gets the reply to the last command, or nothing if the connection is broken. It may destroy the
-  // Conversation.
+  // The callback receives the reply to the last command, or nullopt if the connection is broken.
+  // The callback may destroy the Conversation.
   using Callback = std::function<void(std::optional<resp::Value>)>;
 
   Conversation(Cluster& cluster, std::uint64_t client, NodeId node);

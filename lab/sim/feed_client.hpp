@@ -15,9 +15,8 @@
 namespace holdfast::sim {
 
 // Mirrors the keys with a given prefix as docs/feeds.md describes: it reads them once, and then
-// follows their change feed at any node. It checks that feed entries have consecutive numbers and
-// rising revisions, with gaps only if the stream was full. In the end, its copy must equal the
-// data.
+// follows their change feed at any node. It checks that revisions rise, and that no feed entry is
+// missing unless the full feed has dropped it. In the end, its copy must equal the data.
 class FeedClient final : public Client {
  public:
   FeedClient(World& world, std::uint64_t client, Rng rng);

@@ -16,8 +16,8 @@ namespace {
 }  // namespace
 
 // Records until when the sender has promised not to vote. Its clock may run 4.5 % fast, so only
-// 955/1000 of a promise is certain in simulator time. A LeaseGrant states only 90 % of the sender's
-// promise, so its factor is 955/900.
+// 955/1000 of a promise is certain in simulator time. LeaseGrant::lasts is 900/1000 of the sender's
+// promise, so the certain part is `lasts` * 955/900.
 void LeaseCheck::sent(Instant now, const raft::Core& core, Instant lease_end,
                       const std::vector<replica::Outgoing>& messages) {
   leases_[core.id()] = {core.term(), core.verified_index(), lease_end};

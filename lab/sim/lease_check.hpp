@@ -21,8 +21,8 @@ class LeaseCheck {
   explicit LeaseCheck(const Monitor& monitor) : monitor_(monitor) {}
 
   void process_ended(NodeId id) { leases_.erase(id); }
-  // Records the promises not to vote that `messages` carry. `lease_end` is the expiry of the lease
-  // that the sender holds as a follower.
+  // A message may carry its sender's promise not to vote for a while. This records such promises.
+  // `lease_end` is the expiry of the lease that the sender holds as a follower.
   void sent(Instant now, const raft::Core& core, Instant lease_end,
             const std::vector<replica::Outgoing>& messages);
   // To be called after Monitor::turn_ended().

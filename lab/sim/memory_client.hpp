@@ -16,8 +16,9 @@ namespace holdfast::sim {
 // each round, simulated buffers take most of one node's memory, and the steps are:
 //
 //  1. Delete all keys, and write keys that fit. None of them may be evicted.
-//  2. Write far more keys than fit, or trim a sorted set, whose memory each node frees itself.
-//  3. Overwrite one key whose feed has no limit in bytes. The writes must be refused in time.
+//  2. In some rounds, write more keys than fit, or fill and trim a sorted set.
+//  3. Keep overwriting a key whose feed has no limit in bytes. The writes must be refused before
+//     the feed grows far beyond maxmemory.
 class MemoryClient final : public Client {
  public:
   static std::uint64_t maxmemory_of(NodeId node) { return node.value() == 2 ? 32 << 10 : 40 << 10; }

@@ -32,9 +32,9 @@ SlotContents contents_of(const kv::Keyspace& keyspace, SlotSpan span) {
   return contents;
 }
 
-// Returns whether a node is in the middle of applying an entry after `seen`. The monitor inspects
-// states only between entries, so such a node may have told another shard about progress of a move
-// that the monitor has not seen yet.
+// Returns whether a node is in the middle of applying an entry after `seen`. Such a node may
+// already have told another shard about the progress of a move. The monitor does not know of that
+// progress yet, because it inspects states only between entries.
 bool is_ahead_of_monitor(Cluster& cluster, Index seen) {
   return std::ranges::any_of(cluster.nodes(), [&](NodeId node) {
     const Program* program = cluster.process(node).program();
@@ -147,9 +147,9 @@ void MoveMonitor::follow_source(ShardId shard, const kv::StateMachine& state, Se
   if (!step || (is_same_step && before->phase == step->phase)) return;
   if (step->phase == Phase::kCopying) return aim_at("start", shard, step->to);
   if (step->phase == Phase::kFrozen) {
-    // Record the digest and the minimum revision that the target must end up with. The source's
-    // current revision may include writes to other slots after the freeze, so use `seen.revision`,
-    // which is from before the freeze.
+    // Record the digest and the minimum revision that the target must end up with. The minimum uses
+    // `seen.revision`, from before the freeze. The source's current revision could be too high,
+    // because it includes later writes to other slots.
     const auto [digest, highest_revision] = contents_of(state.keyspace(0), step->span);
     frozen_[{shard, step->step}] = {digest, std::max(highest_revision, seen.revision)};
     return aim_at("freeze", shard, step->to, 0.15);

@@ -34,7 +34,7 @@ class MoveMonitor {
   const std::vector<std::string>& moving_keys() const { return moving_keys_; }
   // Disables all checks. A workload calls this before it loses data on purpose.
   void give_up() { has_given_up_ = true; }
-  // Only World calls these two functions.
+  // World calls follow() to register a shard's cluster, and look() to check all shards' states.
   void follow(Cluster& cluster);
   void look();
 

@@ -116,10 +116,11 @@ void RefusedClient::exceed_limit() {
   expect_refusal(*first_, commands, "a request above a limit");
 }
 
-// Tests that an endless script gets throttled. It first turns `runaway-script-guard` off and on,
-// which clears earlier throttling. Otherwise this client's other scripts would stay throttled, and
-// miss the limits that they test. Under rules without the guard, CONFIG SET fails and ends the
-// test.
+// Tests that an endless script gets throttled.
+//
+// Turning `runaway-script-guard` off and on clears earlier throttling. If that was never cleared,
+// this client's other scripts would be stopped before they reach the limits that they test. If the
+// cluster's rules are too old for the guard, CONFIG SET fails, and the test is skipped.
 void RefusedClient::run_away() {
   first_ = connect();
   const std::vector<std::string> call{rng_.chance(0.7) ? "EVAL" : "EVAL_RO", kEndless, "0"};
@@ -130,23 +131,23 @@ void RefusedClient::run_away() {
 }
 
 void RefusedClient::repeat_endless(const std::vector<std::string>& call, int full_runs) {
-  // The most unthrottled runs that are tolerated. The number is generous, because a delayed CONFIG
-  // SET, a snapshot or a clock jump may each allow three more.
+  // Throttling normally begins after three full runs. More are tolerated, because a delayed CONFIG
+  // SET, a snapshot or a clock jump may each make the store count from zero again.
   constexpr int kFullRunsMax = 12;
   if (full_runs > kFullRunsMax) throw Monitor::Violation("an endless script is not throttled");
   first_->ask({call}, [this, call, full_runs, asked = world_.now()](const auto& reply) {
     const std::string* error = reply ? error_text(*reply) : nullptr;
     if (error != nullptr && error->contains("throttled")) return await_full_run(call, 0);
     if (error == nullptr || !error->contains("ms of work")) return pause();
-    // Restart the count after a slow reply. Calls that are so far apart leave enough time for other
-    // clients, so the store need not throttle them.
+    // A slow reply resets `full_runs`. Long gaps between the runs leave enough time for other
+    // clients, so the store need not throttle the script.
     const bool was_slow = world_.now() - asked > std::chrono::milliseconds(50);
     repeat_endless(call, was_slow ? 0 : full_runs + 1);
   });
 }
 
-// Repeats the throttled script until it gets an unthrottled run again. Skipped without
-// kMeasuredThrottle, because older versions throttle a script for a whole minute.
+// Checks that throttling ends, by repeating the script until it gets a full run again. The check
+// needs feature::kMeasuredThrottle, because older rules throttle a script for a whole minute.
 void RefusedClient::await_full_run(const std::vector<std::string>& call, int throttled_runs) {
   constexpr int kThrottledRunsMax = 60;
   const auto measures = [this](ShardId shard) {

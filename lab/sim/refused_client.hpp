@@ -16,8 +16,8 @@ namespace holdfast::sim {
 //
 //  - It sends a transaction or a script that damages the keys of the other clients, and then
 //    reaches a limit. Those clients notice if the rollback is incomplete.
-//  - It calls an endless script again and again, which must soon be throttled, and must soon get
-//    an unthrottled run again.
+//  - It calls an endless script repeatedly. The store must soon throttle the script, and must
+//    later end the throttling.
 //  - It logs in as a new user, deletes that user at another node, and then writes as this user.
 //  - It fills the memory of a node for a moment, so that the writes of all its clients hit
 //    `maxmemory`.

@@ -11,8 +11,8 @@ void check_new_user_after_restart(World& world) {
   const NodeId node = cluster.any_node(world.rng()).node;
   const raft::Membership members = cluster.membership();
   if (!members.contains(node) || !members.has_quorum([&](NodeId id) { return id != node; })) return;
-  // The node must miss the ACL SETUSER, so pause it until then. If it crashed right away, the
-  // simulated service manager might restart it before the user exists.
+  // Pause the node, so that it misses the ACL SETUSER. A crash would not ensure that, because the
+  // simulated service manager might restart the node too early.
   cluster.pause(node);
   world.insist({"ACL", "SETUSER", "newcomer", "on", ">secret", "~*", "+@all"});
   cluster.crash(node, false);

@@ -19,7 +19,7 @@ constexpr Duration kWaitMin = std::chrono::microseconds(100);
 
 }  // namespace
 
-// A task of the tool, and its environment.
+// One simulated thread of the tool. It is also the Environment for the code on that thread.
 class ToolProcess::Thread final : public tools::Environment {
  public:
   Thread(ToolProcess& process, std::function<void(tools::Environment&)> work, Thread* parent)

@@ -135,8 +135,8 @@ void Tools::request_sent(Endpoint to) {
   cluster.pause(to.node);
 }
 
-// Chooses the addresses for a tool's command line. It often omits the address that a foreign
-// cluster will reuse, so that the tool learns that address only from the member list.
+// Chooses the addresses for a tool's command line. Often omits the address at which the fault
+// kAddressReused lets a foreign cluster answer. The tool then learns it only from the member list.
 client::Endpoints Tools::draw_endpoints(Cluster& cluster) {
   const Plan& plan = world_.plan();
   client::Endpoints endpoints{.addresses = cluster.addresses()};
@@ -148,9 +148,11 @@ client::Endpoints Tools::draw_endpoints(Cluster& cluster) {
   return endpoints;
 }
 
-// Returns the server that a tool reaches at `address`. `is_given` means that the address is from
-// the tool's command line. A tool trusts the first cluster that answers at such an address, so it
-// is routed to the foreign cluster only after the tool has learned the right cluster id.
+// Returns the server that a tool reaches at `address`. During the fault kAddressReused, that may be
+// a foreign cluster, which the tool should recognize by its cluster id.
+//
+// The tool learns the right id from the first answer at an address from its command line
+// (`is_given`). Until then, such an address never leads to the foreign cluster.
 std::optional<Route> Tools::route(const Address& address, bool is_given,
                                   const std::shared_ptr<bool>& knows_cluster) {
   if (const auto server = servers_.find(address.to_string()); server != servers_.end())

@@ -36,13 +36,13 @@ class Tools {
                    ShardId at = kHomeShard);
   void await_end(const std::string& name, ToolProcess& tool);
   void demand_success(const std::string& name, const ToolProcess& tool);
-  // Like demand_success(), but tolerates a slot move that failed because its keys exceed the budget
-  // of a cache at the target. The caller must then retry. The tolerance ends World::kPatience after
-  // the faults, by which time the workloads have removed their caches.
+  // Like demand_success(), but tolerates a slot move that failed because a cache at the target had
+  // too small a budget. The caller must then retry. Once the faults have been over for
+  // World::kPatience, this failure counts too, because the workloads have removed their caches.
   void demand_moves(const std::string& name, const ToolProcess& tool);
 
-  // Adds a server outside the store, such as S3. Connections to `address` go to node 1 of
-  // `streams`.
+  // Adds a server outside the store, such as S3, which tools reach at `address`. `streams`
+  // simulates its connections, and knows the server as NodeId(1).
   void add_server(const Address& address, std::shared_ptr<Streams> streams) {
     servers_[address.to_string()] = std::move(streams);
   }
@@ -60,7 +60,7 @@ class Tools {
  private:
   struct Reuse {
     Cluster* foreign = nullptr;
-    NodeId node;  // the node of kHomeShard whose address is reused; fixed for the whole run
+    NodeId node;  // the node of kHomeShard whose address `foreign` takes over
     Instant until;
   };
   struct Hang {

@@ -12,8 +12,8 @@ Upgrades::Upgrades(Cluster& cluster, const Plan& plan) : cluster_(cluster), plan
   }
 }
 
-// A downgraded node refuses to start if the cluster has activated a newer rules version than it
-// knows. The node then stays down until it is upgraded again.
+// Crashes the node, and switches it from the old version to the new one, or back. If the cluster
+// already uses newer rules, a downgraded node refuses to start until it is upgraded again.
 void Upgrades::change_version(NodeId node, Rng& rng) {
   cluster_.crash(node, rng.chance(0.3));
   Process& process = cluster_.process(node);
@@ -33,9 +33,9 @@ void Upgrades::upgrade_all_but(NodeId node) {
 }
 
 void Upgrades::check_way_back(Cluster& judged) const {
-  // Only a member keeps the cluster from raising its rules. So skip the runs in which an old node
-  // may not be one: a restored cluster forms without its absent nodes, and a workload may remove
-  // members.
+  // The cluster must not raise its rules while a member runs the old version. Skip this check if
+  // the old node might not be a member: a restored cluster leaves out the nodes that were absent
+  // when it formed, and a workload may remove members.
   if (plan_.restored || !plan_.workloads.empty()) return;
   for (const NodeId old : never_upgraded_) {
     if (cluster_.was_to_be_removed(old)) continue;

@@ -19,8 +19,8 @@ class Upgrades {
   // Unlike change_version(), these two functions restart the nodes that they upgrade.
   void upgrade(NodeId node);
   void upgrade_all_but(NodeId node);
-  // Throws Monitor::Violation if `judged` has activated a rules version (see kv::kRules) that is
-  // too new for a never-upgraded member of this cluster. `judged` may be any shard of the store.
+  // Checks that a downgrade is still possible: as long as a member of cluster_ was never upgraded,
+  // `judged` must keep the old rules. `judged` may be any shard. Throws Monitor::Violation.
   void check_way_back(Cluster& judged) const;
 
  private:

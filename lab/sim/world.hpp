@@ -60,7 +60,7 @@ class World {
     tasks_.run_together(std::move(bodies));
   }
   // Blocks until the faults are over and all other workloads have ended or are blocked here. The
-  // caller then has exclusive use of the store until it ends.
+  // calling workload then has the store to itself for the rest of its run.
   // REQUIRES: called from a workload's top-level task.
   void await_turn();
 
@@ -90,7 +90,8 @@ class World {
   const kv::StateMachine* newest_state(ShardId shard) { return cluster(shard).newest_state(); }
   // Returns whether `feature` is active on all shards throughout the run.
   bool always_has(kv::Feature feature) const;
-  bool keys_may_expire_early() const;  // see Cluster::keys_may_expire_early()
+  // Whether a change of members has given the nodes with wrong wall clocks a majority in any shard.
+  bool keys_may_expire_early() const;
   // Changes the options of all nodes that start from now on.
   void configure(Configure change) { configure_.push_back(std::move(change)); }
 
@@ -99,8 +100,8 @@ class World {
   Cluster& add_cluster(ShardId shard, std::size_t nodes);
   // Runs `holdfast shard add` until it succeeds, and then calls adopt().
   void add_shard(Cluster& added, bool rebalances);
-  // Makes `added` the current cluster of its shard. If it replaces another cluster, MoveMonitor
-  // stops checking.
+  // Makes `added` the current cluster of its shard. If it came from add_cluster(), MoveMonitor
+  // stops checking slot moves for the rest of the run.
   void adopt(Cluster& added);
   // Records that the shard may leave the store at any moment. Call this when its removal begins,
   // because the removal may take effect long before the tool reports it.
@@ -145,7 +146,7 @@ class World {
   Backbone backbone_;
   std::vector<std::unique_ptr<Site>> sites_;
   std::map<ShardId, Cluster*> store_;
-  std::set<ShardId> leaving_;  // see note_leaving()
+  std::set<ShardId> leaving_;  // the shards whose removal has begun
   MoveMonitor moves_{*this};
   Tools tools_{*this};
 };

@@ -1,5 +1,6 @@
-// Checks two guarantees of atomicity. A transaction must not run in part because a shard lacks the
-// script of its EVALSHA. A multi-key command that is split by slot must be atomic within each slot.
+// Checks two guarantees of atomicity:
+// - A transaction runs completely or not at all, even if a shard lacks the script of its EVALSHA.
+// - A multi-key command that is split by slot is atomic within each slot.
 
 #include <fmt/format.h>
 

@@ -67,8 +67,7 @@ class BucketServer final : private Streams::NodeSide {
   Streams streams_;
   double fault_rate_;
   std::uint64_t part_bytes_;
-  // Whether an ETag is a hash of the contents. In S3, that is not so for objects encrypted with
-  // KMS.
+  // Whether an ETag is a hash of the object's contents. False simulates S3 with KMS encryption.
   bool has_etags_by_content_;
   Instant down_until_;
   std::map<StreamId, std::string> arrived_;

@@ -11,9 +11,10 @@ constexpr const char* kBusyTag = "{busy}";
 constexpr std::uint64_t kBusyStepsAtOnce = 20;
 constexpr std::uint64_t kBusyFillSteps = 60;
 
-// Applies a fixed sequence of edits, up to number ARGV[2]. It skips those already applied, so a
-// call is idempotent. The first ARGV[3] edits only add elements. ARGV[4] tells whether JSON paths
-// may use the operator =~.
+// Applies a fixed sequence of numbered edits. It skips those already applied, so it is idempotent.
+// ARGV[2]: the last edit to apply.
+// ARGV[3]: the edits up to this number only add elements.
+// ARGV[4]: whether JSON paths may use the operator =~.
 constexpr const char* kBusyEditScript = R"lua(
 local tag, call = KEYS[1], redis.call
 local list, hash, set, zset, stream, text = tag..'l', tag..'h', tag..'s', tag..'z', tag..'x', tag..'t'

@@ -65,7 +65,8 @@ class Disaster {
     return repeat("backup", command, kHomeShard).copy_of_disk();
   }
 
-  // Switches the shard off during, or just after, a move of the first key's slot to or from it.
+  // Starts to move a slot to or from the shard `old`. Then switches the shard off, either during
+  // the move or just after it.
   void lose(Cluster& old) {
     for (const std::string& key : keys_) owners_.push_back(world_.moves().owner_of(key));
     world_.moves().plan(keys_[0], owners_[0] == lost_ ? witness_ : lost_);
@@ -132,8 +133,8 @@ class Disaster {
     shard.monitor().give_up();
     for (auto& [node, copy] : copies) shard.process(node).replace_disk(std::move(*copy));
     bring_back(shard);
-    // Suspend the archiver, so that its next poll of the store can fall into the outage of the
-    // shard `lost_` below.
+    // interrupt() below may switch the shard `lost_` off for a while. Suspend the archiver, so that
+    // its next poll can come during that outage.
     archive.suspend_archiver(8s);
     replace(shard, lost_);
     if (rng_.chance(0.5)) interrupt(world_.cluster(lost_));
@@ -181,8 +182,8 @@ class Disaster {
 void prepare_disaster(Plan& plan, Rng& /*rng*/) {
   plan.has_clients = plan.has_moves = false;
   plan.require(kv::feature::kShardRecovery);
-  // Without spare nodes, no shard can move to new addresses. So the lost machines can still reach
-  // the other shards when they return.
+  // When the lost machines return, they must find the other shards at the old addresses. So provide
+  // no spare nodes to which a shard could move.
   plan.spares = 0;
 }
 

@@ -1,6 +1,7 @@
 // Runs an archiver, and kills it at times, while the store adds shards, moves slots and removes a
-// shard. The run ends with FLUSHALL. Restoring an earlier point in time must give all keys. So must
-// restoring to just before the FLUSHALL's log entry, in whichever shard's log it is chosen.
+// shard. The run ends with FLUSHALL. A restore to an earlier time must then give all keys. Each
+// shard logs its own FLUSHALL entry, and a restore to just before any of them must give all keys
+// too.
 
 #include <fmt/format.h>
 
@@ -121,8 +122,8 @@ void run_growth(World& world) {
     if (world.now() > end)
       throw World::Violation("the archive does not catch up:\n" + archiver->errors());
   }
-  // Give up if FLUSHALL fails. A retry could be archived as a second FLUSHALL, and the check would
-  // fail because the state before that one is empty.
+  // Give up if FLUSHALL fails, because a retry could put a second FLUSHALL into the archive.
+  // check_grown_archive() expects all keys before each FLUSHALL, and would then find none.
   if (!Talk(world.any_node(world.rng())).ask({{"FLUSHALL"}})) return;
   world.run_for(std::chrono::milliseconds(500));
   archiver->strike(ToolProcess::Blow::kInterrupt);

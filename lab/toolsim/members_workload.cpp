@@ -131,8 +131,8 @@ class MembersTrial {
   std::uint64_t moves_ = 0;
 };
 
-// Drops the faults that change the members of kHomeShard or make one rejoin, because only this
-// workload may do that.
+// Only this workload may change the members of kHomeShard. So faults that change them, or that make
+// a member rejoin, are dropped.
 void prepare_for_members(Plan& plan, Rng& rng) {
   plan.spares = 3;
   std::erase_if(plan.faults, [](const Fault& fault) {

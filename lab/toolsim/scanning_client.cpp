@@ -242,9 +242,9 @@ std::optional<std::string> ScanningClient::search(const std::vector<Question>& q
   return "";
 }
 
-// Runs random searches between two scans, and checks the results if the scans agree. A delayed
-// write may create a key, and another delete it, unseen by both scans. So with `has_late_writes_`,
-// only two mismatches in a row are a violation.
+// Runs random searches between two scans, and checks the results if the scans agree. With
+// `has_late_writes_`, delayed writes may create and delete a key between the scans, so that only
+// the search sees it. In that case, it takes two mismatches in a row to report a violation.
 void ScanningClient::compare() {
   const auto documents = scan();
   if (!documents) return;

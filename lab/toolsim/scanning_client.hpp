@@ -14,7 +14,7 @@ class ScanningClient {
   static client::Words undoing_limit() { return {"CONFIG", "SET", "max-reply-bytes", "16kb"}; }
   static client::Words undone(client::Words command);
 
-  // The client's keys have these hash tags.
+  // `tags` are the hash tags that the client uses in its keys.
   ScanningClient(World& world, std::vector<std::string> tags, std::uint32_t database);
   void run();
 

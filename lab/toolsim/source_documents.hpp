@@ -20,7 +20,7 @@ class SourceDocuments {
   // Whether the source of an import has a JSON module in this run.
   static bool are_part_of(const Plan& plan);
 
-  // Executes a random command on the documents that share the slot of `key`, and returns it.
+  // Executes a random command on the documents that share the slot of `key`. Returns the command.
   Words write(const std::string& key, std::uint64_t number, Rng& rng);
 
   // Returns the reply to DUMP, PEXPIRETIME or TYPE. `command` is in lower case.

@@ -95,8 +95,8 @@ class DoubtingWriter {
   }
 
   // Pipelines a few appends, and returns the numbers of those that got UNKNOWN or no reply. If
-  // `timeout` is set, other commands may be mixed in, so that later writes wait in the node's input
-  // buffer.
+  // `timeout` is set, it may mix in commands that stall the pipeline. The appends behind those may
+  // then still be in the node's input buffer when the client gives up.
   std::vector<std::size_t> append(std::optional<Duration> timeout = {}) {
     Talk::Commands pipeline;
     std::vector<std::size_t> positions;
@@ -132,8 +132,8 @@ class DoubtingWriter {
     settle(unknown, client_.ask({"GET", key_}), "a probe");
   }
 
-  // Takes the `value` that a read has returned. Each of the `unknown` writes that is missing from
-  // it is marked as one that must never execute.
+  // Decides the outcome of the `unknown` writes. `value` comes from a read that is guaranteed to be
+  // ordered after them. So a write that is missing from `value` must never execute.
   void settle(const std::vector<std::size_t>& unknown, const resp::Value& value,
               const std::string& read) {
     if (value.is_error() || unknown.empty()) return;

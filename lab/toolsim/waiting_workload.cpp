@@ -1,6 +1,6 @@
-// Checks the guarantees of docs/messages.md for blocked clients. Some random faults would justify
-// an error reply, so each scenario runs after the fault phase and injects a single fault of its
-// own.
+// Checks the guarantees of docs/messages.md for blocked clients. During random faults, an error
+// reply may be correct, and would prove nothing. So each scenario runs after the fault phase, and
+// injects a single fault of its own.
 
 #include <fmt/format.h>
 

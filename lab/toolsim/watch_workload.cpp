@@ -18,9 +18,9 @@ class WatchTrial {
   explicit WatchTrial(World& world) : world_(world) {}
 
   void run() {
-    // Often create a very short feed, so that `watch` falls behind and must notice the missed
-    // changes. Otherwise `watch` creates its own feed. `shard add` would reject that one, so always
-    // create the feed here if shards are added later.
+    // Often give `watch` a very short feed, so that it falls behind and must notice the missed
+    // changes. Always do so if shards are added later, because `shard add` would reject the feed
+    // that `watch` creates by default.
     if (world_.rng().chance(0.6) || world_.plan().late_shards > 0) {
       options_.feed = "changes{key}";
       world_.insist(

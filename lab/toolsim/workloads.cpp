@@ -33,7 +33,7 @@ const Workload* workload_of_seed(std::uint64_t seed, std::size_t shards) {
   std::erase(fitting, &kSearchWorkload);
   std::erase(fitting, &kReadsWorkload);
   std::erase(fitting, &kBucketWorkload);
-  std::erase(fitting, &kFilesWorkload);  // any run may have the fault kFilesDeleted anyway
+  std::erase(fitting, &kFilesWorkload);  // ordinary runs already delete files (kFilesDeleted)
   std::erase_if(fitting, [&](const Workload* each) { return each->shards_min > shards; });
   return fitting[seed / 5 % fitting.size()];
 }
