@@ -21,7 +21,9 @@ class Growth:
     setup: Sequence[Command] = ()
     at_full_store: bool = True
     has_own_clients: bool = False  # each step gets a new client, which stays connected
-    remedy: Sequence[Command] = ()  # commands that free enough memory for an application to load its scripts
+    # After each case, start_application() checks that a script can still be loaded and run. It first sends these
+    # commands to free memory.
+    remedy: Sequence[Command] = ()
 
     def run(self, nodes: list[Node]) -> None:
         clients: dict[Node, Client] = {}

@@ -1,5 +1,6 @@
-// The first line of the input is a JSON path, and the rest a document. A valid document's compact
-// text must survive formatting and parsing, and stay compact when the path's matches are edited.
+// The first line of the input is a JSON path, and the rest a document. For a valid document:
+// - Pretty-printing and parsing it again must give the same compact (minified) text.
+// - Editing the path's matches must leave valid, compact JSON.
 //
 // The path is also evaluated on invalid text, which must not crash. A node can hold such text while
 // a document is arriving in chunks.

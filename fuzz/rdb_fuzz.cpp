@@ -2,7 +2,7 @@
 // The result must not depend on how the bytes are split between reads. Values are cut into tiny
 // parts, and each part goes through a node's loader.
 //
-// The corpus files have the checksum zero, which disables the check, so the fuzzer can mutate them.
+// The corpus files have the checksum zero, which means "no checksum", so mutated files still load.
 
 #include <algorithm>
 #include <cstdint>

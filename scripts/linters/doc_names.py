@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Checks that the identifiers and paths in the documents exist in the sources. scripts/check-docs runs this script.
 
-Only text in backticks counts, outside of fenced blocks:
+Only text in backticks is checked, outside of fenced blocks. Each kind of name (left) must meet a condition (right):
 
     `Core::propose`, `kv::Call`   one file defines the class or namespace, and has the name in its code
     `server/net/Poller`           a file of this folder defines the class

@@ -12,7 +12,8 @@ class Compilation:
     """How the build compiles a source file."""
 
     flags: list[str]
-    # The translation unit that includes the source. Units must not be merged, because file-local names may clash.
+    # The build's translation unit for this source. Sources of different units must not be joined, because their
+    # file-local names may clash.
     unit: Path | None
 
 

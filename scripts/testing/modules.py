@@ -21,8 +21,8 @@ import weights  # noqa: E402
 BATCH_TESTS = 25
 BATCHES_MIN = 5  # per folder, so that even a few slow tests are spread over several cores
 SECONDS_MAX = 3600  # a timeout that only a hanging test reaches
-# The tests in these folders use threads, sockets and real time, so they run at normal priority. Delays can't affect the
-# other tests, which run at the lowest priority.
+# The tests in these folders use threads, sockets and real time, so they run at normal priority. All other tests run at
+# the lowest priority, because their results don't depend on timing.
 IN_REAL_TIME = {"client", "server"}
 
 

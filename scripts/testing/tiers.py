@@ -73,7 +73,7 @@ class Plan:
 
     def __init__(self, shapes: str) -> None:
         """`shapes` is the --shapes option to pass to tests/run, or empty for its default."""
-        self.first_stages: list[Stage] = []  # if one of these fails, the others do not run
+        self.first_stages: list[Stage] = []  # if one of these fails, `stages` do not run
         self.stages: list[Stage] = []
         self.packages = ["--light-tests", "--prefer-clang"]  # the options of scripts/setup that `stages` need
         self._shapes = shapes
@@ -127,7 +127,8 @@ class Plan:
     def add_upgrade_and_tidy(self, preset: str, programs: Stage) -> None:
         """Adds the tests of an upgrade from the last release, and clang-tidy."""
         self.packages.append("--lint")
-        # Wait only for the last stage with servers, not for the earlier builds, which use just one core near their end.
+        # Start the next build once the last stage with servers has ended. It may overlap with the earlier builds,
+        # because they use just one core near their end.
         self._last_computing = self._last_with_servers
         release = self.compute("build the last release", "tests/upgrade/earlier.py", yields=False)
         self.serve("upgrade", stores(preset, self._shapes, ["upgrade"]), programs, release)
@@ -141,7 +142,7 @@ class Plan:
     def add_full(self) -> None:
         self.packages.append("--libraries")
         self._shapes = "--shapes=all"
-        for name in ("minio", "weed"):  # see tests/buckets/conftest.py
+        for name in ("minio", "weed"):  # S3 servers, without which some tests in tests/buckets are skipped
             os.environ.setdefault(f"HOLDFAST_{name.upper()}", shutil.which(name) or "")
         programs = self.add_heavy("release", "")
         sim = f"build/release/holdfast-lab sim --first {random.randrange(10**5, 10**9)}"

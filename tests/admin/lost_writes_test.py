@@ -31,9 +31,9 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
-    # Repeat the write, so that many entries are lost. With its old disk, `forgetful` may lead the same term number
-    # again. Raft compares only indexes and terms, so it notices the loss only if the lost entries outnumber the new
-    # ones.
+    # Repeat the write, so that many entries are lost. Back on its old disk, `forgetful` may lead the same term again,
+    # and write new entries with the same indexes and terms as the lost ones. Raft can't tell those apart, so it notices
+    # the loss only if there are more lost entries than new ones.
     for _ in range(50):
         witness.ask("SET", "k", "acknowledged")
     await_value(witness, "acknowledged")

@@ -75,6 +75,6 @@ def test_ReplicaReceivesASnapshot_IsNotOfferedAndSendsReadersAway(shape):
         reader.must("READONLY")
         assert reader.do("STRLEN", "k").startswith("LOADING")
         reader.must("CLUSTER", "SLOTS")
-        # CLUSTER SLOTS has marked `reader` as a cluster client, so it is now redirected to the leader. With shards it
-        # still gets LOADING, because the node can't know who owns the slot until it has caught up.
+        # CLUSTER SLOTS has marked `reader` as a cluster client. Without shards, it is now redirected to the leader.
+        # With shards, it gets LOADING, because the node can't know who owns the slot until it has caught up.
         assert reader.do("STRLEN", "k").startswith("LOADING" if shape.has_shards else f"MOVED 7629 {leader.address}")

@@ -1,4 +1,4 @@
-"""Tests administrative commands that can reach the wrong cluster, meet a hung node, or are run twice."""
+"""Tests administrative commands when they are misled to another cluster, meet a hung node, or are run twice."""
 
 import pytest
 

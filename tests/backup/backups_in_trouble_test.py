@@ -17,7 +17,10 @@ needs_another_node = not_in("single", reason="there is no other node")
 
 @pytest.fixture
 def lines(new_shape, cleanup):
-    """Proxies in front of a store with 80 keys of 100 kB. All keys are at `shape.cluster`, and no slots move."""
+    """Starts a store with 80 keys of 100 kB, and returns the proxies in front of it.
+
+    All keys are at `shape.cluster`, and no slots move.
+    """
     shape = new_shape()
     made = cleanup.enter_context(Lines(shape))
     shape.start()

@@ -58,7 +58,7 @@ class Commands:
     def restored(self, like, *words, nodes=None, **options):
         """Creates a store with `holdfast restore WORDS`, and starts it. It has the topology of the Shape `like`.
 
-        `nodes` overrides the number of nodes in the cluster that has the keys.
+        `nodes` overrides the number of nodes. With shards, it applies only to the last shard.
         """
         nodes = nodes or len(like.cluster)
         name = like.name if like.has_shards else {1: "single", 3: "follower"}[nodes]

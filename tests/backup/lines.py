@@ -20,7 +20,7 @@ class Lines(contextlib.ExitStack):
     def __init__(self, shape):
         super().__init__()
         self.shape = shape
-        self.sender = None  # the node that was sending data when a callback given to endpoints() was last called
+        self.sender = None  # the node that was sending the snapshot at the last event; see endpoints()
         self._addresses = {}
         self._events = []
         self._carried = 0

@@ -1,6 +1,6 @@
 """Tests the order in which requests are executed.
 
-If a client sends writes and closes its connection, they run before any request that is sent later on another
+If a client sends writes and closes its connection, these writes run before any request that is sent later on another
 connection. Within a pipeline, no request overtakes a write.
 """
 

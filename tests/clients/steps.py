@@ -27,7 +27,7 @@ def three_nodes(shape):
 
 
 def executing_node(shape):
-    """Returns the node that executes reads sent to `shape.entry`, and whose memory limit applies to writes.
+    """Returns the node that executes reads sent to `shape.entry`. Writes are subject to that node's memory limit.
 
     The result is valid only while no slot moves.
     """

@@ -17,7 +17,7 @@ def start_waiting(shape, *commands):
 def test_ClientsWait_AreServedInTheirOrder(shape):
     """Each push of six elements must serve the six clients that have waited longest.
 
-    Among those six, an earlier client must get an earlier element only if both clients are connected to the same node.
+    Within those six, the order of the elements is checked only between clients of the same node.
     """
     nodes = [shape.entry, *(cluster.leader() for cluster in shape.clusters if shape.entry not in cluster)]
     workers = [node.connect() for node in nodes * 6]

@@ -1,4 +1,4 @@
-"""Compares the replies to large inputs."""
+"""Sends commands with large inputs to Holdfast and to Redis, and compares their replies."""
 
 import pytest
 

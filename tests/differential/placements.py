@@ -10,7 +10,7 @@ WITH_TWO_DATABASES = (b"copy", b"move", b"swapdb")
 
 
 class Anywhere:
-    """The base placement: it leaves the commands unchanged, and excuses no error as a result of sharding."""
+    """The base placement: it leaves the commands unchanged, and tolerates no sharding error such as CROSSSLOT."""
 
     database = 0
     # The intended differences from Redis that apply only to this placement. They affect replies, but never the data.

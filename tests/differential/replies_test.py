@@ -1,4 +1,4 @@
-"""Compares the replies to small inputs."""
+"""Sends commands with small inputs to Holdfast and to Redis, and compares their replies."""
 
 import hashlib
 
@@ -68,10 +68,7 @@ def test_DatabaseHasAKey_InfoListsIt(shape):
 
 
 def test_ScriptWasEvaluated_ItExists(shape):
-    """Shows a known defect: SCRIPT EXISTS misses a script that ran at another shard.
-
-    Once that is fixed, delete the exception for SCRIPT in differences.WITH_SHARDS.
-    """
+    """SCRIPT EXISTS must find the script even if it ran at another shard."""
     client = shape.connect(db=shape.whole_db)
     with shape.at_rest():
         client.must("EVAL", "return 1", 1, "k")

@@ -114,8 +114,8 @@ def test_FieldsExpireAndScriptsAreEvicted_EachNodeCountsThem(holdfast):
 
     with Cluster(holdfast, 2) as cluster:
         leader, follower = cluster.leader_first()
-        # A node counts expirations and evictions only once it has opened its internal session for writes. This write
-        # ensures that the follower has done so.
+        # A node does not count expirations and evictions while it may be replaying old entries. It starts counting once
+        # it has opened its internal session for writes. This write ensures that the follower has done so.
         follower.connect().must("SET", "k", "v")
         client = leader.connect()
         for key, fields in (("partly", ["a", "b"]), ("wholly", ["a", "b", "c"])):

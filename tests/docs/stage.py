@@ -2,8 +2,8 @@
 
 usage: python3 -m docs.stage SHAPE
 
-It runs in the network and the directory of the page's test. With shards, the ports that the README's quick start uses
-belong to the three nodes of shard 2, and the keys are at shard 3. Shard 1 has the port 7010.
+It shares the network namespace and the working directory of the page's test. With shards, the three nodes of shard 2
+listen on the ports of the README's quick start, and the keys are at shard 3. Shard 1 has the port 7010.
 
 The test controls slot moves with lines on stdin: `move` waits until all slots have moved, and `rest` pauses the moves.
 The program echoes each line when it has carried it out.

@@ -71,7 +71,7 @@ def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
         return leader.log().count(f"node {small.id} did not get the snapshot")
 
     def drops_its_log_between_two_attempts():
-        """Takes a snapshot, and tells whether the leader has compacted its log before another transfer failed.
+        """Takes a snapshot. Returns true if the leader compacted its log, and no transfer to `small` failed meanwhile.
 
         The leader can compact only between attempts to send its snapshot. The pause between attempts doubles each time,
         so eventually a whole call of this function fits into one pause.

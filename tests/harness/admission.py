@@ -11,8 +11,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-# An additional test starts only while there are fewer runnable threads per core than this. The number allows for the
-# one thread per core that scripts/test runs at the lowest priority.
+# An additional test starts only while there are fewer runnable threads per core than this. It is 2 rather than 1,
+# because scripts/test also runs one thread per core at the lowest priority.
 RUNNABLE_FOR_EACH_CORE = 2
 SAMPLES = 5
 SAMPLE_PAUSE_S = 0.01

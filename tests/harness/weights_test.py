@@ -20,7 +20,7 @@ def test_FileIsListed_OnlyItsExceptionsAreLight():
 
 
 def test_EachLineForPython_NamesSomethingThatExists():
-    """Finds stale names in tests/heavy.txt. A renamed test could otherwise silently drop out of the default run."""
+    """Finds stale names in tests/heavy.txt. A test that a `!` line makes light would turn heavy if renamed."""
     for line in (line for line in weights.patterns() if ".py" in line):
         file, *names = line.removeprefix("!").partition("[")[0].split("::")
         text = (TESTS / file).read_text()

@@ -37,7 +37,7 @@ def configured(new_shape):
 
 @pytest.fixture
 def secrets(tmp_path):
-    """Returns a function that writes secrets to files, and returns the configuration lines that name the files."""
+    """Returns a function that writes secrets to files. Its result is the configuration lines that name them."""
     def line(name, text):
         (tmp_path / text).write_text(text + "\n")
         return f"{name} = '{tmp_path / text}'"
@@ -82,8 +82,8 @@ def await_writes(node):
 def setting(node, name="maxmemory-policy"):
     """Returns the value of a setting, after the settings from the node's configuration file have been committed.
 
-    To wait for that commit, it sends a write through the same node. The write uses database 1, which is stored at shard
-    1, because that shard's log also decides the settings.
+    To wait for that commit, it sends a write through the same node. Settings go through the log of shard 1, so the
+    write must too. It therefore uses database 1, which is stored at that shard.
     """
     wait_until("a write", lambda: node.ask("SET", "k", "v", db=1) == "OK")
     return node.ask("CONFIG", "GET", name)[1]
@@ -138,7 +138,7 @@ class Load(contextlib.ExitStack):
 
 class Eviction:
     @needs_peers
-    @started_with(sizes=(3, 1, 1))  # three nodes for shard 1, whose configuration files decide for all shards
+    @started_with(sizes=(3, 1, 1))  # only shard 1 needs three nodes: it decides the settings of all shards
     def test_LinesDiffer_NoRestartTurnsItOn(self, configured):
         shape = configured("", first=(OFF, "", LRU))
         first, second, third = shape.clusters[0]
@@ -233,8 +233,8 @@ class Password:
         for password in ("new", None):
             restart(shape, shape.nodes, secrets(password))
             log_in(shape, "new")
-            # Check the last restarted node first. It reports its password last, so once it accepts writes, the cluster
-            # knows the passwords of all nodes.
+            # Each node reports its configured password to the cluster when it starts. Begin with the node that was
+            # restarted last: once it accepts writes, the cluster has the reports of all nodes.
             for node in reversed(shape.nodes):
                 await_writes(node)
                 assert node.ask("GET", "k", password=None).startswith("NOAUTH")

@@ -64,7 +64,7 @@ class SearchSource(socketserver.ThreadingTCPServer):
         self.indexes = {index[1]: index for index in indexes}
         self.aliases = dict(aliases)
         self.product, self.database = product, database
-        # A test may set the fields of the RediSearch record in the snapshot here. If None, the record has only names.
+        # The fields of the RediSearch record in the snapshot. If None, a stub with the index and alias names is sent.
         self.record = None
         self.settings, self.modules = {}, []
         self.refused = set()

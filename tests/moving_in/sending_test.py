@@ -153,8 +153,8 @@ class Sending:
         small.run("import", stdin=encoded(*values[:10]))
         assert "evict" in small.run("import", stdin=encoded(*values), code=1)
         small.client.must("FLUSHALL")
-        # Make each node catch up with a read. A lagging node would count the earlier evictions during the next import,
-        # which would take them for new ones.
+        # Send a read to each node, which forces it to catch up. Otherwise a lagging node could apply the earlier
+        # evictions during the next import, and the import would mistake them for new ones.
         for node in small.shape.nodes:
             node.await_answer("DBSIZE")
         small.run("import", stdin=encoded(*values[:10]))

@@ -36,9 +36,10 @@ def switch_over(tool, source):
 class Target(contextlib.ExitStack):
     """Starts the servers of `shape` as the target of imports.
 
-    Slots can't move while `import --follow` is active, so this class pauses the background moves of the shape `moving`.
-    To still cover moves, run() resumes them during each command that is expected to succeed. If --follow prevents that,
-    the slots move once after the command, provided that the import has ended.
+    In the shape `moving`, slot moves are paused by default, because slots can't move while `import --follow` is active.
+    run() lets them move for each command that is expected to succeed:
+    - Normally, they move during the command.
+    - If the command has --follow or an import is active, they move once afterwards, if the import has ended by then.
     """
 
     def __init__(self, shape, folder):

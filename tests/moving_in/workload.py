@@ -60,8 +60,8 @@ def large_values(size: int) -> list[Any]:
 def fill(source: Source, size: int = 5000, db: int = 0, whole_db: int = 0) -> None:
     """Fills the source with keys, mostly in database `db`.
 
-    Commands that copy or move keys between databases use `whole_db`, because a sharded target rejects them in database
-    0.
+    Commands that copy or move keys between databases run in database `whole_db`. For a sharded target that must not
+    be 0, because the target rejects these commands there.
     """
     client = source.client
     client.must("SELECT", db)

@@ -147,7 +147,8 @@ class UnreliableChannel {
 
   std::array<Side, 2> sides_;
   std::uint64_t sessions_ = 0;
-  std::map<std::uint64_t, std::uint64_t> delivered_;  // by the sender's session
+  // The number of delivered messages, by the sender's session number.
+  std::map<std::uint64_t, std::uint64_t> delivered_;
 };
 
 }  // namespace holdfast::node

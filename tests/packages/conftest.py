@@ -1,6 +1,6 @@
-"""Tests an installed Holdfast. If BINARY is in a build directory, the tests first install it in a temporary one.
+"""Tests an installed Holdfast. If BINARY is in a build directory, it is first installed in a temporary directory.
 
-  --fetch URL BRANCH   FetchContent takes the client from there instead of this tree
+  --fetch URL BRANCH   CMake's FetchContent takes the client library from this Git branch instead of this tree
 """
 
 

@@ -55,7 +55,8 @@ TEST_F(Contradiction, EntryAfterTheCommittedOnes_IsOverwritten) {
   EXPECT_EQ(core.last_committed(), (Position{Index(4), Term(3)}));
 }
 
-// Kills: still counting the truncated entries as verified, so that the read commits past the log.
+// The leader first confirms entries 1 to 4, and then truncates the log to two entries. If all four
+// still counted as verified, the read index 4 would move the commit index past the end of the log.
 TEST_F(Contradiction, LeaderReplacesItsOwnEntries_AReadCommitsOnlyWhatIsLeft) {
   Core core = restarted({});
   const auto receive = [&](Message message) {

@@ -64,7 +64,7 @@ def offered(program: Program) -> set[str]:
             names.update(commands(node.connect()), fields(node.connect(), role))
         for call in (["log", cluster[1].data], ["status"], ["member list"]):
             names.update(printed_fields(cluster.tool, *call))
-        # Take the backup only after `holdfast log` has run, because a backup compacts the log that it prints.
+        # A backup compacts the log, so it must come after `holdfast log`, which needs entries to print.
         cluster.tool.must("backup", cluster.folder / "backup")
         names.update(printed_fields(program, "verify", cluster.folder / "backup"))
     with Store(program, (1, 1)) as store:

@@ -36,7 +36,7 @@ class Stored:
         return cluster
 
     def store(self, name=None):
-        """Returns a two-shard store, not yet started. It has the data recorded under `name`, or none without `name`."""
+        """Returns a two-shard store, not yet started. If `name` is given, it has the data recorded under that name."""
         store = self.cleanup.push(Store(self.program, (1, 1)))
         for number in store.shards if name else ():
             self._copy(f"{name}/shard-{number}", store[number])

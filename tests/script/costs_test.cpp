@@ -108,7 +108,7 @@ TEST(Costs, WorkInsideOneInstruction_IsCharged) {
   }
 }
 
-// Catches a string hash that skips bytes, with which all of these similar strings would collide.
+// If Lua's string hash skipped some bytes, these similar strings would collide and cost more steps.
 TEST(Costs, SimilarLongStrings_CostTheSameAsDifferentOnes) {
   for (const std::string half : {"40", "500"}) {
     const std::string setup = "local s, t = ('x'):rep(" + half + "), {}";

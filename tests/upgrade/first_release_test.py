@@ -90,8 +90,8 @@ def test_random_commands_are_executed_again_as_the_first_release_did(first, hold
         assert cluster[1].ask("RAFT", "SNAPSHOT") == "OK"
         assert cluster[2].status()["snapshot_index"] == 0, "the first release has made a snapshot by itself"
         upgrade(cluster, holdfast)
-        # Check that node 2 has started from its log alone. Node 1 need not send it a snapshot either, because with only
-        # two voters, both have every committed entry.
+        # Check that node 2 has started without a snapshot, and so replays its log. It won't need a snapshot from node 1
+        # later: with only two voters, both have every committed entry.
         assert "log entries after entry 0, a snapshot up to entry 0," in cluster[2].log()
         expect_one_state(cluster)
 

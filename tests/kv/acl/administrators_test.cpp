@@ -16,7 +16,8 @@ const std::string kSavedPassword = "#" + std::string(64, '2');
 
 class Administrators : public testing::Test {
  protected:
-  // Sets a MemoryBudget, because ACLs are checked only in batches that carry one.
+  // Turns on the permission checks, which the state machine skips in a batch without a
+  // MemoryBudget.
   Administrators() { machine.memory = MemoryBudget(); }
 
   Reply change(const std::string& name, const Words& rules) {

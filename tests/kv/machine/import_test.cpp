@@ -22,8 +22,7 @@ class Importing : public testing::Test {
     for (const Words& command : commands) words.command(views(command));
     return machine_.run(words.words());
   }
-  // Applies `commands` as import step `number`, which ends at the replication offset 100 *
-  // `number`.
+  // Applies `commands` as import step `number`. Step 3 ends at replication offset 300, and so on.
   Reply step(int number, std::vector<Words> commands) {
     const std::string text = std::to_string(number);
     commands.insert(commands.begin(),

@@ -64,7 +64,7 @@ TEST_F(IndexerTest, WritesDuringTinySteps_AnswerIsRightOrLoading) {
 }
 
 // Each turn writes two documents, and gives the indexer too small a budget to keep up. A search
-// must still finish, and see the state after some turn since the search began.
+// must still finish. It must see whole turns only, including all those before its start.
 TEST_F(IndexerTest, WritesThatOutrunTheIndex_SearchSeesAMomentSinceItsStart) {
   machine.run({"FT.CREATE", "i", "SCHEMA", "n", "NUMERIC", "t", "TEXT"});
   settle();

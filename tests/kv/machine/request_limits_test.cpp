@@ -238,7 +238,7 @@ TEST_F(RightsInTheLog, UserThatLostARight_CannotUseItInAnyWay) {
 TEST_F(RightsInTheLog, DefaultUser_IsCheckedToo) {
   machine.run({"|set-user", "default", "nopass", "-set"});
   EXPECT_THAT(error_of(machine.run({"SET", "k", "1"})), StartsWith("NOPERM "));
-  machine.memory.reset();  // turns off ACL checks: only batches with a MemoryBudget name users
+  machine.memory.reset();  // ACLs are not checked in a batch without a MemoryBudget
   EXPECT_EQ(machine.run({"SET", "k", "1"}), kOk);
 }
 

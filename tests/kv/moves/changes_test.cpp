@@ -125,8 +125,8 @@ class BusyKey : public TwoShards {
   Prng random;
 
  private:
-  // Returns the key's digest and its snapshot encoding, so that a comparison covers all elements
-  // and their order without relying on the digest.
+  // Returns the key's digest, followed by its snapshot encoding. The encoding shows any difference
+  // in the elements or their order, even one that the digest misses.
   static std::string describe(Machine& shard, std::string_view key) {
     const Entry* entry = shard.state().keyspace(0).tables().find(key);
     if (entry == nullptr) return {};

@@ -86,8 +86,8 @@ int open_event_files() {
   return count;
 }
 
-// Creating a timer must not open a file descriptor. The test counts descriptors instead of lowering
-// their limit, because UBSan may need to open a pipe on the loop's thread.
+// Creating a timer must not open a file descriptor. The test counts the descriptors. It can't
+// forbid new ones with RLIMIT_NOFILE, because UBSan may need to open a pipe on the loop's thread.
 TEST(EventLoop, Timer_NeedsNoFurtherFiles) {
   EventLoop loop;
   const int before = open_event_files();

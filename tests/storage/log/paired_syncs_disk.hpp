@@ -8,11 +8,11 @@
 
 namespace holdfast::storage {
 
-// A thread-safe virtual disk that counts how many syncs a caller waits for, one after the other.
-// Two syncs that run concurrently after expect_pair() count as one.
+// A thread-safe virtual disk that counts sequential syncs, as a measure of a caller's latency. Two
+// syncs that run concurrently after expect_pair() count as one.
 class PairedSyncsDisk final : public Disk {
  public:
-  // Makes the next two file syncs wait for each other. If they overlap, they count as one.
+  // Makes the next two file syncs wait for each other.
   void expect_pair() { unpaired_ = 2; }
   std::uint64_t syncs_in_a_row() const {
     return disk_.count("fdatasync") + disk_.count("sync directory") - pairs_;

@@ -67,7 +67,8 @@ TEST(SegmentReuseCrash, PowerFailsAtEachStep_NoAcknowledgedEntryIsLostAndNoOldOn
 }
 
 TEST_F(SegmentReuse, LogIsIdle_SparesGo) {
-  rest(15);  // spare segments are deleted after 20 idle checks, given this node's id 3
+  // Nodes delete their spare segments at different times. This node, 3, waits for 20 idle checks.
+  rest(15);
   EXPECT_EQ(spares(), 4);
   rest(5);
   EXPECT_EQ(spares(), 0);
