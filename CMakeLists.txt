@@ -28,7 +28,7 @@ include(cmake/Client.cmake)
 # Other projects can also embed Raft; see src/raft/README.md.
 holdfast_module(raft     DEPENDS base)
 if(HOLDFAST_CLIENT_ONLY)
-  set_target_properties(holdfast_raft PROPERTIES EXCLUDE_FROM_ALL ON)
+  set_target_properties(holdfast_raft PROPERTIES EXCLUDE_FROM_ALL ON POSITION_INDEPENDENT_CODE ON)
   return()
 endif()
 

@@ -71,24 +71,17 @@ class Cluster {
       node.core->receive(now_, mail.front());
     }
     raft::Effects effects = node.core->take_effects(now_);
-    for (raft::Persist& batch : effects.persist) {
-      write(node.disk, batch);
+    for (const raft::Persist& batch : effects.persist) {
+      raft::write(batch, node.disk);
       node.core->persisted(now_, batch.ticket);  // now the core may acknowledge the batch
     }
     for (raft::Envelope& envelope : effects.messages) {
       if (nodes_[envelope.to].core) mailboxes_[envelope.to].push_back(std::move(envelope));
     }
     for (const raft::Committed& next : effects.committed) {
-      if (next.entry.kind == raft::EntryKind::kNoop) continue;
+      if (next.entry.kind != raft::EntryKind::kCommand) continue;
       node.counter += std::stoi(std::string(next.entry.payload.view()));
     }
-  }
-
-  static void write(raft::Restored& disk, raft::Persist& batch) {
-    if (batch.hard_state) disk.hard_state = *batch.hard_state;
-    if (batch.entries.empty()) return;
-    disk.entries.resize(batch.first.value() - 1);  // the old entries were never committed
-    for (raft::Entry& entry : batch.entries) disk.entries.push_back(std::move(entry));
   }
 
   Instant now_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
 #include "frontend/core/login.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/replies/reply_writer.hpp"
@@ -133,6 +134,7 @@ void Connection::follow_shards() {
   auto sharded = std::make_unique<ShardedExecutor>(c_, blocked_);
   c_.far_tries = sharded.get();
   shard_events_ = sharded.get();
+  CHECK(c_.hold != c_.executor.get());  // only a ShardedExecutor holds commands
   c_.executor = std::move(sharded);
   if (c_.client.tracking.broadcasts) router->tracking_changed();
 }

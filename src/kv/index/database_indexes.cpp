@@ -46,11 +46,11 @@ void DatabaseIndexes::define(const std::vector<IndexDefinitions::Defined>& wante
       index = std::move(old.extract(kept).mapped());
     } else {
       index.defined = defined;
-      index.is_rebuilt = is_rebuild;
+      index.is_rebuilding = is_rebuild;
       begin(index);
       if (former != nullptr && defined.definition->extends(*former->defined.definition)) {
         index.previous.swap(former->is_built ? former->queued : former->previous);
-        index.is_rebuilt |= former->is_rebuilt;
+        index.is_rebuilding |= former->is_rebuilding;
       }
     }
     for (const std::string& prefix : defined.definition->prefixes) {
@@ -85,7 +85,7 @@ void DatabaseIndexes::notice_built() {
         (index.queued->has_changes() && index.queued->read_turn() < index.scanned_turn))
       continue;
     index.is_built = true;
-    index.is_rebuilt = false;
+    index.is_rebuilding = false;
     retire(index.previous);
   }
 }
@@ -99,7 +99,7 @@ void DatabaseIndexes::give_up(const std::string& name, const Keyspace& keyspace)
   retire(index.queued);
   index.slots_left = 0;
   index.scanned_turn = 0;
-  index.is_built = index.is_rebuilt = false;
+  index.is_built = index.is_rebuilding = false;
 }
 
 void DatabaseIndexes::maybe_retry(const Keyspace& keyspace, std::uint64_t room_bytes) {

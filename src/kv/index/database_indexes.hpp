@@ -24,7 +24,7 @@ struct DerivedIndex {
   std::size_t slots_left = 0;      // slots that the build scan must still read
   std::uint64_t scanned_turn = 0;  // Indexer::turn() when the scan last added a key, or ended
   bool is_built = false;           // the scan has ended, and `queued` has indexed all its keys
-  bool is_rebuilt = false;         // is still being rebuilt after a start or a snapshot load
+  bool is_rebuilding = false;      // is still being rebuilt after a start or a snapshot load
   // An index that was dropped for lack of memory is rebuilt once free memory reaches
   // retry_room_bytes, or the data shrinks below retry_data_bytes.
   std::uint64_t retry_room_bytes = 0;
@@ -47,8 +47,8 @@ class DatabaseIndexes {
   explicit DatabaseIndexes(RetiredIndexes& retired) : retired_(retired) {}
 
   // Creates and drops indexes so that they match `wanted`. An index with an unchanged definition is
-  // kept, unless all keys were replaced at once, as by SWAPDB. `is_rebuild` is stored in
-  // DerivedIndex::is_rebuilt of each new index.
+  // kept, unless all keys were replaced at once, as by SWAPDB. Pass `is_rebuild` after a start
+  // or a snapshot load, so that the new indexes count as rebuilding until they are complete.
   void define(const std::vector<IndexDefinitions::Defined>& wanted, const Keyspace& keyspace,
               bool is_rebuild);
   // pass_dirty_keys() queues changed keys for the indexes, and scan() queues the already existing

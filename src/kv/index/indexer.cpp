@@ -99,7 +99,7 @@ bool Indexer::is_rebuilding() const {
   if (!has_caught_up_ && needs_definitions()) return true;
   return std::ranges::any_of(by_database_, [](const auto& indexed) {
     return std::ranges::any_of(indexed.second.all() | std::views::values,
-                               &DerivedIndex::is_rebuilt);
+                               &DerivedIndex::is_rebuilding);
   });
 }
 
