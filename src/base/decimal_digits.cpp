@@ -97,8 +97,8 @@ struct ReadBackInterval {
   int decimal_exponent;  // multiplying by 10^decimal_exponent undoes the scaling
 };
 
-// Decrements the last of `digits` while that brings their value closer to the double being printed.
-// `below_top` is the distance of that value from the top of the interval, and `unit` is the place
+// `digits` spell a number that lies `below_top` under the top of the interval. Decrements the last
+// digit as long as this brings the number closer to the double being printed. `unit` is the place
 // value of the last digit.
 void approach_value(const ReadBackInterval& interval, std::uint64_t below_top, std::uint64_t unit,
                     std::string& digits) {

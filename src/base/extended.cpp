@@ -13,8 +13,8 @@ namespace {
 
 using LongDouble = std::numeric_limits<long double>;
 
-// The limits of x86's 80-bit floating-point format. The exponents follow MPFR's convention, in
-// which a significand lies between 0.5 and 1.
+// The limits of x86's 80-bit floating-point format. As in the library MPFR, the exponents assume a
+// significand between 0.5 and 1.
 constexpr int kSignificandBits = 64;
 constexpr int kExponentMin = -16444;  // the exponent of the smallest subnormal number
 constexpr int kExponentMax = 16384;
@@ -37,7 +37,7 @@ class Emulated {
 
   // Returns the number, rounded into the exponent range of the 80-bit format. `direction` is the
   // return value of the MPFR call that computed the number, and says which way that call rounded.
-  // MPFR needs it to avoid an error from rounding a subnormal twice.
+  // Without `direction`, this second rounding could give a wrong result for a subnormal number.
   long double finish(int direction) {
     const mpfr_exp_t usual_min = mpfr_get_emin();
     const mpfr_exp_t usual_max = mpfr_get_emax();

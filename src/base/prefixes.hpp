@@ -6,8 +6,8 @@
 namespace holdfast {
 
 // Finds the keys of the sorted `map` that are prefixes of `text`. Calls visit(element) for each,
-// longest first, until `visit` returns false. The map is not scanned: the cost is one lookup per
-// match, plus one per position in `text` at which some key begins to differ.
+// longest first, until `visit` returns false. The map is not scanned: each lookup either finds a
+// match, or shortens `text` to the part that can still match.
 template <class Map, class Visit>
 void for_each_prefix_of(std::string_view text, Map& map, const Visit& visit) {
   for (auto at = map.upper_bound(text); at != map.begin(); at = map.upper_bound(text)) {

@@ -23,12 +23,12 @@ struct SlotSpan {
   std::string text() const;  // for example "7" or "0-99"
 
   void encode(Writer& out) const;
-  // Reads a span. Marks `in` as failed if the span is malformed, or if `last` >= `slots`.
+  // Reads a span. Puts `in` into its error state if the span is malformed, or if `last` >= `slots`.
   static SlotSpan decode(Reader& in, std::size_t slots = kSlotCount);
   bool operator==(const SlotSpan&) const = default;
 };
 
-// A set of hash slots, which may include kHomeSlot.
+// A set of hash slots, which may include the pseudo-slot kHomeSlot.
 class SlotSet {
  public:
   SlotSet() = default;
@@ -49,7 +49,7 @@ class SlotSet {
   std::string text() const;  // for example "7,10-99"
 
   void encode(Writer& out) const;
-  static SlotSet decode(Reader& in);  // fails `in` if the bytes are malformed
+  static SlotSet decode(Reader& in);  // malformed bytes put `in` into its error state
   bool operator==(const SlotSet&) const = default;
 
  private:

@@ -15,7 +15,7 @@ inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 // Whether the bytes begin like a text in UTF-16, which some programs of Windows write.
 bool is_utf16(std::string_view bytes);
 
-// Returns the text in UTF-8, without a byte order mark, and with "\n" at the end of its lines.
+// Converts the text to UTF-8 without a byte order mark, and all line breaks to LF.
 std::string plain_text(std::string_view bytes);
 
 // Returns the text without blanks, tabs and line breaks at its ends.

@@ -9,8 +9,9 @@
 // Estimates the CPU time ("work") of a command: each operation reports itself to count_work().
 //
 // The counts decide where a script is stopped, so they must be equal on all replicas. They may
-// depend on the data, but never on the layout of a tree or table, on shared memory, or on a
-// library's algorithm. Adding or changing a count needs a new version of the rules for log entries.
+// depend on the data. They must not depend on the layout of a tree or table, on whether values
+// share memory, or on a library's algorithm. Adding or changing a count needs a new version of the
+// rules for log entries.
 
 namespace holdfast {
 
@@ -72,7 +73,7 @@ enum class Effort : std::uint8_t {
   // JSON
   kJsonStep,     // bytes that a search reads
   kJsonNames,    // object members that a search skips
-  kJsonParsing,  // bytes; the parser also counts the fixed price for each name and value
+  kJsonParsing,  // bytes; also counted once, with zero units, for each name and value parsed
   kJsonDouble,   // digits
   kJsonPath,     // bytes
   kJsonChange,   // bytes of new blocks
@@ -109,7 +110,7 @@ class WorkMeter {
 
 // Tells whether this thread's work since the object's creation has reached a limit. Commands whose
 // work can't be estimated in advance poll it as they go. All amounts are nanoseconds.
-// REQUIRES: at each query, no WorkMeter younger than this object is alive.
+// REQUIRES: this object is not polled inside the scope of a WorkMeter that was created after it.
 class WorkLimit {
  public:
   explicit WorkLimit(std::uint64_t most = UINT64_MAX) : most_(most) {}

@@ -28,7 +28,8 @@ namespace holdfast::cli {
 
 namespace {
 
-// Runs a tool that may apply log entries. If an entry crashes the process, its index is printed.
+// Runs a tool that may apply log entries. If applying an entry crashes the process, the entry's
+// index is printed.
 int run_replaying(tools::ReplayOptions& replay, const Tool& tool,
                   tools::Signals signals = tools::Signals::kEndProcess) {
   const server::EntryMonitor watch([](const std::string& line) { std::cerr << line + "\n"; });

@@ -15,7 +15,7 @@ namespace holdfast::cli {
 namespace {
 
 // If run as root, switches to the owner of the data folder, and returns whether it did. The service
-// runs as that user, so a check as root would miss secrets or keys that the service can't read.
+// runs as that user. A check as root would pass even if the service can't read its secrets or keys.
 bool become_owner_of(const std::string& folder) {
   struct stat status {};
   if (::geteuid() != 0 || ::stat(folder.c_str(), &status) != 0 || status.st_uid == 0) return false;

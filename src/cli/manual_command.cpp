@@ -53,8 +53,8 @@ std::string roff_escaped(std::string_view text) {
   return escaped;
 }
 
-// Writes a help text as roff. Its line breaks were made for the narrow column of --help, so roff
-// may refill the lines, except at blank lines and before "Exit code".
+// Writes a help text as roff. The text was wrapped for the narrow column of --help, so roff is
+// allowed to rewrap it. Only blank lines and the line break before "Exit code" are kept.
 void write_roff_text(const std::string& help, std::ostream& out) {
   std::istringstream lines(help);
   for (std::string line; std::getline(lines, line);) {

@@ -62,8 +62,8 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   node.link.notice_hangs(hang_time_, {});
   try {
     node.link.log_in(access_);
-    // SHARD ONLY stops the node from forwarding our requests to other shards. The condition uses
-    // the remembered group_.shard, because a node that is starting may not report its shard yet.
+    // SHARD ONLY stops the node from forwarding our requests to other shards. Test `group_.shard`
+    // rather than `shard`, because a node that is starting may not report its shard yet.
     if (group_.shard) node.link.call({"SHARD", "ONLY"});
     if (asks || !cluster) ask_about_cluster(node);
   } catch (const Failure& failure) {

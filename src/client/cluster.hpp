@@ -77,12 +77,14 @@ class Cluster {
   // Like call(), but throws an error reply as Failure.
   resp::Value demand(const Words& words, Attempts attempts = {});
 
-  // Opens a connection to one node, separate from the one that run() uses. Throws LinkLost if that
-  // fails, or if the node is not acceptable. It must be a member of this cluster, or else have no
-  // cluster yet and an address that the user named. If `asks` is false, Node::status and
-  // Node::members may stay empty.
+  // Opens a connection to one node, separate from the connection that run() uses. If `asks` is
+  // false, Node::status and Node::members may stay empty.
+  //
+  // Throws LinkLost if connecting fails, or if the node is neither of these:
+  // - A member of this cluster.
+  // - A node that has no cluster yet, at an address that the user named.
   Node open(const Address& address, bool asks = true);
-  // Hands the connection that run() uses over to the caller. The next run() chooses a node again.
+  // Gives the caller ownership of the current connection. The next run() chooses a node again.
   std::optional<Node> take_node();
 
   // Sets a callback that is called several times a second during each wait, and may throw. It gets

@@ -20,8 +20,8 @@ class SocketStream final : public Stream {
  public:
   explicit SocketStream(Connection connection) : connection_(std::move(connection)) {
     // Enable TCP keepalive, to detect an idle connection that died in a restart of the server.
-    // Link's hang detection can't: it sends PING on a new connection, and the restarted server
-    // answers.
+    // Link's hang detection misses that case, because it sends its PING on a new connection, which
+    // the restarted server answers.
     set_option(SOL_SOCKET, SO_KEEPALIVE, 1);
     set_option(IPPROTO_TCP, TCP_KEEPIDLE, 2);
     set_option(IPPROTO_TCP, TCP_KEEPINTVL, 2);

@@ -127,7 +127,7 @@ bool Group::accepts(Choice choice, const NodeStatus& status) {
     return false;
   }
   if (choice == Choice::kLeader) return false;
-  // There is a leader, but this client can't reach it. Accept the follower, which forwards to it.
+  // This client can't reach the leader. Use the follower, which forwards requests to the leader.
   if (leader != 0) return true;
   node.turn = Node::Turn::kPutOff;
   return !move_on(Node::Turn::kDue);
@@ -160,10 +160,12 @@ std::optional<Duration> Group::failed(const std::string& reason) {
   return pause;
 }
 
-// Ends a round in which all nodes failed, and decides whether our cluster was replaced by a
-// restored one, which has a new id. If another cluster answers at a majority of the user's
-// addresses, a restore is assumed at once. If it answers at fewer, our cluster may just be down,
-// with an address reused. Then a restore is assumed only after kRoundsOfAnOutage such rounds.
+// Ends a round in which all nodes failed. Decides whether our cluster was replaced by a restored
+// cluster, which has a new id.
+//
+// If a foreign cluster answers at a majority of the user's addresses, a restore is assumed at once.
+// If it answers at only a minority, our cluster may just be down, and an address was reused. Then a
+// restore is assumed only after kRoundsOfAnOutage such rounds in a row.
 void Group::end_round() {
   constexpr std::size_t kRoundsOfAnOutage = 40;
   const auto given = std::ranges::count(nodes_, Node::Origin::kGiven, &Node::origin);

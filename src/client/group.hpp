@@ -103,8 +103,8 @@ class Group {
   void answered(const resp::ErrorRow& error);
   bool may_be_executed() const { return open_attempts_ > 0; }
 
-  // Whether the cluster may be one shard of a larger store. If so, `shard` is its number, or zero
-  // until a node has reported it.
+  // `accepts_shards` allows the cluster to be one shard of a larger store. `shard` is then the
+  // cluster's shard number, or zero until a node has reported that number.
   bool accepts_shards = false;
   ShardId shard;
 

@@ -50,8 +50,8 @@ bool Link::transfer(Instant until) {
   return *has_moved;
 }
 
-// Tells a busy server from a hung or crashed one, by sending PING on a new connection. The existing
-// connection is just silent in both cases. Any reply counts as alive, even NOAUTH.
+// Whether the server answers PING on a new connection. Any reply counts, even NOAUTH. Silence on
+// the existing connection does not show whether the server is dead or just busy.
 bool Link::is_alive() const {
   try {
     Link(*environment_, {address(), {.tls = server_.access.tls}}, hang_time_)

@@ -15,8 +15,8 @@ struct Route {
   std::optional<std::uint16_t> slot;
   ShardId redirected_to;      // the shard in the last MOVED, which overrides `slot`
   bool is_elsewhere = false;  // the ClerkCore gave up, because the command is for another shard
-  // Identifies an attempt whose outcome was unknown when the slot moved to another shard. The retry
-  // at the new shard uses the same ids. Recorded replies move with the slot, so that shard can
+  // The ids of an attempt that the slot's old owner may or may not have executed. The retry at the
+  // new owner uses the same ids. Recorded replies move with the slot, so the new owner can
   // recognize a duplicate.
   struct Attempt {
     std::int64_t session = 0;

@@ -59,9 +59,9 @@ void ShardRouter::use(const ShardMap::Shard* shard) {
   for (const Address& address : endpoints_) core().consider(address);
 }
 
-// Called when the current command's shard does not answer. Fetches a new shard map from another
-// shard, chosen round-robin. The map may show that the silent shard has new members, or no longer
-// owns the slot.
+// Called when the current command's shard does not answer. Asks another shard, chosen round-robin,
+// for a new shard map. The map may show that the silent shard has new members, or no longer owns
+// the command's slot.
 ShardRouter::Action ShardRouter::ask_for_map(Instant now) {
   waiting_link_ = link_;
   const ShardMap::Shard& shard = route_.map.shards[maps_asked_++ % route_.map.shards.size()];

@@ -45,8 +45,8 @@ class ShardRouter {
   Route route_;
   std::map<std::uint64_t, ClerkCore> cores_;  // by shard number; core 0 connects to endpoints_
   std::uint64_t link_ = 0;
-  // The shard that last failed to answer. Its members may have changed, so the next command for
-  // that shard starts at endpoints_, where it fetches a new shard map.
+  // The shard that last failed to answer. Its members may have changed, so the router fetches a new
+  // shard map from endpoints_ when it gets the next command for that shard.
   std::uint64_t silent_link_ = 0;
   ClerkCore::Kind kind_ = ClerkCore::Kind::kRead;
   Instant deadline_;

@@ -20,7 +20,8 @@ Store::Store(Environment& environment, Cluster& entry, ShardMap map) : map_(std:
   for (const ShardMap::Shard& shard : map_.shards) {
     slots += shard.slots.size();
     const std::vector<Address> addresses = shard.client_addresses();
-    // The shard of `entry` keeps the user's addresses, which are known to work from this machine.
+    // `entry` is the cluster that the user has named. For that shard, keep the user's addresses
+    // instead of the map's, because they are known to work from this machine.
     const bool is_entry = shard.cluster == entry.group().cluster();
     if (!is_entry && addresses.empty()) continue;
     Group group = is_entry ? entry.group() : Group(addresses);

@@ -145,8 +145,8 @@ void BitPages::add_to_overlay(Ref<Block>& place, std::uint64_t number, std::uint
 // Merges the overlays listed in overlaid_ into their pages. A page that is still shared can't be
 // changed, so it keeps its overlay at least until the next write to it.
 void BitPages::merge_new_overlays() const {
-  // Return without writing to overlaid_. The copy constructor calls this function, and several
-  // threads may copy an unchanged object at once.
+  // This early return avoids a data race on overlaid_, which std::exchange() would write to. The
+  // copy constructor calls this function, and several threads may copy an unchanged object at once.
   if (overlaid_.empty()) return;
   for (const std::uint32_t number : std::exchange(overlaid_, {})) {
     Ref<Block>* place = &root_;

@@ -14,12 +14,12 @@ namespace holdfast::collection {
 class Compaction;
 
 // A fixed number of 64-bit words, which are zero at first. They are stored in a radix tree of
-// pages. A copy shares all pages, and a change copies only the path to its page.
+// pages. A copy shares all pages, and a write copies only the path to the changed page.
 //
 // A Bloom filter writes at random positions, so with plain copy-on-write, a few thousand writes
 // would copy all of its pages. A write to a shared page therefore goes into an overlay: a list of
-// the newly set bits. The overlay is merged into the page once that is no longer shared. If the
-// overlay first grows to half the page's size, the page is copied after all.
+// the newly set bits. Once the page is no longer shared, the overlay is merged into it. If an
+// overlay grows to half a page before then, the page is copied after all.
 class BitPages {
  public:
   static constexpr std::size_t kPageWords = 511;  // with its header, a page fills 4 KiB
@@ -29,8 +29,8 @@ class BitPages {
 
   // Each page is allocated when it is first written, or by allocate().
   explicit BitPages(std::uint64_t words);
-  // The copy shares all pages with `original`. Before sharing them, this merges the recent overlays
-  // of `original` where it can, because an overlay can't be merged into a shared page.
+  // The copy shares all pages with `original`. An overlay can't be merged into a shared page, so
+  // this constructor first merges the recent overlays of those pages that are not shared yet.
   BitPages(const BitPages& original);
   BitPages& operator=(const BitPages& original) { return *this = BitPages(original); }
   BitPages(BitPages&&) noexcept = default;
@@ -58,8 +58,10 @@ class BitPages {
   void compact(Compaction& compaction);
 
  private:
-  // The header of a tree node. Its contents follow it in memory. A page has words, and a branch has
-  // children. An overlay has a reference to its page, and then the sorted indexes of the set bits.
+  // The header of a tree node. In memory, the header is followed by:
+  // - for a page, the words;
+  // - for a branch, the children;
+  // - for an overlay, a reference to the page, and then the sorted indexes of the set bits.
   struct alignas(8) Block : Shared {
     enum class Kind : std::uint8_t { kBranch, kPage, kOverlay };
 
@@ -90,7 +92,7 @@ class BitPages {
   mutable Ref<Block> root_;
   std::uint64_t words_;
   std::uint64_t digest_ = 0;
-  unsigned path_bits_ = 0;  // how many bits of a page number select the path through the branches
+  unsigned path_bits_ = 0;  // the number of branch levels in the tree, times kBranchBits
   mutable std::vector<std::uint32_t> overlaid_;  // pages that got an overlay since the last copy
 };
 

@@ -153,7 +153,7 @@ bool Bloom::write(std::uint64_t offset, std::string_view bytes) {
   return true;
 }
 
-// Estimates the memory usage. The last term, 0.5 %, is for the headers and branches of BitPages.
+// Estimates the memory usage. `bit_bytes_ / 200` covers the headers and branches of BitPages.
 std::uint64_t Bloom::bytes() const {
   constexpr std::uint64_t kRoundingBytes = 24;
   return sizeof(Bloom) + (sizeof(Layer) + kRoundingBytes) * count() + bit_bytes_ + bit_bytes_ / 200;

@@ -70,8 +70,8 @@ class Bloom {
   LayerSize next_layer() const;
   std::uint64_t add(const Item& item);  // returns how many bits it changed from 0 to 1
 
-  // Returns false if the layer is invalid, or if there are too many layers. The layer's memory is
-  // allocated as it is written, or by BitPages::allocate().
+  // Returns false if the layer is invalid, or if there are too many layers. The layer's bits are
+  // allocated lazily, when they are written. BitPages::allocate() allocates them in advance.
   [[nodiscard]] bool add_layer(const LayerSize& size, std::uint64_t items = 0);
   [[nodiscard]] bool set_items(std::size_t layer, std::uint64_t items);
   BitPages& bits(std::size_t layer) { return layers_[layer].bits; }

@@ -41,9 +41,9 @@ class Compaction {
     has_stopped_ = false;
   }
   void compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin);
-  // These two functions are for other kinds of trees, which do their own traversal. Call enters()
-  // before each node, and skip the node if it returns false. Call pass() after each visited leaf.
-  // `cells` is the number of cells in the subtree or leaf.
+  // A tree that can't use compact_tree() does its own traversal with these two functions. Call
+  // enters() before each node, and skip the node if the result is false. Call pass() after each
+  // visited leaf. `cells` is the number of cells in the subtree or leaf.
   bool enters(const Shared& node, std::uint64_t cells);
   void pass(std::uint64_t cells) { passed_ += cells; }
   // The position at which the next step must go on, or zero if the collection is done.

@@ -98,8 +98,8 @@ ConsumerGroup& ConsumerGroups::operator[](std::string_view name) {
 }
 
 void ConsumerGroups::erase(std::string_view name) {
-  // Called for its side effects: it subtracts the group from the totals in others_, and copies the
-  // two lists that are changed below if they are shared.
+  // operator[] is called only for its side effects. It subtracts the group from the totals in
+  // others_. It also unshares `runs` and `run`, so that they can be changed below.
   (*this)[name];
   edited_ = nullptr;
   const auto [number, index] = place_of(name);

@@ -51,8 +51,8 @@ std::size_t plain_text_weight(std::size_t bytes) {
   return bytes + (bytes > NewCell::kShortMax ? sizeof(Blob*) + sizeof(Blob) : 0);
 }
 
-// Makes a cell with `numbers` as varints, followed by the name. If `blob` is set, it holds the
-// name. REQUIRES: there are at most four numbers.
+// Makes a cell with `numbers` as varints, followed by the name. If `blob` is set, the cell refers
+// to that blob for the name instead. REQUIRES: there are at most four numbers.
 NewCell numbers_and_name(std::initializer_list<std::uint64_t> numbers, std::string_view name,
                          const Ref<Blob>& blob) {
   std::array<char, 40> bytes;
@@ -91,7 +91,7 @@ NewCell EntryCell::make(StreamId id, std::string_view fields, Ref<Blob> names) {
   const OrderedNumber ms(id.ms);
   const OrderedNumber seq(id.seq);
   if (fields.size() > NewCell::kShortMax) return NewCell({ms.view(), seq.view()}, fields);
-  // This buffer suffices: at worst, packing adds a few bytes for the id and one per long string.
+  // This buffer suffices: packing adds at most a few bytes for the id, and a byte per long string.
   std::array<char, 2 * NewCell::kShortMax> bytes;
   const std::size_t list = static_cast<unsigned char>(fields[0]);
   char* out = write_number(4 * fields.size() + std::min(list, kNameListFollows), bytes.data());
@@ -140,8 +140,8 @@ EntryCell::Parts EntryCell::parts(const Cell& cell) {
   return {id, list, head / 4 + names.size(), rest, names};
 }
 
-// Returns the entry's fields in the plain form. A packed entry is unpacked into `buffer`. Its id is
-// written there too, before the fields, because plain_digest() hashes both from that buffer.
+// Returns the entry's fields in the plain form. A packed entry is unpacked into `buffer`. There the
+// entry's id precedes the fields, because plain_digest() hashes both from the buffer.
 std::string_view EntryCell::plain_fields(const Cell& cell, Buffer& buffer) {
   if (!cell.mark) return cell.text(kIdBytes);
   Parts entry = parts(cell);

@@ -88,8 +88,8 @@ std::uint64_t hash_of_front(TreeItems items) {
   return hash;
 }
 
-// Finds where the two sequences agree again after a difference. Returns that index in `before` and
-// in `after`, or their sizes if they never agree.
+// Finds the point where the two sequences agree again after a difference. Returns the point's index
+// in each sequence, or {before.size(), after.size()} if there is no such point.
 std::pair<std::size_t, std::size_t> next_match(TreeItems before, TreeItems after) {
   std::unordered_map<std::uint64_t, std::size_t> in_before, in_after;
   for (std::size_t i = 0; i < std::max(before.size(), after.size()); ++i) {
@@ -112,7 +112,7 @@ std::pair<std::size_t, std::size_t> next_match(TreeItems before, TreeItems after
 // The items of one tree that have not been compared with the other tree yet.
 struct UnmatchedItems {
   TreeItems items;
-  std::uint64_t index = 0;  // the index in the tree of the first item's first cell
+  std::uint64_t index = 0;  // the number of cells in the tree before `items`
 
   CellRange take(std::size_t count) {
     const std::uint64_t begin = index;

@@ -9,7 +9,7 @@
 namespace holdfast::collection {
 namespace {
 
-// Destroys up to `count` nodes of the subtree, `node` itself last, and subtracts them from `count`.
+// Destroys up to `count` nodes of the subtree, `node` last. Decrements `count` for each of them.
 void destroy_nodes(Ref<Node>& node, std::size_t& count) {
   if (node->level > 0 && !node->is_shared()) {
     auto& inner = static_cast<Inner&>(*node);

@@ -54,8 +54,8 @@ struct Options {
   std::optional<Address> advertise_peer;
 
   // The initial members. If `cluster` is empty, a new node joins through the addresses in `join`.
-  // If both are empty, a new node bootstraps a single-node cluster, or refuses to start if the user
-  // has given it an id.
+  // If both are empty, a new node bootstraps a single-node cluster. But with `id_is_given`, such a
+  // node refuses to start.
   std::map<NodeId, Address> cluster;
   std::string cluster_name;
   std::vector<Address> join;
@@ -101,7 +101,7 @@ struct Options {
   std::uint64_t memory_limit{};  // bytes for the whole process; other limits derive from it
   std::uint64_t maxmemory{};
   bool defragments{};
-  std::int64_t maxmemory_clients{};  // -5 is 5 % of `maxmemory`; see client_bytes_max()
+  std::int64_t maxmemory_clients{};  // in bytes, or if negative, in percent of `maxmemory`
   std::uint64_t segment_bytes{};
   std::uint64_t disk_reserve_bytes{};
   Duration backup_age_max{};

@@ -34,8 +34,8 @@ constexpr Setting accepted(std::string_view name, std::string_view initial,
           .changes = Changes::kByReloadOrCommand};
 }
 
-// derived() and constant() make read-only rows. Clients or operators may rely on the value shown,
-// so setting a different value is rejected.
+// derived() and constant() make rows for read-only settings. An attempt to set a different value
+// fails instead of being ignored, because clients or operators may rely on these settings.
 constexpr Setting derived(std::string_view name, std::string (*value)(const Situation&),
                           std::string_view old_name = {}) {
   return {.name = name, .redis_name = old_name, .owner = Owner::kDerived, .in_force = value};

@@ -79,8 +79,9 @@ using Parsed = std::expected<T, std::string>;
 
 inline constexpr std::array<std::string_view, 2> kNoOrYes{"no", "yes"};
 
-// A row of the table of settings. The row defines the flag, the environment variable, the key in
-// the configuration file, reloading, CONFIG GET and SET, --help, the man page and docs/settings.md.
+// A row of the table of settings. Everything about a setting is derived from its row: the flag, the
+// environment variable, the key in the configuration file, the behavior on reload and in CONFIG,
+// and the entries in --help, the man page and docs/settings.md.
 struct Setting {
   std::string_view name;
   // Redis's or Valkey's name, if it differs. It works as a flag, in the file and in CONFIG, but not
@@ -103,7 +104,7 @@ struct Setting {
   Changes changes = Changes::kNever;
   Secret secret = Secret::kNo;
   // Whether all nodes should have the same value; `holdfast doctor` warns if they don't. For a
-  // secret, it compares only whether the secret is set.
+  // secret, the nodes need only agree on whether it is set.
   bool is_shared = false;
   // Computes the value for CONFIG GET. If null, the field's value is shown.
   std::string (*in_force)(const Situation&) = nullptr;
@@ -130,7 +131,7 @@ struct Setting {
 
 // Holdfast's own settings in the order of --help, and then those of redis_settings().
 std::span<const Setting> settings();
-// The rows whose owner is kNobody or kDerived.
+// The settings that exist only for compatibility with Redis (Owner::kNobody and Owner::kDerived).
 std::span<const Setting> redis_settings();
 // Finds a row by `name` or `redis_name`, ignoring case. Returns null if there is none.
 const Setting* find_setting(std::string_view name);

@@ -455,8 +455,8 @@ std::vector<Setting> all_rows() {
                                       {"", redis_settings()}}) {
     for (Setting row : rows) {
       row.group = heading;
-      // The state machine validates some limits itself when it applies log entries. Copy their
-      // ranges from there, so that both checks agree.
+      // The state machine also validates some limits, when it applies log entries. Use the state
+      // machine's ranges for these rows, so that both checks agree.
       if (const kv::LimitSetting* limit = kv::find_limit_setting(row.name)) {
         row.min = static_cast<std::int64_t>(limit->min);
         row.max = limit->max;

@@ -9,10 +9,10 @@
 namespace holdfast::health {
 
 // Decides whether a node has caught up. Under load, a follower always lacks some entries, so the
-// lag is measured in time. It counts from when the node learned that its oldest unapplied entry was
-// committed.
+// lag is measured in time: how long has the node known of a committed entry without applying it?
 //
-// After a start or a reset(), the node must first apply all that is committed at that time.
+// After a start or a reset(), the node counts as behind until it has applied all entries that were
+// committed by then.
 class CatchUp {
  public:
   // To be called about twice a second while the node follows a leader or is one.

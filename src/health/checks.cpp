@@ -219,9 +219,10 @@ class Examination {
 
   void disk(NodeId id, const Facts& facts) {
     const DiskFacts& space = facts.disk;
-    // Space is low if the next snapshot would not fit. It is also low if under 10 % of the disk is
-    // free and the free space is small relative to the data, since 10 % of a large disk may be
-    // plenty.
+    // Space is low in two cases:
+    // - The next snapshot would not fit.
+    // - The free space is under 10 % of the disk, and also small compared with the data.
+    // The 10 % test alone is not enough, because 10 % of a large disk may be plenty.
     const bool is_low = space.free_bytes < facts.load.data_bytes ||
                         (space.free_bytes < space.size_bytes / 10 &&
                          space.free_bytes < (1 << 30) + 3 * facts.load.data_bytes);

@@ -35,9 +35,9 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
 std::vector<Problem> examine_cluster(const View& view);
 // Returns the problems of the whole store.
 std::vector<Problem> examine(const View& view);
-// Lists where a member's settings disagree with the cluster's state, such as its membership. With
-// `is_problem`, returns only the real problems, and otherwise only the differences that may be
-// intended. A difference that several members report is listed once.
+// Lists where a member's settings disagree with the cluster's state, for example with the list of
+// members. If `is_problem` is true, returns the real problems. If it is false, returns the
+// differences that may be intended. A difference that several members report is listed once.
 std::vector<Problem> drift_in(const View& view, bool is_problem);
 
 // Whether at least one running member reports that it is in contact with a leader and a majority.

@@ -119,9 +119,10 @@ std::optional<Facts> decode_facts(std::string_view bytes) {
   Facts facts;
   bool may_end = false;
   for_each_field(facts, [&](const char* name, auto& field) {
-    may_end = may_end || std::string_view(name) == "drift";  // 0.3.0 stops before this field
-    // Release 0.5.0 does not send this field. For such a node, assume that any unfinished index
-    // build is a rebuild. If the field is present, it overwrites this guess below.
+    // The encoding of release 0.3.0 ends before "drift", so all fields from there on are optional.
+    may_end = may_end || std::string_view(name) == "drift";
+    // Release 0.5.0 does not send "rebuilds_indexes". So first assume that any unfinished index
+    // build is a rebuild. If the field is present, its value overwrites this guess below.
     if (std::string_view(name) == "rebuilds_indexes")
       facts.indexes.is_rebuilding = facts.indexes.percent < 100;
     if (!may_end || !in.at_end()) FieldReader{in}(name, field);

@@ -56,8 +56,8 @@ struct MemoryFacts {
   std::uint64_t machine_bytes = 0;  // the memory of the machine, or the limit of the control group
   // Memory of the keys that maxmemory-policy would evict before a write is rejected.
   std::uint64_t evictable_bytes = 0;
-  // The memory used for anything but the data. It is reported only if maxmemory-policy is set, in
-  // which case it does not count against maxmemory.
+  // The memory used for anything but the data. It is reported only if maxmemory-policy is set. With
+  // such a policy, this memory does not count against maxmemory.
   std::uint64_t buffer_bytes = 0;
   std::uint64_t machine_id = 0;   // equal for nodes that compete for the same memory
   std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory
@@ -75,8 +75,8 @@ struct CacheFacts {
   std::uint64_t evicted_keys = 0;  // since the node was started
 };
 
-// Totals over all search indexes. `most_failures` and `without_memory` each hold the name of one
-// affected index, or are empty.
+// Totals over all search indexes. `most_failures` names the index with the most failures, and
+// `without_memory` an index that was dropped for lack of memory. Each is empty if there is none.
 struct IndexFacts {
   std::uint64_t count = 0;
   std::uint64_t documents = 0;
@@ -197,14 +197,14 @@ struct SpanFacts {
   std::string splittable_examples = {};
 };
 
-// A script that the node has recently aborted for exceeding a limit. `script` is a SHA-1 hash or a
-// function's name. `script` and `user` may also be the wildcards kv::kAnyScript and kv::kAnyUser.
+// A script that the node has recently aborted for exceeding a limit. `script` is a SHA-1 hash, a
+// function's name, or the wildcard kv::kAnyScript. `user` may be the wildcard kv::kAnyUser.
 struct ScriptFacts {
   std::string script;
   std::string user;
   std::uint64_t throttled_ms = 0;  // time until the script's throttling ends
 };
-// Adds the script to the list, or keeps the longer throttling if it is there already.
+// Adds the script to `all`. If the script is listed already, keeps the higher `throttled_ms`.
 void add_script(const ScriptFacts& script, std::vector<ScriptFacts>& all);
 
 // The peers that a node can't connect to. The key is the peer's id, and the value is a text of the
@@ -224,7 +224,7 @@ struct MoveFacts {
 
 // A difference between a node's settings and the state of its cluster.
 struct Drift {
-  std::string text;  // one sentence without its full stop, which begins with a setting's name
+  std::string text;  // a sentence that begins with a setting's name, and has no full stop
   std::string advice;
   bool is_problem = true;  // false if the difference may be intended
 
@@ -397,8 +397,8 @@ std::string encode(const View& view);
 std::optional<View> decode_view(std::string_view bytes);
 
 // Combines the views of several nodes, ignoring views of other clusters. The member list comes from
-// the view with the highest commit index. A member's state comes from its own view, or else from
-// the node that heard it last.
+// the view with the highest commit index. Each member's state comes from that member's own view, or
+// else from the node that has heard from the member most recently.
 // REQUIRES: `views` is not empty, and each view has an observer.
 View merge(const std::vector<View>& views);
 

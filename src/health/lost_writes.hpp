@@ -6,8 +6,8 @@
 
 namespace holdfast::health {
 
-// Reports that the node had committed entries that its leader lacks, and has set its old data aside
-// in `folder`. Both the node's log and `holdfast doctor` use this text.
+// Reports that the leader lacks entries that were committed at `node`, and that `node` has set its
+// old data aside in `folder`. The text appears both in a log message and in `holdfast doctor`.
 Problem lost_writes_at(NodeId node, const std::string& folder);
 // Reports that files have vanished from a running node's data folder. `loss` says which.
 Problem lost_files_at(NodeId node, const std::string& loss);

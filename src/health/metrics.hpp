@@ -128,9 +128,10 @@ struct Sample {
   bool is_restored = false;
 };
 
-// Returns the metrics in Prometheus's text format. `sample` is null while the node starts. `busy`
-// is how long the node's thread has been unresponsive; `sample` dates from before that period.
-// `work` describes the long request that the node is executing, if any.
+// Returns the metrics in Prometheus's text format.
+// - `sample` is the last one that the node's thread has provided, or null while the node starts.
+// - `busy` is how long that thread has been unresponsive.
+// - `work` describes the long request that the node is executing, if any.
 std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
                          const std::optional<Busy>& work = {});
 

@@ -11,7 +11,9 @@ namespace holdfast::health {
 
 namespace {
 
-constexpr std::uint64_t kClocksLengthenPauseMs = 100;  // the default of --max-pause
+// Clock skew between shards lengthens the pause of a slot move. Warnings begin at the first
+// threshold, which equals the default of --max-pause. From the second on, no slots can move.
+constexpr std::uint64_t kClocksLengthenPauseMs = 100;
 constexpr std::uint64_t kClocksPreventMovesMs = 1000;
 
 // Warns of clock skew between shards. `witness` has each shard's clock offset from the reporting

@@ -181,8 +181,9 @@ void check_backups(const View& view, Problems& found) {
   }
 }
 
-// Returns the BackupFacts of the member with the latest `time`. Members compute `age` by their own
-// clocks, so it may differ for the same `time`. The smallest `age` then wins.
+// Returns the BackupFacts of the member that knows the newest backup or archive. `time` selects the
+// timestamp to compare, such as saved_unix_ms. Ties go to the smallest `age`, which can differ
+// because each member computes it by its own clock.
 BackupFacts newest_by(const View& view, std::uint64_t BackupFacts::*time,
                       std::uint64_t BackupFacts::*age) {
   BackupFacts newest;

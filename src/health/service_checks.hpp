@@ -9,8 +9,8 @@ namespace holdfast::health {
 // backups.
 std::vector<Problem> examine_service(const View& view);
 
-// Returns each script that a member has recently aborted for exceeding a limit. If several members
-// report a script, the longest remaining throttle time is used.
+// Returns each script that a member has recently aborted for exceeding a limit. A script that
+// several members report is listed once, with the longest remaining throttle time.
 std::vector<ScriptFacts> stopped_scripts(const View& view);
 
 // Return the BackupFacts of the member that knows the newest backup, or the newest archive. The

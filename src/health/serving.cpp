@@ -53,8 +53,8 @@ std::vector<Condition> conditions_of(const View& view, const Facts& facts) {
   return all;
 }
 
-// Whether clients can run searches at this member. They can't at a member that waits to stop,
-// because the load balancer has already dropped it.
+// Whether clients can run searches at this member. A member that is waiting to shut down does not
+// count, because the load balancer no longer sends it clients.
 bool can_search(const View& view, const Member& member) {
   const Facts* facts = member.current();
   return facts != nullptr && !facts->indexes.is_rebuilding &&
@@ -68,11 +68,13 @@ std::vector<Condition> readiness(const View& view) {
   return conditions_of(view, view.own());
 }
 
-// Like readiness(), but a node that can still serve reads stays in the load balancer. Otherwise
-// full disks on all nodes would lock out the readers, and the clients that could free space.
+// Returns the conditions under which a load balancer should send clients to this node.
 //
-// A node that rebuilds its search indexes is taken out only if another member can search. After a
-// restart of the whole cluster all nodes rebuild, and ordinary keys must still be served.
+// Unlike in readiness(), serving reads is enough. Otherwise full disks on all nodes would lock out
+// the readers, and the clients that could free space.
+//
+// Rebuilding search indexes counts as a failure only if another member can search. After a restart
+// of the whole cluster all nodes rebuild, and ordinary keys must still be served.
 std::vector<Condition> readiness_for_clients(const View& view) {
   std::vector<Condition> conditions = readiness(view);
   std::erase_if(conditions, std::mem_fn(&Condition::spares_reads));

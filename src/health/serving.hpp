@@ -21,7 +21,7 @@ struct Condition {
 // Returns the conditions of /readyz for the node whose view this is.
 // REQUIRES: view.observer is not zero.
 std::vector<Condition> readiness(const View& view);
-// Like readiness(), but for /servez.
+// Like readiness(), but for /servez, which tells a load balancer whether to send clients here.
 std::vector<Condition> readiness_for_clients(const View& view);
 bool is_ready(const std::vector<Condition>& conditions);
 

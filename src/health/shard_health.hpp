@@ -19,9 +19,9 @@ struct Problem {
 
   std::string_view check;
   Severity severity = Severity::kWarning;
-  NodeId node;              // zero if it is about the whole cluster
-  std::string text;         // what is wrong, in whole sentences
-  std::string advice;       // what to do
+  NodeId node;       // the affected node; zero for the whole cluster
+  std::string text;  // what is wrong, in whole sentences
+  std::string advice;
   std::uint64_t shard = 0;  // the affected shard; zero if it is about the whole store
 
   std::string_view severity_name() const {
@@ -57,7 +57,7 @@ struct ShardHealth {
 };
 
 std::string encode(const ShardHealth& shard);
-// Returns nullopt if the bytes are malformed. Skips fields of later versions at the end.
+// Returns nullopt if the bytes are malformed. Ignores any fields that newer releases append.
 std::optional<ShardHealth> decode_shard_health(std::string_view bytes);
 
 }  // namespace holdfast::health

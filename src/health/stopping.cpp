@@ -8,9 +8,9 @@ namespace holdfast::health {
 
 namespace {
 
-// Whether this shard must keep its quorum even if all its nodes are told to stop. That is so while
-// it owns slots and shard 1 is up. It is never so for shard 1: when a whole store is stopped, shard
-// 1 goes down first, which lets the other shards stop.
+// Whether this shard must keep its quorum even if all its nodes are told to stop. A shard must do
+// so while it owns slots and shard 1, the home shard, is up. The home shard itself is exempt. So
+// when a whole store is stopped, the home shard goes down first, and then the others can follow.
 bool is_needed_by_store(const Facts& own) {
   const auto shard = std::ranges::find(own.shards, own.shard, &ShardFacts::shard);
   return own.shard > 1 && shard != own.shards.end() && shard->slots > 0 &&
@@ -19,11 +19,12 @@ bool is_needed_by_store(const Facts& own) {
 
 // Whether `other` goes first if both it and this node (the observer) are waiting to stop.
 //
-// In shard 1, the highest id stops first. In other shards the lowest id does, because a recreated
-// Kubernetes StatefulSet starts no pod while an old pod with a lower number exists.
+// In shard 1, the home shard, the highest id stops first. In other shards the lowest id stops
+// first. Otherwise a recreated Kubernetes StatefulSet could not replace the stopped pod, because it
+// starts no pod while an old pod with a lower number exists.
 //
-// All members must use the same order. So if any member runs release 0.4.0, the highest id stops
-// first, as it always does in that release. Such a member reports no shard port.
+// All members must use the same order, and release 0.4.0 always stops the highest id first. So that
+// order applies if any member runs 0.4.0. Such a member is recognized by reporting no shard port.
 bool stops_earlier(const View& view, NodeId other) {
   const auto is_old = [](const Member& member) {
     return member.current() != nullptr && member.facts->ports.shard.empty();
@@ -44,8 +45,8 @@ std::vector<NodeId> awaited_before_stop(const View& view) {
       (std::ranges::none_of(view.members, wants_to_run) && !is_needed_by_store(view.own()))) {
     return {};
   }
-  // Normally this node waits for members with a full disk to recover. It does not if full disks
-  // already block all writes, because enlarging the disks may require this very restart.
+  // Wait for a member with a full disk only while the cluster still accepts writes. If full disks
+  // already block all writes, this very restart may be needed to enlarge the disks.
   const bool accepts_writes = beyond_majority(view, [](const Member& member) {
                                 return !(member.facts && member.facts->disk.is_full);
                               }) >= 0;

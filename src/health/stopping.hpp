@@ -15,8 +15,8 @@ namespace holdfast::health {
 // - The cluster has no leader anyway, or has fewer than three voters.
 // - All nodes of the cluster are told to stop, and the store does not need this shard.
 //
-// The store needs a shard that owns slots as long as shard 1 is up. Shard 1 itself never counts as
-// needed, so it goes first when a whole store is stopped.
+// While shard 1, the home shard, is up, the store needs every other shard that owns slots. So when
+// a whole store is stopped, shard 1 stops first.
 // REQUIRES: `view.observer` is set. It names this node.
 std::vector<NodeId> awaited_before_stop(const View& view);
 

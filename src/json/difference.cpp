@@ -45,9 +45,9 @@ Difference::Difference(const Document& before, Document after) : after_(std::mov
   std::ranges::reverse(gaps_);
 }
 
-// Narrows down `gap`, a pair of ranges in which the two versions may differ. Blocks of this tree
-// level that both versions share are unchanged. The ranges between them are searched one level
-// lower.
+// Narrows down `gap`, a pair of ranges in which the two versions may differ. First finds the blocks
+// at `level` that both versions share, which are unchanged. Then searches the ranges between those
+// blocks, one level lower.
 void Difference::search(const Block* before, Gap gap, int level) {
   constexpr std::uint64_t kBlockEffort = 8;
   if (level < 0 || gap.removed.empty() || gap.added.empty()) return add_trimmed(before, gap);
@@ -104,7 +104,7 @@ Difference::Splice Difference::next(std::size_t bytes) {
   }
   // The new text is too long for one splice, and the cut may fall inside a string. The unbalanced
   // quote would make Document::splice() rescan the whole rest of the document. So append a filler
-  // that balances it, which the next splice removes again.
+  // that balances the quote. The next splice removes the filler.
   const std::string filler = bridge(read_prefix(*after_.blocks(), part.end).lexing,
                                     read_prefix(*after_.blocks(), gap.added.end).lexing);
   splice.added += filler;

@@ -9,8 +9,8 @@
 
 namespace holdfast::json {
 
-// Finds the splices that turn one version of a document into another. It skips the blocks that they
-// share, so its time depends on the number of changed blocks.
+// Finds the splices that turn one version of a document into another. Blocks that both versions
+// share are skipped, so the running time depends on the number of changed blocks.
 class Difference {
  public:
   // The arguments of Document::splice().

@@ -12,8 +12,8 @@
 namespace holdfast::json {
 namespace {
 
-// Defragments the subtree of `block`. Compaction measures its position in the cells of a
-// collection's tree. A document has only text, so each byte counts as one cell.
+// Defragments the subtree of `block`. Compaction counts its progress in cells, the elements of a
+// collection's tree. A document has no cells, so each byte of its text counts as one.
 void compact_block(BlockRef& block, collection::Compaction& compaction) {
   if (!compaction.enters(*block, block->bytes)) return;
   if (compaction.should_move(block.get())) {
@@ -37,9 +37,9 @@ Document Document::of(std::string_view compact) {
 
 std::expected<Document, std::string> Document::parse(std::string_view text) {
   if (const auto parsed = to_compact(text, {.names_causes = false})) return of(parsed->text);
-  // Parse again to get a detailed error. `uncounted` hides this second pass from the caller's
-  // WorkMeter. RESTORE calls this function, and its work must be the same as under older rules,
-  // which parsed only once. (The error text may differ, because RESTORE does not show it.)
+  // Parse again to get a detailed error. `uncounted` keeps this second pass from counting as work.
+  // Older releases parsed only once, and RESTORE must cost the same work on all replicas. (The
+  // error text may differ between them, because RESTORE does not show it.)
   const WorkMeter uncounted;
   return std::unexpected(to_compact(text).error());
 }

@@ -13,8 +13,8 @@ namespace {
 
 using BlockList = std::vector<const Block*>;
 
-// Member names per 64-bit word of a filter. A new filter is sized for 5, which gives about 1 %
-// false positives. It is rebuilt when it exceeds 8, which gives about 3 %.
+// How many member names a filter holds per 64-bit word. A new filter is sized for 5 names per word
+// (about 1 % false positives), and is rebuilt above 8 names per word (about 3 %).
 constexpr std::size_t kLabelsInNewWord = 5;
 constexpr std::size_t kLabelsInFullWord = 8;
 

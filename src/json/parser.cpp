@@ -89,8 +89,8 @@ bool is_compact_double(std::string_view text) {
          std::ranges::all_of(text, [](char byte) { return byte <= '9'; });
 }
 
-// The handler for Boost's parser, which writes the compact text. It appends a comma after each
-// value, and removes the last comma when a container or the document ends.
+// Receives the events of Boost's parser, and writes the JSON as compact text. It appends a comma
+// after each value, and removes the last comma when a container or the document ends.
 class CompactWriter {
  public:
   using Code = boost::json::error_code;
@@ -232,8 +232,8 @@ std::expected<Compact, std::string> to_compact(std::string_view text, Rules rule
       return std::unexpected("invalid JSON: " + std::string(error->cause) + " at " +
                              place_after(text.substr(0, error->offset)));
     }
-    // Report the error at the start of the invalid token. The byte at which Boost stops within the
-    // token depends on its version, but all replicas must give the same error.
+    // Report the error at the start of the invalid token, so that all replicas give the same error.
+    // Different versions of Boost stop at different bytes within the token.
     constexpr std::string_view kWordBytes = "0123456789+-.Eaeflnrstu";
     if (code == boost::json::error::incomplete) {
       read = text.size();

@@ -116,7 +116,7 @@ class Evaluation {
     return test == Test::kLess || test == Test::kLessOrEqual ? order < 0 : order > 0;
   }
 
-  // Returns the regular expression on the right of `=~`. A literal was compiled with the path. A
+  // Returns the regular expression on the right of `=~`. A literal pattern is already compiled. A
   // pattern taken from the document is compiled here, and matches nothing if its syntax is
   // unsupported.
   const Pattern& pattern_of(const Operand& operand, const Value& string) const {

@@ -53,7 +53,8 @@ struct Slice {
 };
 struct Wildcard {};
 
-// A string selects a member, and has the form `"name":`. An integer is an array index.
+// A string selects an object member. It includes the quotes and the colon, as in `"name":`. An
+// integer is an array index.
 using Selector = std::variant<std::string, std::int64_t, Slice, Wildcard, Condition>;
 
 struct Step {

@@ -11,8 +11,9 @@
 namespace holdfast::json {
 namespace {
 
-// The bytes that RE2's \b treats as word characters. In the text that RE2 searches, all other bytes
-// except the newline have no special meaning, so other_symbols() may hand them out freely.
+// RE2 searches a copy of the text in which each character is replaced by one byte, its "symbol".
+// These are the symbols that RE2's \b treats as word characters. other_symbols() returns the
+// symbols that have no special meaning for RE2.
 constexpr std::string_view kWordSymbols =
     "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz";
 
@@ -26,8 +27,8 @@ std::string other_symbols() {
 }
 
 // Appends an RE2 character class that matches `symbols`. The byte 0, which never occurs in the
-// searched text, is added as a dummy member. Otherwise the class could be empty, or RE2 could
-// reduce it to a literal, which its versions optimize differently.
+// searched text, is added as a dummy member. This keeps the class from being empty. It also keeps
+// RE2 from reducing the class to a literal, which different RE2 versions optimize differently.
 void append_class(const std::bitset<256>& symbols, std::string& out) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   out += "[\\x00";
@@ -40,8 +41,8 @@ void append_class(const std::bitset<256>& symbols, std::string& out) {
 }  // namespace
 
 std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text) {
-  // RE2's memory limit. It is twice the compiled size of the largest pattern that parse_pattern()
-  // accepts (1000 classes of 128 ranges), so compiling never hits it.
+  // RE2's memory limit, which compiling never reaches: the largest pattern that parse_pattern()
+  // accepts (1000 classes of 128 ranges) needs only half as much.
   constexpr std::int64_t kMemoryBytes = 6 << 20;
   count_work(Effort::kCompilation, 20 * std::min<std::size_t>(text.size(), 1024));
   const auto parsed = parse_pattern(text);
@@ -60,8 +61,8 @@ std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text)
 }
 
 // Maps each Unicode character to a byte, called its symbol. Characters that the pattern can't tell
-// apart share a symbol: for `[a-z]x`, all small letters but "x" do. Returns false if there are not
-// enough symbols.
+// apart share a symbol. For example, `[a-z]x` needs one symbol for "x", and one for the other 25
+// lowercase letters. Returns false if there are not enough symbols.
 bool Pattern::choose_symbols(const ParsedPattern& parsed) {
   const CodeSet words = parsed.has_word_boundary ? word_characters() : CodeSet();
   starts_ = {0, '\n', '\n' + 1};

@@ -17,12 +17,12 @@ namespace holdfast::json {
 
 struct ParsedPattern;
 
-// The regular expression after `=~`. RE2 matches it in linear time.
+// The regular expression after `=~`. RE2 matches it in linear time. The counted work depends only
+// on the sizes of the pattern and the text.
 //
 // Replicas may have different versions of RE2, whose syntax, limits and Unicode tables differ. So
-// the pattern and the text are translated first: characters that the pattern can't tell apart map
-// to the same byte, called a symbol, and RE2 sees only symbols and the basic operators. The counted
-// work depends only on the sizes of the pattern and the text.
+// RE2 gets only the basic operators, and one-byte "symbols" in place of characters. Characters that
+// the pattern can't tell apart share a symbol. For `[a-z]+`, all of a to z become the same symbol.
 class Pattern {
  public:
   // Fails if the pattern uses a feature that Holdfast does not support, and names that feature. A

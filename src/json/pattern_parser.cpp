@@ -119,8 +119,8 @@ class PatternParser {
     return put(cased(CodeSet(single, single)));
   }
 
-  // Reads a group after its `(`, and returns its size. A group like `(?i)` has size zero: it only
-  // sets flags, which apply until the end of the enclosing group.
+  // Reads a group after its `(`, and returns the group's share of ParsedPattern::size. That is zero
+  // for a group like `(?i)`, which only sets flags until the end of the enclosing group.
   std::uint64_t group() {
     const Flags outer = flags_;
     if (take("?P<") || take("?<")) {

@@ -51,13 +51,15 @@ FilterProbes probes_for(std::uint64_t label_checksum);
 using BlockRef = collection::Ref<Block>;
 
 // A node of a rope: a B+ tree whose leaves hold the parts of a text. Blocks are immutable, so
-// versions of a document share them. Each stores the Nesting of its text, so that a search for the
-// n-th element or the end of a container can skip whole blocks, as in a range min-max tree.
+// versions of a document share them.
 //
-// In memory, a parent's header is followed by its children and a reference to a NameFilter. A
-// leaf's header is followed by a Bloom filter and its text. Both filters let the search for a
-// member skip the block. A leaf's filter contains each label (`"name":`) that follows a comma at
-// the leaf's lowest nesting depth.
+// Searches can skip whole blocks in two ways:
+// - A search for the n-th element or a container's end uses `nesting`, as in a range min-max tree.
+// - A search for a member uses the block's filter of labels. A label is the text `"name":`.
+//
+// In memory, a parent is followed by its children and a reference to its NameFilter. A leaf is
+// followed by its Bloom filter and its text. A leaf's filter contains each label that follows a
+// comma at the leaf's lowest nesting depth.
 struct Block : collection::Shared {
   static constexpr std::size_t kLeafBytesMax = 2000;
   static constexpr std::size_t kChildrenMax = 32;
@@ -141,7 +143,8 @@ class Place {
 // Appends a range of the rope's text to `out`. REQUIRES: the range lies within the text.
 void append_range(const Block* root, Range range, std::string& out);
 
-// The lexer's state, and the value of Block::escape_bytes, for the first bytes of a text.
+// Describes the first bytes of a text: the lexer's state after them, and how many bytes shorter
+// they would be after unescaping.
 struct Prefix {
   Lexing lexing;
   std::uint32_t escape_bytes = 0;

@@ -10,8 +10,8 @@ constexpr std::size_t kLeafBytesUsual = 1536 - sizeof(Block);
 constexpr std::size_t kChildrenMin = Block::kChildrenMax / 4;
 
 // Returns how many bytes of `text` go into the next leaf. Tries to cut at the comma before an
-// object member, so that the member's name stays in one leaf. A split name can't be put into a
-// NameFilter, so no lookup could skip that leaf.
+// object member, so that the member's name stays in one leaf. Lookups use NameFilters to skip
+// leaves that lack the wanted name, and a split name can't be put into a filter.
 std::size_t first_leaf_bytes(std::string_view text) {
   constexpr std::size_t kSearched = 256;
   const std::size_t most = std::min(kLeafBytesUsual, text.size() - kLeafBytesMin);
@@ -35,9 +35,10 @@ void RopeBuilder::append(std::string_view text) {
   }
 }
 
-// Appends a range of `rope`. The blocks inside the range are shared instead of copied, except:
-//  - The root, because it lacks the NameFilter that an inner block needs.
-//  - A block that ends where the range ends. It may be the last of its level, and so nearly empty.
+// Appends a range of `rope`. Blocks inside the range are shared instead of copied, except these:
+//  - The root of `rope`, because it lacks the NameFilter that an inner block needs.
+//  - A block that ends exactly where the range ends. That block may be the rightmost one on its
+//    level of the tree, and such a block can be nearly empty.
 void RopeBuilder::append(const BlockRef& rope, Range range) {
   if (range.empty() || range.begin >= rope->bytes) return;
   if (rope->is_leaf()) return append(rope->text().substr(range.begin, range.size()));
@@ -98,9 +99,9 @@ void RopeBuilder::note_opened(const Block& block) {
   if (opened.empty() || opened.back() != &block) opened.push_back(&block);
 }
 
-// Distributes the last `count` blocks evenly among new parents. If the new parents replace equally
-// many old parents, each takes over its predecessor's NameFilter. The root gets no filter, because
-// a filter only serves to skip a block, and no search skips the root.
+// Distributes the last `count` blocks evenly among new parents. If the number of parents stays the
+// same, each new parent's NameFilter is based on that of the parent that it replaces. The root gets
+// no filter: a filter lets a search skip a block, and no search skips the root.
 void RopeBuilder::give_parents(std::size_t count, bool is_root) {
   const std::size_t level = blocks_.back()->level;
   const bool has_names = level < opened_.size() && !is_root;

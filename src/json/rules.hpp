@@ -5,9 +5,10 @@ namespace holdfast::json {
 // The JSON behaviour (results, errors and counted work) that depends on the version of the rules
 // for log entries; see kv/core/rules.hpp. The defaults are those of the newest version.
 struct Rules {
-  bool names_causes = true;      // parse errors are specific; if false, most say "syntax error"
-  bool has_patterns = true;      // path filters support regular expressions (=~)
-  bool has_name_filters = true;  // the work counted for a lookup in a large object is capped
+  bool names_causes = true;  // parse errors are specific; if false, most say "syntax error"
+  bool has_patterns = true;  // path filters support regular expressions (=~)
+  // NameFilters let a lookup skip most of a large object, so the lookup's counted work is capped.
+  bool has_name_filters = true;
 };
 
 }  // namespace holdfast::json

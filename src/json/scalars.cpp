@@ -22,8 +22,8 @@ std::errc read_whole(std::string_view text, T& value) {
 }
 
 // Returns the exponent after a number's "e", or zero if there is none. Returns nullopt beyond
-// kExponentMax. That limit makes all replicas accept the same numbers, whatever their version of
-// Boost: some versions, such as 1.81, reject exponents near 2^31, and others accept them.
+// kExponentMax, so that all replicas accept the same numbers. Documents are parsed by Boost.JSON,
+// and only some of its versions, such as 1.81, reject exponents near 2^31.
 std::optional<int> exponent_of(std::string_view text) {
   constexpr int kExponentMax = 999'999'999;
   const auto* letter = std::ranges::find_if(text, [](char byte) { return (byte | 0x20) == 'e'; });

@@ -13,7 +13,7 @@ namespace holdfast::json {
 // An integer is unsigned only if it is above INT64_MAX.
 using Number = std::variant<std::int64_t, std::uint64_t, double>;
 
-// Returns nullopt if the text is no number, or is too large for a double.
+// Returns nullopt if the text is not a number, or is too large for a double.
 std::optional<Number> read_number(std::string_view text);
 double to_double(const Number& number);
 // Two integers are compared exactly, and other numbers as doubles.

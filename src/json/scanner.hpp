@@ -51,8 +51,8 @@ class Scanner {
     }
     if (backslashes != 0 || lexing_.is_escaped)
       quotes &= ~escaped_in(rest.substr(0, kWindowBytes), backslashes);
-      // A prefix XOR sets the bits from each odd quote up to the next quote, which marks the
-      // strings.
+      // Turn the mask of quotes into a mask of strings. This prefix XOR sets the bits from the
+      // first quote to the second, from the third to the fourth, and so on.
 #pragma GCC unroll 6
     for (unsigned shift = 1; shift < 64; shift *= 2) quotes ^= quotes << shift;
     const std::uint64_t outside = lexing_.is_in_string ? quotes : ~quotes;

@@ -11,9 +11,9 @@ struct SyntaxError {
   std::size_t offset = 0;
 };
 
-// Explains why Boost's parser rejected a text. We can't use Boost's own error: it changes with the
-// version, and scripts must see the same one on all replicas. Returns nullopt if no error is found
-// before the end of the text, or before the nesting exceeds kDepthMax.
+// Explains why Boost's parser rejected a text. Boost's own error varies between Boost versions, but
+// scripts must see the same error on all replicas. Returns nullopt if the search reaches the end of
+// the text, or a depth above kDepthMax, without finding an error.
 std::optional<SyntaxError> find_syntax_error(std::string_view text);
 
 }  // namespace holdfast::json

@@ -11,8 +11,8 @@ namespace holdfast::json {
 namespace {
 
 // The work counted for a search is the distance from its start to its result, capped at this many
-// bytes. The bytes that it really reads can't be used: they depend on how the text is divided into
-// blocks, which may differ between replicas.
+// bytes. Counting the bytes that are really read would give different results on different
+// replicas, which may divide the text into blocks differently.
 constexpr std::uint32_t kSearchedBytesMax = 2000;
 
 bool has_prefix(Place place, std::string_view text) {
@@ -112,9 +112,9 @@ class CommaSearch {
     return false;
   }
 
-  // A shortcut for deeply nested text. Getting back to depth zero takes at least `depth_` bytes, so
-  // the search can't end within them. This skips these bytes, and updates depth_ from their
-  // brackets all at once. Returns the mask of the bytes that remain in the 64-byte window.
+  // A shortcut for deeply nested text. The search can end only at depth zero, which is at least
+  // `depth_` bytes away. So this skips that many bytes, and updates `depth_` by counting the
+  // skipped brackets. Returns the mask of the bytes that remain in the 64-byte window.
   std::uint64_t leap(const Scanner::Marks& marks, std::uint64_t brackets) {
     const int end = std::countr_zero(brackets) + depth_;
     const std::uint64_t after = end < 64 ? UINT64_MAX << end : 0;
@@ -257,7 +257,7 @@ void Value::append_text(std::string& out) const {
   out += place_.rest().substr(0, range.size());
 }
 
-// Returns the value's text. If it spans several leaves, it is copied into `buffer` first.
+// Returns the value's text. A text that spans several leaves is copied into `buffer` first.
 std::string_view Value::view(std::string& buffer) const {
   const Range range{begin(), end()};
   count_work(Effort::kCopy, std::uint64_t{8} * range.size());

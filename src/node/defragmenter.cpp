@@ -9,11 +9,11 @@ namespace {
 constexpr Duration kHeapLookPause = std::chrono::seconds(1);
 constexpr Duration kStepPauseMin = std::chrono::milliseconds(1);
 constexpr Duration kLastingWasteTime = std::chrono::minutes(5);
-constexpr std::uint64_t kBlocksInStep = 1000;  // these take about half a millisecond
+constexpr std::uint64_t kBlocksInStep = 1000;  // makes a step take about half a millisecond
 
 // Whether this shard is moving slots away and receives none. Defragmentation pauses then, because
-// the keys that leave next would fragment the heap again. It does not pause on a shard that also
-// receives keys, which needs the memory for them.
+// deleting the moved keys would fragment the heap again. A shard that also receives slots keeps
+// defragmenting, because it needs the memory for the incoming keys.
 bool is_giving_keys_away(const kv::StateMachine& machine) {
   const auto& moves = machine.shards().moves;
   return moves.outgoing && moves.outgoing->phase == kv::Outgoing::Phase::kCopying &&

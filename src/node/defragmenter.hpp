@@ -6,13 +6,13 @@
 
 namespace holdfast::node {
 
-// Reduces heap fragmentation. When the heap's pages have much unused space, it walks through the
-// data in short steps and moves allocations out of sparse pages; see collection::Compaction. This
-// takes at most a quarter of the node's time.
-//
-// It also runs the sweep, which frees the members that large removals from sorted sets have left
-// allocated. Writes may be refused for lack of that memory, so the sweep has priority, may take
-// half of the node's time, and can't be turned off.
+// Has two background tasks:
+// - Defragmentation starts when the heap's pages have much unused space. It walks through the data
+//   in short steps, and moves allocations out of sparse pages; see collection::Compaction. It takes
+//   at most a quarter of the node's time.
+// - The sweep frees sorted-set members that are still allocated after a large removal. Writes may
+//   be refused until that memory is free. So the sweep has priority, may take half of the node's
+//   time, and can't be turned off.
 class Defragmenter {
  public:
   explicit Defragmenter(Context& node) : node_(node) {}

@@ -100,8 +100,9 @@ void HealthCollector::end_turn(Instant now) {
   if (now - measured_at_ >= kLoadInterval) measure_load(now);
   const health::Host host = node_.environment.host();
   if (host.disk.size_bytes != 0) {
-    // The margin includes four log segments, because the first and the last segment are only partly
-    // used, and deleted files free their space late.
+    // Let the log and the snapshots use the available space minus a margin. The margin includes
+    // four log segments: the first and the last segment are only partly used, and deleted files
+    // free their space late.
     const std::uint64_t space = host.disk.free_bytes + host.folder_bytes;
     const std::uint64_t margin = node_.options.disk_reserve_bytes + 4 * node_.options.segment_bytes;
     node_.replica.set_disk_bytes(space - std::min(margin, space / 2));
@@ -260,8 +261,8 @@ health::ObstacleFacts HealthCollector::obstacle_facts(Instant now) {
   if (node_.shard_refusal)
     obstacles.shard_refusal = std::get<kv::Reply::Error>(node_.shard_refusal->value).text;
   if (const kv::ImportState& import = node_.replica.machine().import_state(); import.is_active()) {
-    // Restart the import's idle timer when it makes progress. Also restart it while this node is
-    // not caught up with a leader, because the import may then be unable to write.
+    // Restart the idle timer when the import makes progress. Also restart the timer while this node
+    // is not caught up with a leader, because the import may then be unable to write.
     if (import_step_.first != import.stepped_ms || !catch_up_.is_caught_up())
       import_step_ = {import.stepped_ms, now};
     obstacles.import_source = import.source;
@@ -281,11 +282,12 @@ health::Settings HealthCollector::shared_settings() const {
                           {"tls-cert-file", is_set(!options.tls.certificate.empty())}};
   if (node_.replica.machine().shards().has_several())
     values["shard-listen"] = is_set(options.shard_listen.has_value());
-  // Look at the default user, because ACL SETUSER may have replaced the configured password.
+  // Report whether a password is set. The options alone don't tell, because ACL SETUSER may have
+  // changed the password of the user `default`.
   if (node_.replica.is_current()) {
     const auto user = frontend::find_user(kv::kDefaultUser, settings_, services_);
-    // In a shard, a node without a configured password falls back to the last password that the
-    // nodes had in common. Report such an inherited password as "not set".
+    // In a sharded store, a node without a configured password still demands one: the last password
+    // on which all members agreed. Report that case as "not set".
     const bool is_given = !node_.options.password.empty() ||
                           node_.replica.machine().users().find(kv::kDefaultUser) != nullptr;
     values["password"] = is_set(is_given && user && !user->needs_no_password());
@@ -296,8 +298,8 @@ health::Settings HealthCollector::shared_settings() const {
     values[std::string(row.name)] =
         row.secret == config::Secret::kNo ? text : is_set(!text.empty());
   }
-  // These values serve to find nodes whose settings differ. The read mode "local" is cluster-wide
-  // and can't differ, so report only this node's choice between "lease" and "read-index".
+  // Report "lease" or "read-index" even if the read mode is "local". `values` is used to find
+  // settings that differ between nodes, and "local" can't differ, because it is cluster-wide.
   values[std::string(kv::kReadModeSetting)] = options.has_leader_lease() ? "lease" : "read-index";
   return values;
 }

@@ -47,7 +47,8 @@ class HealthCollector {
   BackupWatch backups_{node_};
   ScriptWatch scripts_{node_};
   LeaseWatch lease_{node_};
-  // The cluster time of the import's last progress, and when this node first saw that value.
+  // The last seen ImportState::stepped_ms, and the local time since which the import counts as
+  // idle.
   std::pair<std::uint64_t, Instant> import_step_;
   // Whether this node has ever known a leader and applied all entries from before its start.
   bool has_been_current_ = false;

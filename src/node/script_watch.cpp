@@ -26,8 +26,8 @@ ScriptWatch::ScriptWatch(Context& node)
 
 void ScriptWatch::before_requests(Instant now) {
   node_.replica.machine().throttle_of_reads().advance(monotonic_ms(now));
-  // Loading a snapshot resets the count of stopped scripts. Lower logged_stops_ with it, or the
-  // next stops would seem to be logged already.
+  // Loading a snapshot resets full_stops(), the count of stopped scripts. logged_stops_ must then
+  // drop too, or the next stops would seem to be logged already.
   stops_before_ = guard().full_stops();
   logged_stops_ = std::min(logged_stops_, stops_before_);
 }
@@ -50,7 +50,7 @@ void ScriptWatch::end_turn(Instant now) {
 }
 
 // Returns the run time of the last stopped script. A node that learned of the stop from a snapshot
-// has no measurement, and assumes the work limit.
+// has no measurement, and returns max-work-ms as an estimate.
 std::uint64_t ScriptWatch::estimate_ms() const {
   return took_ms_.value_or(node_.replica.machine().request_limits().work_ms);
 }
@@ -89,7 +89,8 @@ void ScriptWatch::log_stops(Instant now) {
 
 std::vector<health::ScriptFacts> ScriptWatch::facts(const replica::Status& status) const {
   constexpr std::uint64_t kShownMs = 600'000;
-  // Derive the cluster time from the wall clock, because the state's time advances only on writes.
+  // Derive the cluster time from the wall clock. The cluster time in the state machine may be old,
+  // because it advances only on writes.
   const std::uint64_t now_ms = node_.unix_ms() - static_cast<std::uint64_t>(status.wall_ahead_ms);
   const kv::Throttle& of_reads = node_.replica.machine().throttle_of_reads();
   std::vector<health::ScriptFacts> all;

@@ -30,7 +30,8 @@ class ScriptWatch {
   Context& node_;
   OwnWrites::TopicId topic_;
   std::optional<std::uint64_t> took_ms_;  // the run time of the last script stopped in this process
-  // The values of kv::ScriptGuard::full_stops() before the requests, and at the last log line.
+  // Two earlier counts of stopped scripts (kv::ScriptGuard::full_stops()): the count before this
+  // turn's requests, and the count when stops were last reported to the operator.
   std::uint64_t stops_before_ = 0;
   std::uint64_t logged_stops_ = 0;
   Instant next_write_;

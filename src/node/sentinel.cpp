@@ -11,10 +11,11 @@ constexpr std::size_t kSentinelWordBytesMax = 4 << 10;
 constexpr std::size_t kSentinelCommandBytesMax = 64 << 10;
 constexpr std::int64_t kSentinelClientsBytesMax = 16 << 20;
 
-// After a leader's death, events for ioredis clients are delayed by this time. When its master
-// dies, ioredis asks a sentinel for the new one. If +switch-master arrives during that query,
-// ioredis closes the client for good. A client that reconnects during the delay never gets the
-// events.
+// After a leader's death, events for ioredis clients are delayed by this time, to avoid a race:
+// 1. The master dies, and ioredis asks a sentinel for the new one.
+// 2. +switch-master arrives during that query.
+// 3. ioredis closes the client for good.
+// The delayed events go only to connections that already existed when the events occurred.
 constexpr Duration kIoredisReconnectTime = std::chrono::seconds(2);
 
 frontend::Settings sentinel_settings(const Options& options) {
@@ -101,7 +102,7 @@ void Sentinel::end_turn(Instant now) {
     clients_.tell(now, client, &frontend::Connection::wake<frontend::LoginDelayGate>);
   }
   clients_.flush(now);
-  // Discard the changed subscriber counts, because no other node counts this port's subscribers.
+  // Subscriber counts of the sentinel port are not replicated, so discard their changes.
   shared_.subscriptions.take_changes();
 }
 

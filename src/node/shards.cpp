@@ -74,7 +74,7 @@ void Shards::end_turn(Instant now, bool clients_are_behind) {
 }
 
 // Invalidates all client-side caches if a slot has left this shard. It is called twice in a turn:
-// 1. Before the replies are delivered, so that no reply from after the move meets a stale cache.
+// 1. Before the replies are delivered, so that a client drops stale values before any newer reply.
 // 2. Afterwards, because replies from before the move put keys of that slot back into the caches.
 void Shards::maybe_empty_caches() {
   const kv::ShardState& state = node_.replica.machine().shards();
@@ -87,10 +87,10 @@ void Shards::maybe_empty_caches() {
   host_.note({.what = replica::Notice::Changed()});
 }
 
-// Reacts to changes of this shard's slots. This shard sees no further writes to a slot that it has
-// given away, so it could neither invalidate its keys nor wake clients blocked on them. So
-// client-side caches are emptied at once, and blocked clients are redirected as soon as the new
-// owner serves the slot.
+// Reacts to changes of this shard's slots. Once a slot has moved away, this shard no longer sees
+// the writes to that slot, and can't send invalidations or wake-ups for them. Therefore:
+// - Client-side caches are emptied at once.
+// - Blocked clients are redirected as soon as the new owner serves the slot.
 void Shards::follow_own_slots(Instant now) {
   const kv::ShardState& state = node_.replica.machine().shards();
   const kv::Moves& moves = state.moves;

@@ -27,9 +27,9 @@ class Shards {
   void receive(NodeId from, const wire::PeerMessage& message);
   void lost(NodeId peer) { links_.lost(peer); }
 
-  // Returns true if this class takes over the write. Otherwise the caller submits it. A node with a
-  // shard port examines the write even if the store seems unsharded, because shards may have been
-  // added in entries that it has not applied yet.
+  // Returns true if this class takes over the write. Otherwise the caller submits the write. With
+  // `shard_listen`, the write is examined even if the store seems unsharded, because this node may
+  // not yet have applied the entries that added shards.
   bool take_write(replica::RequestKey key, const kv::Call& call) {
     if (!node_.options.shard_listen && !is_sharded()) return false;
     note_read(call);

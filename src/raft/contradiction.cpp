@@ -43,7 +43,9 @@ std::vector<TermRun> Core::terms_until(Index index) const {
 bool Core::differs(Position theirs) const {
   auto own = log_.term_at(theirs.index);
   if (!own) own = term_in(snapshot_terms_, theirs.index);
-  return own ? *own != theirs.term : theirs.term > log_.base().term;  // terms never fall in a log
+  // If our entry's term is no longer known, the entry precedes the log's base. Terms never decrease
+  // along a log, so its term was at most that of the base.
+  return own ? *own != theirs.term : theirs.term > log_.base().term;
 }
 
 bool Core::contradicts(const AppendRequest& request) const {

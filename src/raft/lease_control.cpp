@@ -12,8 +12,8 @@ bool LeaseControl::is_lease_void() const {
   return leader != nullptr && leader->lease_is_void;
 }
 
-// Starts a forced election, which skips the pre-vote and makes voters ignore their promise not to
-// vote during the leader's lease. That is safe, because this node is that leader.
+// Starts a forced election, which skips the pre-vote. Voters normally refuse to vote during the
+// leader's lease, but not in a forced election. That is safe, because the lease is this node's own.
 void LeaseControl::renew_void_lease(Instant now) {
   if (!is_lease_void() || core_.fault() || core_.is_transferring() || !core_.may_campaign()) return;
   core_.trace("begins a new term, because a failed transfer has ended its lease");

@@ -26,9 +26,10 @@ class LeaseControl {
   // If a failed transfer has left the lease void, campaigns for the next term to get a new lease.
   void renew_void_lease(Instant now);
 
-  // Makes this node vote for nobody before `until`, even if it steps down. REQUIRES: `until` is not
-  // after lease_end(), and at most Config::election_timeout_min after `now`, because a restarted
-  // node abstains only for that long.
+  // Makes this node vote for nobody before `until`, even if it steps down.
+  // REQUIRES: until <= lease_end().
+  // REQUIRES: until <= now + Config::election_timeout_min, because a restarted node abstains only
+  // for that long.
   void promise(Instant now, Instant until);
   Instant promised_until() const { return core_.promised_until_; }
 

@@ -30,8 +30,8 @@ class DataLimit {
   kv::MemoryBudget budget_for_writes(std::uint64_t heap_bytes);
   void set_peer(Instant now, NodeId peer, std::uint64_t bytes) { peers_[peer] = {bytes, now}; }
 
-  // Return the limit on the size of the data: this node's own, and the smallest among this node and
-  // the voters. Zero means that there is no limit.
+  // own_bytes() is this node's limit on the size of the data. smallest_bytes() is the lowest such
+  // limit among this node and the voters. Zero means that there is no limit.
   std::uint64_t own_bytes() const;
   std::uint64_t smallest_bytes() const;
 

@@ -48,8 +48,8 @@ class EntryReads {
   // `core` and `output` must outlive this object.
   EntryReads(const raft::Core& core, Output& output) : core_(core), output_(output) {}
 
-  // Completes the request at once, unless the entries must be read from disk. In that case it
-  // queues a job::LoadEntries that names no peer.
+  // Completes the request at once if no disk read is needed. Otherwise queues a job::LoadEntries.
+  // The job's peer is zero, because the entries are for a client.
   void read(Instant now, RequestKey key, EntriesRequest wanted, std::uint64_t unix_ms);
   // Completes a request with the result of the job::LoadEntries that read() has queued.
   void loaded(const result::EntriesLoaded& loaded);

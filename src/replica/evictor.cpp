@@ -26,17 +26,17 @@ void Evictor::receive(Instant now, NodeId from, const wire::Report& report) {
 void Evictor::end_turn(std::uint64_t work) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty()) return;
-  // A cache's size is measured by its index, so the cache seems to grow while existing keys are
-  // being indexed. Forget the earlier sizes, so that write_room() does not hold writes back for
-  // that. A cache that covers the whole store is measured without the index, and is not affected.
+  // While existing keys are being indexed, a cache seems to grow, because only indexed keys count
+  // for its size. Forget the earlier sizes, so that write_room() does not mistake this for real
+  // growth and block writes. A whole-store cache is measured without the index, so it is exempt.
   if (eviction.is_indexing() && !eviction.caches().front().rule.is_whole_store())
     bytes_before_.clear();
   eviction.index_more(work);
 }
 
 // Adds this node's data limit, and the keys that its clients have read, to a report for the peers.
-// A limit that is new or has dropped by over 5 % does not wait for the next regular report, because
-// this node's clients may get OOM until the leader evicts down to it.
+// A limit that is new or has dropped by over 5 % is reported early, because this node's clients may
+// get OOM until the leader has evicted enough keys.
 void Evictor::add_to(wire::Report& report, Instant now, bool is_complete) {
   kv::Eviction& eviction = machine_.eviction();
   if (eviction.caches().empty() || (now < reported_at_ + kReadsPause && !is_complete)) return;
@@ -129,9 +129,9 @@ std::string Evictor::next_batch(Index index) {
   return {};
 }
 
-// Returns how many bytes of writes may be proposed now. A cache over its ceiling blocks writes only
-// if it has not shrunk since the last batch of writes. If it always blocked them, lowering its
-// budget would stop all writes until the whole excess is evicted.
+// Returns how many bytes of writes may be proposed now. A cache over its ceiling does not block
+// writes as long as it keeps shrinking. Otherwise, lowering a cache's budget would stop all writes
+// until the whole excess is evicted.
 std::size_t Evictor::write_room() {
   std::uint64_t room = SIZE_MAX;
   if (machine_.eviction().caches().empty()) return room;

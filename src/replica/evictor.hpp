@@ -33,8 +33,8 @@ class Evictor {
   void receive(Instant now, NodeId from, const wire::Report& report);
   // Adds more keys to the eviction index. `work` limits the effort in this event-loop turn.
   void end_turn(std::uint64_t work);
-  // Adds this node's cache reads and its data limit to the report for the other members. Without
-  // `is_complete`, adds them only if there is news.
+  // Tells the other members, through `report`, which cache keys were read here, and this node's
+  // data limit. Unless `is_complete` is set, it does so only for new reads or a much lower limit.
   void add_to(wire::Report& report, Instant now, bool is_complete);
   std::vector<CacheStatus> describe() const;
 

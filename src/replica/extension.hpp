@@ -7,7 +7,8 @@
 namespace holdfast::replica {
 
 // Postpones the deadlines of requests that wait behind a long command, until some time after that
-// command ends. They thus get their replies even if it takes longer than Config::request_timeout.
+// command ends. The requests thus get their replies even if the command takes longer than
+// Config::request_timeout.
 struct Extension {
   Instant until;    // deadlines are postponed to this time
   Duration most{};  // the maximum by which a deadline is postponed

@@ -47,9 +47,9 @@ bool FollowerPace::is_stalled(Instant now) const {
   return stalls(now) > stall_max() || (debt_ && now - debt_->since > stall_max());
 }
 
-// Records a lease request. A long gap since the previous request counts as a stall, but only for a
-// follower without a lease. A lease holder is judged by the commits that it delays instead, because
-// the gap may be the fault of a busy leader.
+// Records a lease request. If the follower has no lease, a long gap since its previous request
+// counts as a stall. A lease holder is not blamed for such a gap, which a busy leader may have
+// caused. Its stalls show in the commits that it delays.
 void FollowerPace::note_request(Instant now, Duration round_trip) {
   const Duration silence = now - std::exchange(asked_at_, now);
   if (!is_holder_ && silence > config_.heartbeat_interval + stall_max())

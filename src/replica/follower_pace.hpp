@@ -13,19 +13,19 @@ namespace holdfast::replica {
 // depend on this class.
 //
 // A follower is too slow if its round trips are too long on average, or if it stalls commits too
-// often. The stalls fill a leaky bucket, which drains by a hundredth of the time that passes.
+// often. The duration of each stall is added to a leaky bucket, which drains by 10 ms per second.
 class FollowerPace {
  public:
   enum class Fault : std::uint8_t { kTooFar, kStalls };
   struct Loss {
     Fault fault;
-    Duration probation;  // the follower must keep up for this long
+    Duration probation;  // how long the follower must keep up to get a lease again
   };
 
   explicit FollowerPace(const raft::Config& config) : config_(config) {}
 
-  // To be called whenever one of the indexes may have risen. A majority has the log up to `stored`
-  // on disk, and the follower has it up to `received`.
+  // Records that a majority has the log on disk up to `stored`, and that the follower has received
+  // the log up to `received`. To be called whenever either index may have risen.
   void note_progress(Instant now, Index stored, Index received);
   // Records a lease request, in which the follower has reported its last round-trip time.
   void note_request(Instant now, Duration round_trip);
@@ -36,7 +36,7 @@ class FollowerPace {
 
   bool keeps_up(Instant now) const;
   std::optional<Duration> round_trip(Instant now) const;  // nullopt unless it is recent
-  // Returns a Loss, only once, each time the follower becomes too slow while it holds a lease.
+  // Returns and clears the Loss that is recorded when a lease holder becomes too slow.
   std::optional<Loss> take_loss() { return std::exchange(loss_, {}); }
 
  private:

@@ -60,8 +60,9 @@ void HeldLease::step(Instant now) {
                                           .round_trip = tenure_.round_trip}});
 }
 
-// Returns when the lease expires. A membership change after the grant voids the lease: the new
-// voters may not have promised to withhold their votes, so they could elect another leader.
+// Returns when the lease expires. The lease relies on the voters' promise not to elect another
+// leader meanwhile. New voters may not have made that promise, so a membership change after the
+// grant voids the lease.
 Instant HeldLease::end() const {
   const wire::LeaseGrant& grant = tenure_.grant;
   const bool has_entries = core_.verified_index() >= grant.index;
@@ -77,9 +78,9 @@ std::uint64_t HeldLease::earliest_ms(Instant now) const {
   return tenure_.grant.cluster_ms + static_cast<std::uint64_t>(passed.count());
 }
 
-// Returns an upper bound on the leader's cluster time: the time in the grant, plus 125 % of the
-// time since the lease was requested. The extra 25 % cover two effects: the leader's clock may run
-// 10 % faster than this node's, and the leader may correct the cluster time by another 10 %.
+// Returns an upper bound on the leader's cluster time: the grant's timestamp, plus 125 % of the
+// duration since the lease was requested. The extra 25 % cover two effects: the leader's clock may
+// run 10 % faster than this node's, and the leader may correct the cluster time by another 10 %.
 std::uint64_t HeldLease::latest_ms(Instant now) const {
   CHECK(now < end());
   const Duration passed = (now - Instant(tenure_.grant.asked_at)) * 5 / 4;

@@ -19,8 +19,9 @@ class HeldLease {
 
   // While this is off, the node asks for no lease, and returns the one that it has.
   void set_on(bool is_on) { is_on_ = is_on; }
-  // Makes the next step() request a lease. This is the best time to ask: a granted lease can't
-  // outlast the leader's own, and the responses to a heartbeat extend the leader's lease.
+  // Makes the next step() request a lease. A granted lease can't outlast the leader's own lease,
+  // which the responses to a heartbeat extend. So asking right after a heartbeat gets the longest
+  // lease.
   void heartbeat_arrived() { has_heartbeat_ = true; }
   void receive(Instant now, NodeId from, const wire::LeaseGrant& grant);
   // Call this after raft::Core::take_effects().

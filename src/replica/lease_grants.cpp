@@ -12,8 +12,9 @@ namespace holdfast::replica {
 
 namespace {
 
-// Maximum length of a lease. An unresponsive holder blocks commits until its lease ends. So this is
-// only half of the time after which a leader that can't commit steps down.
+// The maximum length of a lease. An unresponsive holder blocks commits until its lease ends, and a
+// leader that can't commit for ten seconds (commit_stall_max) steps down. A lease must end well
+// before that.
 constexpr Duration kGrantMax = std::chrono::seconds(5);
 
 std::string loss_text(NodeId holder, FollowerPace::Loss loss) {
@@ -69,8 +70,8 @@ Duration LeaseGrants::grant(Instant now, const Holder& holder, const wire::Lease
   const auto shortened = [&](Duration time) {
     return time * (100 - config.lease_drift_percent) / 100;
   };
-  // This node promises not to vote until `end`. After a restart it withholds its vote only for an
-  // election timeout, so the lease must not last longer.
+  // The lease relies on this node's promise not to vote until `end`. A restarted node withholds its
+  // vote for only one election timeout, so no lease may be longer than that.
   Instant end = now + std::min(shortened(config.election_timeout_min), kGrantMax);
   end = std::min(end, control_.lease_end());
   if (end <= now || !may_hold(now, holder.first)) return {};
@@ -127,8 +128,9 @@ void LeaseGrants::step(Instant now) {
 }
 
 // Caps the commit index at the last entry that all lease holders have received. An entry counts as
-// received if the process that holds the lease has reported it, or if it is on that node's disk,
-// where even a restarted process finds it.
+// received in two cases:
+// - The process that holds the lease has reported the entry.
+// - The entry is on the holder's disk, so the holder has it even after a restart.
 void LeaseGrants::limit_commits() {
   check_invariants();
   std::optional<Index> limit;

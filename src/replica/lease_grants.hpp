@@ -25,14 +25,16 @@ class LeaseGrants {
                std::uint64_t cluster_ms);
   // To be called before the core's effects are taken.
   void step(Instant now);
-  Instant next_deadline() const;  // for step(); Instant::max() if no commit or transfer waits
+  // When step() must run because a lease expires. Instant::max() unless a commit or a leadership
+  // transfer is pending.
+  Instant next_deadline() const;
 
  private:
-  // A node id and its process's nonce. Leases belong to a process, because a restart loses the
-  // entries that were received but not synced.
+  // A node id and its process's nonce. A lease must not survive a restart of its holder, because
+  // the restart loses the entries that the holder had received but not synced.
   using Holder = std::pair<NodeId, std::uint64_t>;
   struct Lease {
-    Duration asked_at{};  // when the newest granted request was sent, on the holder's clock
+    Duration asked_at{};  // the holder's clock when it sent the last request that was granted
     Instant end;
     Index received;
     bool is_recalled = false;

@@ -53,8 +53,8 @@ std::optional<std::uint64_t> LocalReads::admit(Instant now, const kv::Call& read
   const std::uint64_t earliest_ms = fresh->cluster_ms;
   const std::uint64_t latest_ms =
       std::max(leads ? earliest_ms : held_.latest_ms(now), unapplied_.time_ms());
-  // Don't read locally if one of the read's keys may be due to expire. With `is_barrier`, no key at
-  // all may be due: such a read promises that client-side caches were told of all expired keys.
+  // Don't read locally if one of the read's keys may be due to expire. For a barrier read, check
+  // all keys, because its reply promises that client-side caches were told of every expired key.
   const bool may_see_expiry = is_barrier
                                   ? machine_.next_expiry_ms().value_or(UINT64_MAX) <= latest_ms
                                   : machine_.may_see_due_key(read, latest_ms);

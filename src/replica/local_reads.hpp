@@ -38,8 +38,8 @@ class LocalReads {
   bool is_on() const { return machine_.request_limits().reads_locally; }
   // Whether this node should have a lease for local reads now.
   bool wants_lease() const;
-  // Whether this node may answer reads under a lease. If so, its thread must not block on the disk,
-  // which would delay those reads and the acknowledgements of received entries.
+  // Whether this node may answer reads under a lease. If so, the node's thread must not block on
+  // the disk. Blocking would delay those reads, and also the acknowledgements of received entries.
   bool uses_lease() const { return is_on() || (has_leader_lease_ && core_.is_leader()); }
   // Returns the index and cluster time that an up-to-date read must reflect, according to this
   // node's lease. Returns nullopt without a lease for local reads.
@@ -57,8 +57,8 @@ class LocalReads {
   Instant lease_end() const {
     return core_.is_leader() ? raft::LeaseControl(core_).lease_end() : held_.end();
   }
-  // Whether this follower has had local reads recently. If so, it should learn of commits at once,
-  // because an unapplied write prevents local reads of its keys.
+  // Whether this follower has had local reads recently. If so, the follower should learn of commits
+  // at once, because it can't read a key locally while a write to that key is unapplied.
   bool is_in_use(Instant now) const { return now < used_until_; }
 
  private:

@@ -8,8 +8,10 @@
 namespace holdfast::replica {
 
 // Computes the log's size limits from the size of the state and the available disk space. A longer
-// log means fewer snapshots, and lets followers and archives lag further. Even on a small disk, the
-// log may grow to twice the state's size. With two snapshots, that makes four times in total.
+// log means fewer snapshots, and lets followers and archives lag further.
+//
+// Even on a small disk, the log may grow to twice the state's size. The log and two snapshots then
+// take four times the state's size.
 class LogLimits {
  public:
   explicit LogLimits(const Config& config) : config_(config) {}
@@ -22,12 +24,12 @@ class LogLimits {
     const std::size_t least = config_.snapshot_log_states * state_bytes;
     return std::max(config_.snapshot_log_bytes, std::clamp(room_ / 2, least, least + least / 3));
   }
-  // Whether there is enough disk space to postpone a snapshot when the log has `log_bytes`. This
-  // allows for the log's growth while the snapshot is written.
+  // Whether there is enough disk space to postpone a snapshot when the log has `log_bytes`.
+  // Includes a margin, because the log keeps growing while the snapshot is written.
   bool has_room_beyond(std::size_t log_bytes, std::size_t state_bytes) const {
     return log_bytes + due_bytes(state_bytes) / 2 < room_;
   }
-  // Entries that only followers and archives need are dropped when the log exceeds this.
+  // Returns the log size above which even entries that followers or archives need are dropped.
   std::size_t bytes_max(std::size_t state_bytes) const {
     return std::max(room_, 2 * unit(state_bytes));
   }

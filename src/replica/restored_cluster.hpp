@@ -4,20 +4,20 @@
 
 #include "kv/core/number_floor.hpp"
 
-// A cluster's id encodes whether the cluster was restored from a backup. A restored cluster's
-// leader must propose kv::Renumber, which raises counters such as revisions above those of the lost
-// cluster. The id is a safe place for this flag, because every later leader has it, whichever
-// version of Holdfast has made or restored the backup.
+// A cluster's id encodes whether the cluster was restored from a backup. If it was, the leader must
+// propose kv::Renumber, which raises counters such as revisions above those of the lost cluster.
+// The flag is in the id because every later leader knows the id, even if another release of
+// Holdfast made or restored the backup.
 //
 // The id of a restored cluster ends with 24 zero bits, or with 25 for Floor::kShort. Any other new
-// cluster gets an odd id. The first release used checksums as ids, so those may be even or odd.
+// cluster gets an odd id. Ids from the first release are checksums, and may be even or odd.
 
 namespace holdfast::replica {
 
 inline constexpr std::uint64_t kRestoredIdFactor = std::uint64_t{1} << 24;
 
-// A restored cluster's counters, such as revisions, start above a floor. kShort aims to keep them
-// within the 14 digits that Lua prints, and kLong below 2^53; see kv/core/number_floor.hpp.
+// A restored cluster's counters, such as revisions, start above a floor (kv/core/number_floor.hpp).
+// The floor kShort normally fits into the 14 digits that Lua prints. The floor kLong is below 2^53.
 enum class Floor : std::uint8_t { kNone, kLong, kShort };
 
 constexpr std::uint64_t new_cluster_id(std::uint64_t random, Floor floor) {

@@ -10,7 +10,8 @@ namespace holdfast::replica {
 namespace {
 
 // A node waits at least this long between joining the snapshot queue and starting its snapshot. So
-// two nodes that join at once hear of each other in time, unless a round trip takes even longer.
+// two nodes that join simultaneously hear of each other before either starts, unless a round trip
+// takes even longer.
 constexpr Duration kPlaceSettles = wire::kReportInterval;
 constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
@@ -18,10 +19,11 @@ constexpr Duration kPlaceLasts = 8 * wire::kReportInterval;
 
 bool SnapshotTurns::ask(Instant now, Index applied, const raft::Membership& membership) {
   const auto voters = std::ranges::count_if(membership.members, &raft::Member::votes);
-  // Voters take turns so that snapshots don't delay commits. That needs at least three voters: with
-  // fewer, each is part of every quorum. A learner is in no quorum, and needs no turn.
+  // Voters queue for snapshots, so that the disks of a quorum stay free for the log. This is
+  // pointless with fewer than three voters, where a quorum needs them all, and for a learner.
   //
-  // A node without turns waits only while a member is joining, to let that member catch up sooner.
+  // In those two cases, the snapshot waits only while a member is joining, to let that member catch
+  // up sooner.
   const bool has_turns = voters >= 3 && membership.is_voter(self_);
   if (!has_turns && std::ranges::none_of(membership.members, &raft::Member::joins)) return true;
   if (!is_waiting()) {

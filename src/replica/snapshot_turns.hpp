@@ -26,8 +26,8 @@ class SnapshotTurns {
 
   explicit SnapshotTurns(NodeId self) : self_(self) {}
 
-  // Returns whether this node may begin its snapshot now. The first call joins the queue, with
-  // `applied` as the node's place. While waiting, call it at least every wire::kReportInterval.
+  // Returns whether this node may begin its snapshot now. The first call joins the queue, which is
+  // sorted by each node's `applied`. While waiting, call this at least every wire::kReportInterval.
   bool ask(Instant now, Index applied, const raft::Membership& membership);
   // Stops waiting in the queue. `is_making` says whether this node is now writing a snapshot.
   void leave(bool is_making) { place_ = is_making ? kMaking : kNone; }
@@ -41,7 +41,7 @@ class SnapshotTurns {
  private:
   struct PeerPlace {
     std::uint64_t place = kNone;
-    Instant until;  // when `place` expires, unless the peer reports it again
+    Instant until;  // when the peer drops out of the queue, unless it reports again
   };
 
   NodeId self_;

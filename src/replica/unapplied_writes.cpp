@@ -60,8 +60,8 @@ bool UnappliedWrites::examine_until(Index last) {
   return unbounded_ <= applied;
 }
 
-// Whether an unapplied entry may write the key. That is always assumed for the stream of a change
-// feed, because writes and expiries of other keys append to it without naming it.
+// Whether an unapplied entry may write the key. This is always true for a change feed's key: writes
+// and expiries of other keys append to the feed, although their entries don't name the feed.
 bool UnappliedWrites::is_written(std::string_view key) const {
   return last_write_[place_of(key)] > machine_.applied_index() || machine_.is_feed(key);
 }

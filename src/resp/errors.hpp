@@ -82,9 +82,9 @@ struct ErrorRow {
   std::string_view text;  // each {} is a placeholder; see error_text()
   Executed executed = Executed::kNo;
   Repeat repeat = Repeat::kUseless;
-  // Set if the error reports a limit that Holdfast has and Redis does not. Unlike other errors, it
-  // aborts and undoes the whole transaction or script. Changing this flag needs a new version of
-  // the rules for log entries.
+  // Set if the error reports a limit that Holdfast has and Redis does not. Such an error, unlike
+  // others, aborts and undoes the whole transaction or script. Changing this flag needs a new
+  // version of the rules for log entries.
   bool is_fixed_limit = false;
 
   bool is_passing() const { return repeat == Repeat::kLater; }
@@ -108,7 +108,7 @@ const ErrorRow& cause_of_error(std::string_view text);
 // an import, that text also says which command failed.
 struct QuotedError {
   std::string_view text;
-  std::optional<std::size_t> command = {};  // its position in the transaction, counted from 1
+  std::optional<std::size_t> command = {};  // the failed command's position, counted from 1
 };
 std::string exec_abort_text(const QuotedError& cause);
 // Extracts the quoted error from an EXECABORT. Returns `text` itself if it quotes no error.

@@ -104,8 +104,8 @@ inline constexpr std::int64_t kPow = 3000;
 
 // The next three constants apply only under Rules::kSearches and later versions.
 inline constexpr std::size_t kFreeLinks = 8;  // a lookup skips this many colliding keys at no cost
-// The cost of walking a linked list. The units are its nodes, or in a hash chain only the nodes
-// beyond kFreeLinks.
+// The cost of walking a linked list; each node is one unit. In a hash table's collision chain, the
+// first kFreeLinks nodes don't count.
 inline constexpr Rate kChain = {0, 96};
 inline constexpr Rate kStackSlots = {0, 24};
 

@@ -36,8 +36,8 @@ void charge_jumps(const LuaPrototype& function, int first) {
   charge_search(cost::kChain(2 * jumps));
 }
 
-// Charges for one sweep of the garbage collector over all strings. It visits them in hash order
-// rather than in memory order, so each may be a cache miss.
+// Charges for sweeping all strings once. The garbage collector visits them in hash order rather
+// than in memory order, so each string may cause a cache miss.
 void charge_strings(const LuaGlobals& globals) {
   charge_real(cost::cache_miss(std::size_t{globals.string_count} * 64) * 4 * globals.string_count);
 }

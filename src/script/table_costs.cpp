@@ -56,8 +56,8 @@ bool is_same_key(const LuaValue& one, const LuaValue& other) {
   return one.type == LUA_TBOOLEAN ? one.boolean == other.boolean : one.table == other.table;
 }
 
-// Returns the value of `key`, or null if the table lacks it. The cost is multiplied by `searches`,
-// for callers that let this lookup stand for several.
+// Returns the value of `key`, or null if the table lacks the key. Charges for `searches` such
+// lookups, so that a caller can estimate the cost of many lookups from one sample.
 [[gnu::always_inline]] inline LuaValue* search_table(const LuaTable& table, const LuaValue& key,
                                                      std::size_t searches = 1) {
   if (key.type == LUA_TNIL) return nullptr;

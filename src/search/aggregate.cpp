@@ -182,8 +182,8 @@ void Aggregation::merge(Part& parts, std::uint64_t margin) const {
   const GroupBy* begun = shared_step<GroupBy>(parts);
   if (begun == nullptr) std::ranges::sort(rows, {}, &Row::key);
   parts.keep_nearest();
-  // The reply's total must include the rows that SORTBY or LIMIT drops. So after such a step,
-  // `parts.total` is no longer updated, until a GROUPBY replaces the rows with groups.
+  // `parts.total` is the row count in the reply, and must include the rows that SORTBY or LIMIT
+  // drops. So these steps set `is_cut`, which freezes the total until the next GROUPBY.
   bool is_cut = false;
   for (const Step& step : std::span(pipeline_.steps).subspan(parts.nearest ? 0 : row_steps_)) {
     if (const auto* order = std::get_if<Arrange>(&step)) {

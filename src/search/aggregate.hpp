@@ -20,7 +20,8 @@ class Aggregation {
  public:
   Aggregation(Words words, Budget& budget);
 
-  // The common interface of search commands; see Ranking.
+  // The next five functions are the same as in class Ranking (FT.SEARCH). Each shard calls run(),
+  // merge() combines their results, and write() encodes the reply.
   Plan plan() const;
   bool uses_fields_from(std::size_t first, const Definition& definition) const;
   Part run(const Corpus& corpus, const Scope& scope, const Paging& paging, bool is_alone) const;
@@ -40,11 +41,11 @@ class Aggregation {
   Part run_steps(const Corpus& corpus, const Scope& scope, const Query& query) const;
   Part load_page(const Corpus& corpus, const Scope& scope, const Loader& loader,
                  const Part& page) const;
-  // Runs an APPLY or a FILTER, and returns whether the row stays.
+  // Runs an APPLY or a FILTER step on `row`. Returns false if the row must be dropped.
   bool transform(const Step& step, Row& row) const;
   void arrange(const Arrange& step, const Window& window, std::vector<Row>& rows) const;
-  // Returns the step that each shard begins and merge() completes. It is the first one after the
-  // leading APPLYs and FILTERs. Returns null if there is no such step, or if its type is not T.
+  // Returns the first step after the leading APPLYs and FILTERs. The shards and merge() share the
+  // execution of that step. Returns null if there is no such step of type T, or for a KNN query.
   template <class T>
   const T* shared_step(const Part& part) const {
     return part.nearest || row_steps_ == pipeline_.steps.size()

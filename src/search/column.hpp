@@ -59,8 +59,8 @@ class Column {
   }
 
  private:
-  // The number of values in a page. With 256, the page's reference count would push it into the
-  // allocator's next size class.
+  // The number of values in a page. A page of 256 values plus its reference count would fall into
+  // the allocator's next size class.
   static constexpr DocumentId kPageSize = 255;
   using Page = std::array<T, kPageSize>;
 

@@ -22,7 +22,7 @@ class Corpus {
  public:
   explicit Corpus(Definition definition);
 
-  // These add and remove documents incrementally. Index wraps them, and documents the details.
+  // These add and remove documents incrementally. For details, see their wrappers in class Index.
   std::uint64_t put(std::string_view key, Source source, std::uint64_t expires_ms,
                     std::uint64_t work_max = UINT64_MAX);
   std::uint64_t erase(std::string_view key);
@@ -53,7 +53,8 @@ class Corpus {
   const Postings& erased() const { return erased_; }
   bool is_erased(DocumentId id) const { return records_[id].state == State::kErased; }
   std::optional<DocumentId> find(std::string_view key) const;
-  // REQUIRES, for the next four functions: the document has postings.
+  // REQUIRES, for the next four functions: `id` is an indexed document, or an erased document that
+  // clean_up() has not yet removed.
   std::string_view key(DocumentId id) const { return records_[id].content->key; }
   const Source& source(DocumentId id) const { return records_[id].content->source; }
   std::uint32_t words(DocumentId id) const { return records_[id].words; }

@@ -28,8 +28,8 @@ class DocumentUpdate {
   // document, or an empty `now` to remove one.
   void begin(DocumentId id, Source old, Source now);
   bool is_under_way() const { return is_under_way_; }
-  // Continues the update, and adds its cost to `work` until that reaches `work_max`. Returns true
-  // if the update is complete.
+  // Continues the update, and adds the cost to `work`. Pauses once `work` reaches `work_max`.
+  // Returns true if the update is complete.
   bool go_on(std::span<const Field> schema, std::span<const Selector> selectors,
              std::span<FieldIndex> fields, std::uint64_t& work, std::uint64_t work_max);
 

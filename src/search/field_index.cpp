@@ -57,9 +57,9 @@ bool FieldIndex::try_recall(DocumentId id, FieldValues& old) const {
   return true;
 }
 
-// Updates the postings for the next batch of terms. If the old terms fit into one batch, it
-// compares them with the first batch of new terms, and writes only the differences. Otherwise
-// successive calls first remove all old terms, and then add the new ones.
+// Updates the postings when a field's value changes from `old` to `now`, one batch of terms per
+// call. In general, all old terms are removed first, and then the new ones are added. But if the
+// old terms fit into one batch, only their differences from the first new batch are written.
 void FieldIndex::update_terms(Change& change, const FieldValues& old, const FieldValues& now,
                               std::uint64_t& work) {
   const bool is_text = field_.type == FieldType::kText;
@@ -105,8 +105,8 @@ void FieldIndex::post(Terms occurrences, DocumentId id, bool appends, std::uint6
   if (postings_.put(term, id, payload)) update_vocabulary(term, true, work);
 }
 
-// Updates the count of distinct words and the map of stems. Called when `term` gets its first
-// posting or loses its last one, so a word is not stemmed again for each document.
+// Updates the count of distinct words and the map of stems. Called only when `term` gets its first
+// posting or loses its last one. That avoids stemming the same word again for each document.
 void FieldIndex::update_vocabulary(std::string_view term, bool is_added, std::uint64_t& work) {
   if (field_.type != FieldType::kText) return;
   terms_ = is_added ? terms_ + 1 : terms_ - 1;

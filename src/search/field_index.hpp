@@ -34,7 +34,8 @@ class FieldIndex {
   // nanoseconds to `work`. Returns true if the change is complete.
   bool step(Change& change, std::uint64_t& work);
   // Tries to fill `old` with the document's current values from the index itself, for use as
-  // Change::old. Returns false if they must be read from the document. REQUIRES: `old` is empty.
+  // Change::old. Returns false if the caller must read the values from the document instead.
+  // REQUIRES: `old` is empty.
   bool try_recall(DocumentId id, FieldValues& old) const;
   // Frees some of this object's memory, or hands it to `garbage`. Call it until it returns false.
   bool discard_part(collection::Garbage& garbage);

@@ -54,7 +54,7 @@ class Index {
   bool destroy_part();
 
   const Definition& definition() const;
-  std::uint64_t size() const;   // the number of documents, including those that a Scope hides
+  std::uint64_t size() const;   // the number of documents, even if expired or in a hidden slot
   std::uint64_t bytes() const;  // memory usage, excluding garbage and data shared with the keyspace
   const Failures& failures() const;
   const Corpus& corpus() const { return *corpus_; }

@@ -16,8 +16,8 @@ namespace holdfast::search {
 // Returns the documents in `scope` that match the query. For a KNN query, returns the k nearest.
 Hits find_matches(const Corpus& corpus, const Query& query, const Scope& scope, Budget& budget);
 
-// Estimates the nanoseconds for computing the distance to `vectors`. Only their size matters,
-// because reading them from memory takes longer than the arithmetic.
+// Estimates the nanoseconds for computing the distance to `vectors`. Only the number of bytes
+// matters, because reading the vectors from memory takes longer than the arithmetic.
 constexpr std::uint64_t distance_work(std::string_view vectors) {
   return price::kValue / 2 + vectors.size() / 10;
 }

@@ -32,7 +32,7 @@ struct Paging {
   static Paging decode(std::string_view bytes);  // may throw a Refusal; empty input gives kWhole
 };
 
-// Tells a shard for which result rows it must load the documents.
+// Selects the result rows whose documents a shard must load.
 class Loading {
  public:
   // `is_alone` says that the result will not be merged with those of other shards.
@@ -41,12 +41,12 @@ class Loading {
   bool wants(std::string_view key) const { return !keys_ || keys_->contains(key); }
 
  private:
-  // The keys to load, as views into the Paging. nullopt means all keys.
+  // The keys to load, or nullopt for all keys. The views point into the constructor's `paging`.
   std::optional<std::set<std::string_view>> keys_;
 };
 
-// Returns the encoded Paging for a cursor's next page. `rows` is the result of kOpenCursor.
-// `offset` starts at zero and is advanced; the cursor is exhausted when it reaches rows.size().
+// Returns the encoded Paging for a cursor's next page, and advances `offset`, which starts at zero.
+// `rows` is the result of kOpenCursor. The cursor is exhausted when offset == rows.size().
 std::string next_cursor_page(std::string_view rows, std::size_t& offset, std::uint64_t count);
 std::string encode_cursor(const Part& result);
 

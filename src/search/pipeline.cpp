@@ -149,8 +149,9 @@ class PipelineParser {
   Arguments in_;
   Budget& budget_;
   Pipeline pipeline_;
-  std::set<std::string> known_;            // the properties of a row after the steps so far
-  std::optional<std::size_t> last_order_;  // the index of the last SORTBY, until a LIMIT follows
+  std::set<std::string> known_;  // the properties of a row after the steps so far
+  // The index of the last SORTBY in pipeline_.steps. A LIMIT or GROUPBY resets it.
+  std::optional<std::size_t> last_order_;
   bool wants_tfidf_ = false;
 };
 

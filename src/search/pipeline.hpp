@@ -41,7 +41,7 @@ using Step = std::variant<Apply, Filter, GroupBy, Arrange>;
 struct Pipeline {
   QueryText query;
   std::vector<Selection> loaded;
-  std::vector<std::string> implied;         // properties that the steps use without a LOAD
+  std::vector<std::string> implied;         // those of `used` that no LOAD or step provides
   std::set<std::string, std::less<>> used;  // properties that steps read, up to the first GROUPBY
   bool is_grouped = false;
   std::optional<CursorOptions> cursor;

@@ -16,7 +16,8 @@ namespace holdfast::search {
 struct Posting {
   std::string_view term;
   DocumentId id;
-  std::string_view payload;  // the Positions of a word; empty for other terms
+  // If the term is a word of a text, the word's encoded Positions in that text. Otherwise empty.
+  std::string_view payload;
 };
 
 // Encodes a number in 8 bytes whose lexicographic order is the numeric order.
@@ -40,10 +41,10 @@ class Postings {
   Postings(const Postings& other) : tree_(other.tree_.clone()) {}
   Postings& operator=(const Postings&) = delete;
 
-  // Adds or replaces a pair. Returns true if the term is new.
-  // REQUIRES: a term with a payload has no zero byte.
+  // Adds the posting (term, id), or replaces its payload. Returns true if the term is new.
+  // REQUIRES: if there is a payload, `term` contains no zero byte.
   bool put(std::string_view term, DocumentId id, std::string_view payload = {});
-  // Erases the pair if it exists. Returns true if that was the last pair with this term.
+  // Erases the posting (term, id), if any. Returns true if it was the term's last posting.
   bool erase(std::string_view term, DocumentId id);
   void discard(collection::Garbage& garbage) { tree_.discard(garbage); }
 

@@ -97,8 +97,8 @@ class QueryParser {
         [&] { return !in_.at_end() && !in_.sees(")") && !in_.sees("|") && !in_.sees("=>"); });
   }
 
-  // Skips punctuation that is not query syntax. Such characters only separate words, as in
-  // documents.
+  // Skips punctuation that is not query syntax. Such characters only separate words, just as they
+  // do in indexed text.
   void skip_punctuation() {
     while (!in_.at_end() && !in_.sees("=>")) {
       const char c = in_.rest()[0];
@@ -226,8 +226,8 @@ class QueryParser {
     if (has_sign) term.insert(term.begin(), '-');
     HasTerm::Match match = match_for(has_star, in_.take_adjacent('*'));
     if (match == HasTerm::Match::kExact) {
-      // Drop a stop word from the query, but not if it is the value of a $parameter. Otherwise that
-      // value could remove a condition, and so widen the result.
+      // Drop a stop word from the query, unless the word comes from a $parameter. A parameter's
+      // value must not be able to remove a condition, and so widen the result.
       if (!is_parameter && tokenizer_.is_stop_word(term)) return std::nullopt;
       if (!text_.is_verbatim) match = HasTerm::Match::kStem;
     }

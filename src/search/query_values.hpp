@@ -25,8 +25,8 @@ class QueryValues {
   std::optional<std::size_t> field();
   // Reads `@name`, and returns the field's index. Throws a Refusal if the schema has no such field.
   std::size_t known_field();
-  // Whether the field is indexed and has this type. A wrong type throws a Refusal in dialect 2. In
-  // dialect 1, it throws only if `type` is kVector.
+  // Whether the field is indexed and has this type. If the type differs, dialect 2 throws a
+  // Refusal. Dialect 1 throws if `type` is kVector, and otherwise returns false.
   bool check_type(std::size_t field, FieldType type) const;
   // One past the highest schema position of the fields that the query has used so far.
   std::size_t fields_end() const { return fields_end_; }

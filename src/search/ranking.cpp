@@ -11,7 +11,8 @@ namespace holdfast::search {
 namespace {
 
 // A cheap filter before the full ranking: keeps the `count` hits with the lowest number_of(hit),
-// and any that tie with them. NaN counts as highest. Does nothing if too few hits would be dropped.
+// and any that tie with them. NaN counts as highest. Does nothing if `count` is at least half the
+// number of hits.
 template <class NumberOf>
 void keep_lowest(Hits& hits, std::uint64_t count, Budget& budget, const NumberOf& number_of) {
   if (hits.size() / 2 <= count) return;
@@ -145,8 +146,8 @@ Part Ranking::run(const Corpus& corpus, const Scope& scope, const Paging& paging
       rank(corpus, query, std::move(hits), query.nearest ? part.total : window_.end());
   if (is_alone) window_.cut(best);
   // Load only the rows that can end up in the requested page. If KNN results are sorted by
-  // distance, rows after the end of the page can't. In another order any row can, because merge()
-  // may drop the rows before it: they may not be among the k nearest of all shards.
+  // distance, these are the rows up to the page's end. In any other order, every row may move up
+  // into the page, because merge() drops the rows that are not among the k nearest of all shards.
   const bool is_nearest_first =
       query.nearest && !is_descending_ && (!sort_by_ || *sort_by_ == query.distances.back().name);
   const std::uint64_t possible = is_nearest_first ? window_.end() : best.size();

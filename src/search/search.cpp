@@ -74,8 +74,8 @@ Part join_parts(std::span<const std::string_view> parts, Budget& budget) {
 }
 
 // Returns the Paging for the next request, which repeats the search and loads the page's documents.
-// Writes in between may move other rows into the page, so it also asks for some rows before and
-// after the page. This margin grows with each retry.
+// Writes between the two requests may shift other rows into the page. So the Paging also includes
+// some rows before and after the page. This margin grows with each retry.
 template <class Command>
 Paging next_round(const Command& command, Part all, std::uint8_t round) {
   constexpr std::uint8_t kRoundsMax = 3;

@@ -21,8 +21,9 @@ namespace holdfast::search {
 enum class Verb : std::uint8_t { kSearch, kAggregate, kInfo, kTagValues };
 
 struct Error {
-  std::string text;               // the whole text of the reply
-  std::uint64_t work_needed = 0;  // a lower bound; zero unless Scope::work_max was exceeded
+  std::string text;  // the whole text of the reply
+  // If Scope::work_max was exceeded, the command needs at least this much work. Otherwise zero.
+  std::uint64_t work_needed = 0;
 };
 
 struct CursorOptions {
@@ -48,12 +49,11 @@ struct Scope {
   std::uint64_t work_max = UINT64_MAX;   // nanoseconds, roughly
   std::uint64_t bytes_max = 512U << 20;  // the memory limit for results that are held at once
   std::uint64_t* work_done = nullptr;    // if set, the search adds its work here, even on error
-  std::string_view paging = {};          // an encoded Paging; empty if one request does everything
+  std::string_view paging = {};          // an encoded Paging, if the command takes several requests
 };
 
-// The state of a command that needs another request: the encoded rows of a new cursor, or the
-// encoded Paging for the next request. nullopt means that the command is done, and its reply
-// written.
+// The state that an unfinished command passes to its next request, in encoded form: either the rows
+// of a new cursor, or a Paging. nullopt means that the command is done and has written its reply.
 using Unfinished = std::optional<std::string>;
 
 // Runs the command, and writes a RESP2 or RESP3 reply to `out`. Writes no reply if it returns an

@@ -38,11 +38,11 @@ class Source {
   json::Document document_;
 };
 
-// This holds the values of one document for one field of an index.
+// The values that one document has for one field of an index.
 struct FieldValues {
   bool is_present = false;
-  // Numbers and places are encoded by number_term() and place_term(). All vectors of the field are
-  // concatenated into one item.
+  // Numbers are encoded by number_term(), and geographic positions by place_term(). All vectors of
+  // the field are concatenated into one item.
   std::vector<std::string> items;
   std::string_view shared_vector;  // a vector inside the Source, used instead of a copy in `items`
 
@@ -69,7 +69,7 @@ class Selector {
   // Returns the first selected value as text for a reply, or nullopt if it is missing or JSON's
   // null.
   std::optional<std::string> text(const Source& source, bool* is_number = nullptr) const;
-  // Reads the selected values into `values`, and subtracts their size from `bytes_left`. Returns
+  // Reads the selected values into `values`, and subtracts their bytes from `bytes_left`. Returns
   // false if a value does not suit the field's type, or if `bytes_left` becomes negative.
   bool read(const Source& source, const Field& field, FieldValues& values,
             std::int64_t& bytes_left) const;

@@ -82,9 +82,11 @@ TermMatcher::Runs TermMatcher::runs_of(const HasTerm& test) {
   return runs;
 }
 
-// Returns the postings of the words with this stem. match() adds their scores to that of the exact
-// word. For the query "walked", they are "walk", "walking" and "walked" itself. So the exact word
-// scores twice and ranks higher, as in Redis. For the query "walk", the stem itself is left out.
+// Returns the postings of the words with this stem. For example:
+// - The query "walked" yields "walk", "walking" and "walked".
+// - The query "walk", which is the stem itself, yields only "walking" and "walked".
+// match() adds their scores to that of the exact word. So in the first case "walked" scores twice
+// and ranks higher, as in Redis.
 TermMatcher::Runs TermMatcher::other_forms(const HasTerm& test, std::string_view stem) {
   Runs runs;
   for (const std::size_t field : test.fields) {
@@ -124,8 +126,8 @@ void TermMatcher::visit(const Run& run, const Hits* within, const Visit& visit) 
   }
 }
 
-// Counts the documents that contain the run's term, for scoring. Erased documents are excluded:
-// each node removes their postings at its own pace, so they would make scores differ between nodes.
+// Counts the documents that contain the run's term, for scoring. Erased documents don't count. Each
+// node removes their postings at its own pace, so counting them would give each node other scores.
 std::uint64_t TermMatcher::count_documents(const Run& run) {
   const Postings& erased = corpus_.erased();
   std::uint64_t count = run.range.size();

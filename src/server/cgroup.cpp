@@ -18,7 +18,7 @@ namespace {
 // Values from here up mean "no limit", which cgroup v1 writes as a number just below 2^63.
 constexpr std::uint64_t kNoLimit = std::uint64_t{1} << 62;
 
-// A kind of limit: the name of its controller, and the function that reads it in a group's folder.
+// A cgroup controller, such as "memory", with the function that reads a cgroup's limit.
 struct Controller {
   std::string name;
   std::uint64_t (*limit_in)(const std::string& folder);
@@ -69,8 +69,8 @@ std::uint64_t processor_limit_in(const std::string& folder) {
   return static_cast<std::uint64_t>((quota + period - 1) / period);
 }
 
-// Returns the lowest limit of `group` and its visible parents. `folder` is a mount point, and
-// `mounted` is the cgroup at the root of that mount. In a container, that is often `group` itself.
+// Returns the lowest limit of `group` and its visible parents. The cgroup `mounted` is mounted at
+// `folder`. In a container, `mounted` often equals `group`.
 std::uint64_t limit_in_mount(const Controller& controller, const std::string& folder,
                              const std::string& mounted, std::string group) {
   if (mounted != "/") {

@@ -17,7 +17,7 @@ std::uint64_t usable_memory();
 // Returns how many processors' worth of time the control group allows, rounded up, or nullopt if
 // there is no limit.
 std::optional<std::uint64_t> cgroup_processor_limit(const std::string& root = "");
-// The processors that this process may run on, but no more than its control group allows.
+// The number of processors that this process may run on, capped by cgroup_processor_limit().
 std::size_t usable_processors();
 
 // Returns a warning for the operator if the kernel would end the process before --maxmemory makes

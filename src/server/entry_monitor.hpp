@@ -16,8 +16,8 @@
 
 namespace holdfast::server {
 
-// Decides when to report a log entry that is still executing: once it has taken a second or 32 MiB,
-// and again each time that amount doubles.
+// Decides when to report a log entry that is still executing. The first report comes after 1 s or
+// 32 MiB of additional memory. Both thresholds double with each report.
 class CostlyEntries {
  public:
   // Call this at short intervals. `entry` is the index of the log entry being executed, or zero if
@@ -72,8 +72,8 @@ class EntryMonitor {
 
   // The caller stores the index of an entry here while it executes the entry, and zero afterwards.
   static std::atomic<std::uint64_t>& entry();
-  // If an entry is being executed, names it and ends the process with exit code 1. Allocates no
-  // memory.
+  // If a log entry is being executed, prints its index and ends the process with exit code 1.
+  // Allocates no memory.
   static void exit_if_executing(const std::exception& error);
 
   kv::Activity& activity() { return activity_; }  // the state machine records its work here

@@ -40,7 +40,8 @@ bool overlap(const tcp::endpoint& one, const tcp::endpoint& other) {
   return one == other || (one.port() == other.port() && (covers(one, other) || covers(other, one)));
 }
 
-// Tries to bind each address. If the node is running, addresses in use are assumed to be its own.
+// Tries to bind each address. With `is_running`, an address in use is assumed to be held by the
+// node itself.
 void examine_addresses(const node::Options& options, bool is_running, Remarks& remarks) {
   asio::io_context io;
   std::vector<std::pair<std::string, tcp::endpoint>> bound;

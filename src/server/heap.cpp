@@ -86,11 +86,11 @@ void return_free_memory() {
   mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096 is MALLCTL_ARENAS_ALL
 }
 
-// Defragmentation works because jemalloc fills one slab of each size class at a time: the oldest
-// with free space. A block that is reallocated from another, sparsely used slab lands there, so the
-// sparse slabs become empty and can be released.
+// jemalloc puts all new blocks of a size class into one slab: the oldest with free space. So
+// reallocating the blocks of sparsely used slabs packs them together. The sparse slabs become
+// empty, and can be released.
 void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move) {
-  // The answer to experimental.utilization.query.
+  // The result of jemalloc's "experimental.utilization.query", which describes a block's slab.
   struct Slab {
     std::uintptr_t being_filled;  // the address of the slab that new allocations go to
     std::size_t free_blocks, blocks, bytes;
@@ -130,9 +130,9 @@ std::size_t MemoryMeter::used_bytes(Instant now) {
   return anonymous_resident_bytes();
 }
 
-// Returns the bytes allocated by all threads. Asking jemalloc takes tens of microseconds, so its
-// total is cached, and this thread's net allocations since then are added. If these are large,
-// jemalloc is asked again, because other threads may have freed some of that memory.
+// Returns the bytes allocated by all threads. Asking jemalloc takes tens of microseconds, so the
+// total is cached, and corrected by what this thread has allocated and freed since. A large
+// correction is not trusted, because other threads may have freed some of that memory.
 std::size_t MemoryMeter::jemalloc_bytes(Instant now) {
   constexpr Duration kSumAgeMax = std::chrono::milliseconds(20);
   constexpr std::int64_t kCorrectionMax = 1 << 20;

@@ -23,9 +23,9 @@ void return_free_memory_in_background();
 // Gives all free pages back to the system now.
 void return_free_memory();
 
-// Runs `move`, which defragments the heap by reallocating blocks. Its argument is a predicate that
+// Calls `move`, which defragments the heap by reallocating blocks. `move` receives a predicate that
 // says whether a block is in a sparsely used slab, and so worth moving. jemalloc's thread cache is
-// disabled meanwhile, because it would hand back the blocks just freed.
+// disabled meanwhile, or else new allocations would reuse the blocks just freed.
 void move_blocks(const std::function<void(const std::function<bool(const void*)>&)>& move);
 
 // jemalloc's stats.allocated, stats.active (pages with allocations) and stats.resident, in bytes.
@@ -57,8 +57,8 @@ class MemoryMeter {
   std::int64_t sum_bytes_ = 0;
   Instant summed_at_;
   std::thread::id thread_;
-  // These point to jemalloc's counters for `thread_`. `thread_balance_` is allocated minus freed at
-  // `summed_at_`.
+  // These point to jemalloc's counters of the bytes that `thread_` has allocated and freed.
+  // `thread_balance_` is the difference between the two counters at the time `summed_at_`.
   const std::uint64_t* thread_allocated_ = nullptr;
   const std::uint64_t* thread_freed_ = nullptr;
   std::uint64_t thread_balance_ = 0;

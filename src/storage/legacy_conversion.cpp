@@ -19,9 +19,9 @@ std::string mebibytes(std::uint64_t bytes) {
   return std::to_string((bytes + (1 << 20) - 1) >> 20) + " MiB";
 }
 
-// Writes a copy of each segment that it visits, with the same number and the same records. The
-// copies have no unused space. After an error it stops writing but keeps counting bytes, so that
-// the error message can say how much free space the conversion needs.
+// Copies each segment that it visits. A copy has the same sequence number and records, but no
+// unused space. After an error, the copier stops writing but keeps counting bytes, so that the
+// error message can say how much free space the conversion needs.
 class SegmentCopier final : public LogVisitor {
  public:
   SegmentCopier(Disk& disk, std::size_t segments, const Report& report)
@@ -69,9 +69,9 @@ class SegmentCopier final : public LogVisitor {
  private:
   std::uint64_t end() const { return flushed_ + buffer_.size(); }
 
-  // Returns a writer for the next record. The record declares all earlier ones as synced, so that
-  // recovery never mistakes damage in them for a torn write. They are not synced yet, but will be
-  // before the copy is ever read.
+  // Returns a writer for the next record. The record will state that all earlier records are
+  // synced, so that recovery never mistakes damage in them for a torn write. This is safe, because
+  // the whole copy is synced before it is ever read.
   RecordWriter writer() {
     return {buffer_, segment_seed(header_.identity, header_.sequence), end(), end()};
   }
@@ -196,8 +196,8 @@ std::expected<void, StorageError> convert_folder(Disk& disk, const std::string& 
     static_cast<void>(remove_copies(disk, dir));  // NOLINT(bugprone-unused-return-value)
     return written;
   }
-  // Replacing the identity file commits the conversion. Keep the copies even after an error: the
-  // new file may be in place anyway, and then the next start needs them.
+  // Replacing the identity file commits the conversion. Keep the copies even if this step fails:
+  // the new identity file may be in place anyway, and then the next start needs the copies.
   const auto identity =
       create_durably(disk, identity_path(dir), encode(folder.identity, kConvertedFolderVersion));
   if (!identity) return std::unexpected(identity.error());

@@ -11,13 +11,15 @@
 // Converts a data folder of the first release, in three steps:
 //
 //  1. Each segment of the log gets a converted copy beside it. The old files are only read.
-//  2. When all copies are durable, the identity file is replaced by one of kConvertedFolderVersion.
+//  2. When all copies are durable, the identity file is rewritten with kConvertedFolderVersion.
 //  3. Each copy is renamed, and thereby replaces its segment.
 //
-// After a crash before step 2, the folder is still one of the first release, and the conversion
-// begins again. After a later crash, step 3 is repeated. No directory is renamed and no file leaves
-// its directory, so the folder and its `log` may be mount points or symbolic links. Snapshots stay
-// as they are, because their old format can be read.
+// After a crash before step 2, the folder still has the old format, and the conversion begins
+// again. After a later crash, step 3 is repeated.
+//
+// No directory is renamed and no file leaves its directory, so the folder and its `log` may be
+// mount points or symbolic links. Snapshots are not converted, because their old format can still
+// be read.
 namespace holdfast::storage::legacy {
 
 // Receives lines about the progress, for the server's log.

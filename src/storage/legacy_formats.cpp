@@ -27,8 +27,8 @@ std::optional<raft::Membership> parse_members(std::string_view text, std::uint64
 }
 
 // Marks an entry so that the state machine executes it as the first release did; see
-// kv/compat/first_release.hpp. That release began each payload with the version byte 2, and this
-// function changes the byte to 1 as the mark. Returns nullopt if the byte is not 2.
+// kv/compat/first_release.hpp. The mark is a 1 in the payload's first byte. The first release
+// always wrote a 2 there, so any other byte gives nullopt.
 std::optional<Payload> as_first_release(const Payload& commands) {
   constexpr char kWritten = 2, kOfFirstRelease = 1;
   std::string bytes(commands.view());

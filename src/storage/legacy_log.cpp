@@ -52,8 +52,8 @@ class Translator final : public LogVisitor {
 
 std::expected<LogEnd, StorageError> read_old_log(Disk& disk, const std::string& dir,
                                                  const IdentityFile& folder, LogVisitor& visitor) {
-  // read_log() can read old segments, because their layout is unchanged. But they have the cluster
-  // id where current ones have the directory id, so tell it to expect the cluster id.
+  // Old segments have the current layout, except that they store the cluster id in place of the
+  // directory id. So read_log() can read them if it is told to expect the cluster id.
   const Identity in_segments{folder.first_members.cluster, folder.identity.node};
   Translator translator(folder, visitor);
   auto end = read_log(disk, dir, translator, in_segments, kOldLogVersion);

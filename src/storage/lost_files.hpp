@@ -7,7 +7,7 @@
 #include "base/ids.hpp"
 #include "storage/disk/disk.hpp"
 
-// Detects and handles files of a data folder being deleted, moved or replaced while the node runs.
+// Handles the case that someone deletes, moves or replaces files in a running node's data folder.
 namespace holdfast::storage {
 
 // Checks that DIR still has its identity file and its folder for snapshots; the error says what is
@@ -17,8 +17,8 @@ namespace holdfast::storage {
 // (see WalOptions::check_folder) from concluding that a snapshot was deleted.
 std::expected<Index, std::string> check_folder(Disk& disk, const std::string& dir);
 
-// Creates DIR and its folder for snapshots if they are missing. `directory` is the id of this
-// node's data folder. Fails if DIR was replaced by a data folder with a different id.
+// Creates the data folder `dir` and its subfolder for snapshots if they are missing. `directory` is
+// the id that the data folder must have. Fails if `dir` now holds a data folder with another id.
 [[nodiscard]] IoResult<void> remake_snapshot_dir(Disk& disk, const std::string& dir,
                                                  std::uint64_t directory);
 

@@ -49,7 +49,8 @@ int refuse_pass_phrase(char*, int, int, void*) {
   return -1;
 }
 
-// Returns the error text for a file that lacks the `wanted` object. It names what the file holds.
+// Returns the error text for a file that lacks the `wanted` object, such as "it holds a private
+// key, but no certificate".
 std::string other_content(std::string_view bytes, const std::string& pem,
                           const std::string& wanted) {
   if (pem.empty()) return "it is empty";

@@ -38,8 +38,7 @@ X509* own_certificate(const Context& context) {
   return certificate;
 }
 
-// Returns the intermediate certificates that a handshake sends after the context's own. May be
-// null.
+// Returns the intermediate certificates, which a handshake sends after the leaf. May be null.
 STACK_OF(X509) * intermediates_of(const Context& context) {
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(context.shared()->ssl.get(), static_cast<void*>(&chain));
@@ -154,8 +153,8 @@ std::vector<Finding> examine(const Context& context, const Use& use, WallTime no
 bool has_lost_its_chain(const Context& renewed, const Context& earlier) {
   const X509_NAME* issuer = X509_get_issuer_name(own_certificate(renewed));
   X509* sent = X509_find_by_subject(intermediates_of(earlier), issuer);
-  // The chain is lost if `earlier` sent the issuer's certificate, and `renewed` can't find it. An
-  // issuer that is a self-signed root does not count, because a root need not be sent.
+  // The chain is lost if `earlier` sent the issuer's certificate in handshakes, but `renewed` lacks
+  // that certificate. A self-signed issuer does not count, because a root need not be sent.
   return sent != nullptr && X509_NAME_cmp(X509_get_issuer_name(sent), issuer) != 0 &&
          build_chain(renewed, wall_time_now()).links.size() == 1;
 }

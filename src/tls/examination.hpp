@@ -15,8 +15,8 @@ WallTime wall_time_now();
 
 // How a certificate is used, which decides what the other side of a connection will check.
 struct Use {
-  bool accepts = true;    // as a server certificate
-  bool connects = false;  // as a client certificate
+  bool accepts = true;    // whether it is used as a server certificate
+  bool connects = false;  // whether it is used as a client certificate
   // Whether the other side verifies the certificate against the same CAs that this side trusts.
   bool shares_authorities = false;
   std::string common_name = {};  // the required common name; empty if any is accepted

@@ -73,9 +73,9 @@ class FieldWriter {
   void field(const std::optional<T>& value) {
     field(value.value_or(T()));
   }
-  // Writes an optional field, unless the value is empty. The value is preceded by `tag` and two
-  // lengths: that of its Payloads, which go to payloads_, and that of its bytes in out_. The
-  // lengths let a reader skip a tag that it does not know.
+  // Writes an optional field, unless the value is empty. Before the value come `tag` and two
+  // lengths: how many bytes the value adds to payloads_, and how many to out_. With these lengths,
+  // a reader can skip a field whose tag it does not know.
   template <class T>
   void tagged(std::uint16_t tag, const T& value) {
     if (value == T()) return;
@@ -155,8 +155,8 @@ class FieldReader {
   void field(std::optional<T>& value) {
     field(value.emplace());
   }
-  // Reads one field that FieldWriter::tagged() has written, by calling read(tag, reader). Any bytes
-  // of the field that the callback does not read are skipped, as for an unknown tag.
+  // Reads one field that FieldWriter::tagged() has written, by calling read(tag, reader). Bytes
+  // that the callback leaves unread are skipped, so the callback can simply ignore an unknown tag.
   void tagged(const auto& read) {
     const std::uint16_t tag = in_.u16();
     const std::uint32_t payload_bytes = in_.u32();

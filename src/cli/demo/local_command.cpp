@@ -37,8 +37,8 @@ void tell(const std::string& text) {
   std::cout << text << "\n" << std::flush;
 }
 
-// Runs the servers of `holdfast local` until it is told to stop, and tells the user what happens to
-// them. It takes over the signals of the process, which must have no other threads.
+// Runs the servers of `holdfast local` until a stop signal arrives, and tells the user what happens
+// to them. The Supervisor takes over signal handling. REQUIRES: the process has no other threads.
 class Supervisor {
  public:
   Supervisor(ChildServers& servers, const std::string& password)
@@ -103,7 +103,8 @@ class Supervisor {
            status.error().contains("TLS");
   }
 
-  // Joins the shards into one store. On a restart, this only tells them each other's current ports.
+  // Joins the shards into one store. If they were joined in an earlier run, this only tells each
+  // shard the current ports of the others.
   bool join_shards() const {
     if (servers_.shards() == 1) return true;
     const auto addresses_of = [this](int shard) {
@@ -297,9 +298,9 @@ int run_local(LocalSettings& local) {
     throw CLI::ValidationError("--password-file", "a password can't have a zero byte here");
   }
   const auto folder = std::filesystem::absolute(local.folder).lexically_normal();
-  // Lock an existing folder before reserving the ports, so that a second `holdfast local` reports
-  // the locked folder rather than a busy port. A new folder is created only after the ports turn
-  // out to be free.
+  // If the folder exists, lock it before reserving the ports. A second `holdfast local` then
+  // reports the locked folder rather than a busy port. If the folder does not exist, create it only
+  // after the ports turn out to be free.
   std::error_code unknown;
   auto lock = std::filesystem::exists(folder, unknown) ? lock_local_folder(folder) : nullptr;
   int stored = 0;

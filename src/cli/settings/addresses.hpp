@@ -9,7 +9,7 @@
 #include "base/ids.hpp"
 #include "cli/settings/sources.hpp"
 
-// Reads addresses and lists of them. Each function throws BadValue, whose text has no password.
+// Parses addresses and lists of them. Bad input throws BadValue, whose text never shows a password.
 namespace holdfast::cli {
 
 // "HOST:PORT", or "[::1]:PORT".
@@ -39,7 +39,8 @@ struct LoginPart {
 };
 
 // Copies the login from the URLs in `servers` into `user` and `password`. `source` is where the
-// URLs were given, such as a flag. A value from a source of equal or higher precedence is kept.
+// URLs were given, such as a flag. `user` is overwritten only if `source` has a higher precedence
+// than `user.source`, and likewise for `password`.
 void take_login(const ServerList& servers, Source source, LoginPart user, LoginPart password);
 
 }  // namespace holdfast::cli

@@ -14,7 +14,7 @@ namespace holdfast::cli {
 
 namespace {
 
-// Makes `read` parse the option's value, and passes its result on to CLI11 in a canonical form.
+// Makes `read` parse the option's value. CLI11 then gets the canonical text that `read` returns.
 CLI::Option* read_with(CLI::Option* option,
                        std::function<std::string(const std::string&, Remarks&)> read) {
   const auto transform = [name = option->get_name(), read = std::move(read)](std::string& text) {

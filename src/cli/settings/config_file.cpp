@@ -28,8 +28,8 @@ std::string line_of(const std::string& text, std::uint32_t number) {
   return std::string(without_edge_blanks(line));
 }
 
-// Explains a TOML syntax error in `line`. `description` is the parser's message. It is cut off
-// where it starts to quote the input, which might be a password.
+// Explains a TOML syntax error in `line`. Omits the part of the parser's message (`description`)
+// that quotes the input, because the input might be a password.
 std::string explain_syntax(const std::string& line, std::string_view description,
                            const Names& names) {
   const std::size_t name_end = std::min(line.find_first_of(" \t=:"), line.size());

@@ -163,7 +163,8 @@ class RedisConf {
     if (!port) refuse(*directive, "it is no port");
     return port.value_or(usual);
   }
-  // Drops the lines that begin with `prefix`, which have no effect without the setting `missing`.
+  // Drops the lines that begin with `prefix`. They have no effect, because they depend on another
+  // setting that is not enabled. `missing` is the name of that setting.
   void skip(std::string_view prefix, std::string_view missing) {
     for (Directive& directive : directives_) {
       if (!directive.name.starts_with(prefix) || std::exchange(directive.is_taken, true)) continue;

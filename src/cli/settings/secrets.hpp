@@ -12,12 +12,12 @@ namespace holdfast::cli {
 // machine, so it may contain any bytes.
 enum class SecretKind : std::uint8_t { kPassword, kKey };
 
-// A file with a secret, which each reload reads again.
+// A file that contains a secret. The file is read again whenever the settings are reloaded.
 class SecretFile {
  public:
-  // Returns the file's contents without trailing line breaks. If the file is unreadable or empty,
-  // the first read of a path throws BadValue. A repeated read returns the previous secret in that
-  // case, because the path may be a pipe, or a file that was removed after startup.
+  // Returns the file's contents without trailing line breaks. If the file is unreadable or empty:
+  // - The first read of the path throws BadValue.
+  // - A later read returns the previous secret, because the file may be a pipe, or was removed.
   const std::string& read(const std::string& path, Remarks& remarks);
 
  private:

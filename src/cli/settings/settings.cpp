@@ -266,9 +266,9 @@ std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::st
   for (const Setting& setting : settings_) {
     if (setting.stands_for != name || setting.given.empty()) continue;
     const Given& given = setting.given.rbegin()->second;
-    // Variables normally override the configuration file, but secrets are an exception. For
-    // example, password-file in that file wins over HOLDFAST_PASSWORD, because the variable may be
-    // meant for clients. Earlier releases behaved this way too.
+    // Environment variables override the configuration file, except for a variable with a secret,
+    // which may be meant for clients. For example, password-file in the configuration file wins
+    // over HOLDFAST_PASSWORD, as it did in earlier releases.
     const bool is_free = best.second == nullptr ||
                          (best.first->is_secret && best.second->source == Source::kVariable);
     if (is_free || given.source >= best.second->source) best = {&setting, &given};

@@ -80,7 +80,7 @@ class Settings {
   const std::vector<std::string>& files() const { return files_; }
   // Whether this source has the setting, even if another one takes precedence.
   bool is_given(const std::string& name, Source source) const;
-  // Returns the source of the effective value. For a secret, `name` also covers NAME-file.
+  // Returns the source of the effective value. A secret's value may come from NAME or NAME-file.
   Source source_of(const std::string& name) const;
   // Notes each variable whose name is almost that of a setting.
   void note_misspelled_variables();
@@ -88,7 +88,7 @@ class Settings {
   // These notes tell the user how the settings were read.
   const std::vector<Note>& notes() const { return notes_; }
   // Throws `text` as an error about conflicting settings. `text` names the settings by their flags.
-  // If one of them really came from a variable or the file, the error says that too.
+  // For a setting that came from a variable or the file, the error also names that source.
   [[noreturn]] void refuse(const std::string& text) const;
 
  private:
@@ -101,7 +101,9 @@ class Settings {
     bool is_only_in_file = false;
     std::string other_name = {};
     CLI::Option* other_option = nullptr;
-    std::string stands_for;              // `name`, or NAME for a secret's NAME-file
+    // The setting whose value this one supplies. Equal to `name`, except that a secret's NAME-file
+    // stands for NAME.
+    std::string stands_for;
     std::map<Source, Given> given = {};  // the text from each source that has one
   };
 

@@ -25,8 +25,8 @@ struct Given {
 // "max-clients" has the variable HOLDFAST_MAX_CLIENTS.
 std::string variable_of(std::string_view setting);
 
-// The HOLDFAST_… variables of this process, by the names of their settings. It leaves out empty
-// ones, and those that Kubernetes and Docker set for a service whose name begins with "holdfast".
+// Returns the values of the HOLDFAST_… environment variables, keyed by setting name. Omits empty
+// variables, and those that Kubernetes and Docker set for a service named "holdfast…".
 std::map<std::string, std::string> setting_variables();
 
 }  // namespace holdfast::cli

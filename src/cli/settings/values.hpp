@@ -24,11 +24,11 @@ using tools::time_as_text;
 
 // Returns the path that the text names, or throws BadValue.
 //
-// A leading ~, ~USER or $VARIABLE is expanded. Earlier releases did not do that, and may have
-// created a folder literally named "~". So a path that already holds data is left unexpanded.
+// A leading ~, ~USER or $VARIABLE is expanded, unless the unexpanded path already holds data.
+// Earlier releases expanded nothing, and may have created a folder literally named "~".
 //
-// A relative path is resolved against the current directory. If it exists only in `file_folder`,
-// the directory of the configuration file, it is resolved against that directory.
+// A relative path normally starts at the current directory. The exception is a path that exists
+// only under `file_folder`, the directory of the configuration file.
 std::string read_path(const std::string& text, const std::filesystem::path& file_folder,
                       Remarks& remarks);
 

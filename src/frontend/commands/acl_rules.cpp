@@ -52,10 +52,9 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
   return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
 }
 
-// Like check_name(), but also accepts the categories that Redis 8 has added, such as @json, which
-// kv::Selector passes to this callback like command names. Use it only once
-// kv::feature::kCategoriesInAcl is enabled, because until then the replicas reject those
-// categories.
+// Like check_name(), but also accepts the categories that Redis 8 has added, such as @json.
+// kv::Selector passes those to this callback as if they were command names.
+// REQUIRES: kv::feature::kCategoriesInAcl is enabled. Until then, replicas reject such categories.
 std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
   return name.starts_with('@') ? std::nullopt : check_name(allows, name);
 }
@@ -112,7 +111,7 @@ std::optional<Reply> drop_needless_rules(std::vector<std::string>& rules) {
   return std::nullopt;
 }
 
-// Drops the needless rules inside a selector such as "(alldbs +get)". Ignores a non-selector.
+// If `rule` is a selector such as "(alldbs +get)", applies the function above to the rules inside.
 std::optional<Reply> drop_needless_rules(std::string& rule) {
   if (!rule.starts_with('(')) return std::nullopt;
   std::vector<std::string> inner;

@@ -10,9 +10,9 @@
 
 namespace holdfast::frontend {
 
-// Validates `args`, the rules of an ACL SETUSER for `user`, and returns them in the form for the
-// log. Command names are checked here, before logging, because replicas may each know different
-// commands. `version` tells which features of the log are enabled (see kv::has()).
+// Validates the ACL rules (`args`) of an ACL SETUSER for `user`, and returns them in the form for
+// the Raft log. Command names are checked before logging, because replicas may each know different
+// commands. `version` is the cluster's rules version (see kv::has()), which is unrelated to ACLs.
 std::expected<std::vector<std::string>, kv::Reply> rules_for_log(kv::Args args, kv::User user,
                                                                  std::uint32_t version);
 

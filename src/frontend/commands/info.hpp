@@ -11,8 +11,8 @@ namespace holdfast::frontend {
 // sections that Redis Sentinel and a Redis server have in common.
 void add_info_sections(const LocalCall& call, kv::InfoText& text);
 
-// Adds the fields of a section that describe parts of Redis which Holdfast does not have. Monitors
-// expect them, so they have the values that Redis shows while those parts are idle.
+// Adds placeholder fields to the section `title`, for features of Redis that Holdfast lacks.
+// Monitoring tools expect these fields. Each has the value that Redis shows for an idle feature.
 void add_idle_fields(std::string_view title, kv::InfoText& text);
 
 }  // namespace holdfast::frontend

@@ -7,8 +7,9 @@
 
 namespace holdfast::frontend {
 
-// Estimates the execution cost of one client's pending requests in the log. They delay the writers
-// at all nodes, so a client may log only a few expensive requests at once, and no expensive read.
+// Estimates the work of one client's pending requests in the log. Every node executes logged
+// requests, and other clients' writes wait meanwhile. So a client may have only a few expensive
+// requests in the log at once, and expensive reads are kept out of the log.
 class LogWork {
  public:
   // Must be called when all of the client's logged requests are answered.
@@ -20,9 +21,9 @@ class LogWork {
 
   // Whether further requests must wait until the pending ones are answered.
   bool is_full() const { return work_ > kv::kWorkAtOnce; }
-  // Whether the read may be too expensive for the log, and must wait for the pending requests.
-  // Their work is added to the read's estimate, because they may create the collection that it
-  // reads. For example, SMEMBERS after a pending SUNIONSTORE looks cheap while the set is missing.
+  // Whether the read may be too expensive for the log. Such a read must wait for the pending
+  // requests instead. The estimate includes the pending work, which may create the data to be read.
+  // For example, SMEMBERS looks cheap until a pending SUNIONSTORE has created the set.
   bool keeps_out(const kv::StateMachine& machine, const kv::Call& read) const {
     return read.is_valid() && read.row->work.may_be_long() &&
            work_ + machine.estimate_work(read) >= kv::kShortReadWorkMax;

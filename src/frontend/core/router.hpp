@@ -90,9 +90,9 @@ class ShardEvents {
   virtual void shard_is_back(ShardId shard) = 0;
 };
 
-// A connection reaches the other shards through this interface of its node; see
-// docs/internals/forwarding.md. The results go to its ShardEvents, but never during one of these
-// calls.
+// The interface through which a connection reaches the other shards; see
+// docs/internals/forwarding.md. Results are delivered to the connection's ShardEvents, but never
+// from within a call to the Router.
 class Router {
  public:
   virtual ~Router() = default;
@@ -103,27 +103,29 @@ class Router {
   // The newest slot map that this node knows, and a number that changes whenever the map does.
   virtual const kv::SlotMap& owners() const = 0;
   virtual std::uint64_t owners_version() const = 0;
-  // How many requests in its log the shard has refused, as far as this node knows. The true count,
-  // kv::Forwarders::refusals(), may be higher.
+  // The number of requests that reached the shard's log but were refused when applied, as far as
+  // this node knows. The true count, kv::Forwarders::refusals(), may be higher.
   virtual std::uint64_t refusals(ShardId shard) const = 0;
   // Whether a write that got UNKNOWN at this node may still be executed by the shard.
   virtual bool is_in_doubt(ShardId shard) const = 0;
-  // Whether reads at this node's own shard must go through the log. They must while both hold:
-  // - A write at this shard got UNKNOWN, and may still be executed.
-  // - A later write has succeeded at another shard.
+  // Whether reads at this node's own shard must go through the log. That is the case while a write
+  // at this shard is in doubt (see above), and a later write has succeeded at another shard. In the
+  // log, the read runs only after the outcome of the doubtful write is settled.
   virtual bool must_read_through_log() const = 0;
 
   // Whether forward() may be called now. If not, the client is woken when that changes.
   virtual bool prepare(std::uint64_t client, ShardId shard, bool is_stale_read) = 0;
-  // The request gets one answer. A kv::Refusal in it means that the request may be sent again.
+  // Sends the request, which gets one answer. If that answer is a kv::Refusal, the request may be
+  // sent again.
   virtual void forward(ShardId shard, replica::RequestKey key, const FarRequest& request,
                        kv::Routing routing) = 0;
   // Removes a blocked client from the owner's queue, and cancels its pending attempt unless that
   // attempt is already in the log.
   virtual void end_wait(std::uint64_t client) = 0;
 
-  // Asks the other shards to send the messages for `names`, to which the client is about to
-  // subscribe. Afterwards, settle_subscriptions() withdraws the names that it did not subscribe to.
+  // Call announce() before the client subscribes to `names`, so that the other shards start to send
+  // those messages. Call settle_subscriptions() afterwards, to withdraw any names to which the
+  // client did not subscribe after all.
   virtual void announce(std::uint64_t client, Subscriptions::Kind kind, kv::Args names) = 0;
   virtual void settle_subscriptions(std::uint64_t client) = 0;
   virtual void subscriptions_changed(std::uint64_t client, Subscriptions::Kind kind,

@@ -46,7 +46,8 @@ struct SentinelEvent {
   bool operator==(const SentinelEvent&) const = default;
 };
 
-// The messages that tell clients how the cluster with this name has changed.
+// Returns the messages that tell clients how the cluster has changed. `name` is the master's name
+// in Sentinel, such as "mymaster".
 std::vector<SentinelEvent> events_between(const SentinelView& before, const SentinelView& after,
                                           const std::string& name);
 

@@ -19,15 +19,18 @@ struct Output {
   std::size_t common_sending = 0;  // the shared part of `sending_bytes`
   // The bytes that were queued behind an unfinished send at the end of the last event-loop turn.
   std::size_t left_over = 0;
-  // If a whole transaction arrives at once, its OK and QUEUED replies are delayed, to be sent
-  // together with the reply to EXEC. This is their size, or zero.
+  // The bytes of OK and QUEUED replies that are held back, to be sent together with the reply to
+  // EXEC. Replies are held back this way only if a whole transaction arrives at once.
   std::size_t before_exec = 0;
-  std::size_t allowance = 0;          // added to output_bytes_pause until the next take()
+  // Extra bytes of output that may pile up before the connection stops executing requests, on top
+  // of Settings::output_bytes_pause. take() resets this to zero.
+  std::size_t allowance = 0;
   std::optional<Instant> slow_since;  // since when unread() has been above the soft limit
-  bool overflowed = false;            // nobody will read the output; see drop()
-  // For CLIENT TRACKING across shards; see CacheOrder. `held` has replies that wait for other
-  // shards' invalidations, and `early` has the invalidations that arrive meanwhile. The client gets
-  // `early` first, then `held`, then `bytes`.
+  // Set by drop(), as when the client exceeds its output limit. Further replies are discarded.
+  bool overflowed = false;
+  // These buffers order the output for CLIENT TRACKING across shards; see CacheOrder. Replies wait
+  // in `held` until other shards have sent their invalidations. Invalidations that arrive meanwhile
+  // go to `early`. The client gets `early` first, then `held`, then `bytes`.
   std::string early;
   SplicedText held;
   bool is_holding = false;  // take() returns nothing while this is set
@@ -41,7 +44,7 @@ struct Output {
   // Discards all output that is ready to send, and sets `overflowed`. Pending requests still run.
   void drop();
   // Whether the unread output is above the client's limits. For a subscriber, the hard limit counts
-  // only `left_over`. Otherwise one large burst of messages could disconnect even a fast reader.
+  // only `left_over`, so that one large burst of messages can't disconnect a fast reader.
   bool exceeds(Instant now, const config::OutputLimits& limits, bool is_subscriber);
 };
 

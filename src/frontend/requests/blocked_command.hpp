@@ -38,7 +38,8 @@ class BlockedCommand {
   bool begin(std::uint64_t request, const kv::Call& call);
   // Runs WAIT or WAITAOF.
   void begin(const LocalCommand& command, kv::Args args);
-  // Called with the reply to a try. Returns false if the client gets this reply.
+  // Called with the reply to a try. Returns true if the client stays blocked, and false if the
+  // caller must send the reply to the client.
   bool keeps_waiting(replica::Completion& completion);
   std::optional<kv::Reply> try_again();
   // Ends the wait with this reply, unless a pending try finds something. REQUIRES: exists().
@@ -55,19 +56,21 @@ class BlockedCommand {
     std::uint64_t request = 0;
     bool is_in_log = false;
     const LocalCommand* local = nullptr;  // WAIT or WAITAOF
-    kv::Call call = {};                   // its views are stale; rebuild them from `words`
+    kv::Call call = {};                   // its string views dangle; rebuild them from `words`
     std::vector<std::string> words;       // a copy of the command, for retries
     Instant since;
-    std::uint64_t place = 0;  // the position in the queue of Waiters
+    std::uint64_t place = 0;  // the client's position in the queue of Waiters
     std::size_t bytes = 0;
-    bool is_trying = true;      // a try is in flight
-    bool is_looking = false;    // the try is only a read, outside the log
-    bool is_early = false;      // the try is an early try, as defined above
-    bool has_tried = true;      // if false, the client must still try before it times out
+    bool is_trying = true;    // a try is in flight
+    bool is_looking = false;  // the try is only a read, outside the log
+    bool is_early = false;    // the try was sent before the expected element was added
+    // False if the client has joined the queue without checking the keys. The command is then tried
+    // once before it times out.
+    bool has_tried = true;
     bool is_far = false;        // another shard owns the keys
     bool is_rejoining = false;  // the try only puts the client back in that shard's queue
     bool has_moved = false;     // the slot has left this shard during the try
-    // Set by end(), for example at the timeout. The client gets it if the last try finds nothing.
+    // The reply for the client if the last try finds nothing. Set by end(), as at a timeout.
     std::optional<kv::Reply> end = {};
   };
 

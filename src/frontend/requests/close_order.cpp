@@ -32,8 +32,9 @@ CloseOrder::~CloseOrder() {
   }
 }
 
-// Adds kAnySlot for a script, which may use keys that it has not declared. The exception is
-// database 0 of a store with several shards, where a script is confined to its declared keys' slot.
+// Adds the slots that the command may use to `slots_`. A script may use undeclared keys, so it
+// normally gets kAnySlot. But in database 0 of a store with several shards, a script is confined to
+// the slot of its declared keys.
 void CloseOrder::add_slots_of_command(const kv::Call& call, Uses uses,
                                       std::optional<std::uint32_t> database) {
   if (!call.is_valid() || (uses == Uses::kWrites && !call.row->writes(call.args))) return;
@@ -68,9 +69,9 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
     slots_.push_back(key_slot(watched.key));
 }
 
-// Whether `call` can't overtake the writes that were already submitted, and so need not wait for
-// them. This is true for a write, because a node's writes are executed in the order of submission,
-// even after an UNKNOWN. There are two exceptions:
+// Whether the log alone keeps `call` behind the writes already submitted, so that `call` need not
+// wait for them. A node's writes execute in the order of submission, even those that got UNKNOWN.
+// So the result is true if `call` is a write, except in two cases:
 // - With shards, an earlier write may be refused, and be retried after `call`.
 // - A blocking command may begin with a read, which bypasses the log.
 bool CloseOrder::is_ordered_by_log(const ClientCall& call) const {
@@ -88,8 +89,9 @@ Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
   slots_.clear();
   add_slots(call, Uses::kAll, client_.database);
 
-  // If this connection is closed too, a timeout would drop its command with nobody to read the
-  // error. So restart its timeout whenever an abandoned write is executed.
+  // This connection may itself be closed (`close_ != 0`). A timeout would then drop its command,
+  // and no client would see the error. So the timeout restarts whenever a write of a closed
+  // connection is executed.
   Instant since = waits_since_.value_or(now_);
   if (close_ != 0) since = std::max(since, abandoned_.progress_at());
   const Instant deadline = since + settings_.replica.request_timeout;
@@ -129,7 +131,8 @@ void CloseOrder::note_submitted(std::uint64_t request) {
 }
 
 void CloseOrder::note_answer(const replica::Completion& completion) {
-  // Once the log has executed a later request, the writes that got UNKNOWN can no longer execute.
+  // The log keeps this node's requests in order. So once this request has gone through the log,
+  // earlier writes that got UNKNOWN (`doubtful_`) can no longer execute.
   if (completion.timings.was_in_log) doubtful_.clear();
   const std::uint64_t request = completion.key.request;
   auto write = pending_.begin();
@@ -160,8 +163,8 @@ void CloseOrder::forget_dropped() {
   }
 }
 
-// Finds the writes in the unexecuted input with a copy of the parser. The copy does not apply the
-// stricter limits for unauthenticated clients, because the input may contain an AUTH.
+// Adds the slots of the writes in the unexecuted input. A copy of the parser reads that input. The
+// copy ignores the stricter limits for unauthenticated clients, as the input may contain an AUTH.
 void CloseOrder::add_slots_of_input(const Input& input) {
   constexpr std::size_t kExaminedBytesMax = 16 << 20;
   if (!input.has_held_command && input.backlog.empty() && input.parser.unread_bytes() == 0) return;
@@ -180,8 +183,9 @@ void CloseOrder::add_slots_of_input(const Input& input) {
     if (event == kTooLarge) continue;
     const ClientCall call = resolve(parser.args());
     if (same_word(call.args[0], "select")) database.reset();
-    // For an EXEC, add_slots() adds the commands that client_.transaction has queued. These belong
-    // to the first EXEC, so skip later ones. Their commands pass through this loop one by one.
+    // Skip every EXEC but the first. For an EXEC, add_slots() looks at client_.transaction, which
+    // holds only commands of the first transaction. The commands of later transactions are still in
+    // the input, so this loop sees each of them.
     if (!executes_transaction(call) || !std::exchange(has_seen_exec, true))
       add_slots(call, Uses::kWrites, database);
   }

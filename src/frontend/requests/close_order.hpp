@@ -54,13 +54,13 @@ class CloseOrder final : public HoldReason {
       note_submitted(admitted_.request);
     if (outcome.is_done()) follows_ = {};
   }
-  // Always true, because only another admit() can tell whether the command must still wait. That
-  // attempt is made when AbandonedWrites::take_woken() returns this connection.
+  // Always lets the held command try again, because only admit() can tell whether it must still
+  // wait. The connection is woken for such a try through AbandonedWrites::take_woken().
   bool is_released() const override { return true; }
 
   void note_answer(const replica::Completion& completion);
-  // After a timeout, the rest of the pipeline is refused without waiting again. This call gives
-  // newly received commands a full timeout.
+  // Gives newly received commands a full timeout. Until this is called, held commands share one
+  // deadline, so that the commands of a pipeline don't each wait for a timeout of their own.
   void restart_timeout() { waits_since_.reset(); }
 
   // The input that a connection has received and not executed. The fields go from oldest to newest.
@@ -69,7 +69,8 @@ class CloseOrder final : public HoldReason {
     const resp::RequestParser& parser;
     const std::list<std::string>& backlog;
   };
-  // The client sends nothing after this input. Only the first call has an effect.
+  // Records that the client has closed the connection, with `input` still to be executed. Only the
+  // first call has an effect.
   void note_close(const Input& input);
   // Must be called when the connection has run all of its input, or will ignore the rest.
   void end_input();
@@ -97,7 +98,7 @@ class CloseOrder final : public HoldReason {
   Verdict follow_abandoned(const ClientCall& call);
   bool is_ordered_by_log(const ClientCall& call) const;
   Verdict give_up(const ClientCall& call);
-  // These append the slots that commands use to slots_. `database` is nullopt if it is unknown.
+  // These append to `slots_` the slots that commands use. `database` is nullopt if it is unknown.
   void add_slots(const ClientCall& call, Uses uses, std::optional<std::uint32_t> database);
   void add_slots_of_command(const kv::Call& call, Uses uses, std::optional<std::uint32_t> database);
   void add_slots_of_input(const Input& input);
@@ -118,7 +119,8 @@ class CloseOrder final : public HoldReason {
   std::set<std::uint16_t> doubtful_;  // slots of the writes that have got UNKNOWN before the close
   std::vector<std::uint16_t> input_;  // slots of the writes that were in the input at the close
   std::uint64_t close_ = 0;           // the sequence number of this connection's close, or zero
-  // The number of the node's last close when the held command arrived. Later closes don't delay it.
+  // The value of AbandonedWrites::last_close() when the held command arrived. The command does not
+  // wait for connections that were closed later.
   std::optional<std::uint64_t> follows_;
   std::optional<Instant> waits_since_;
 };

@@ -37,14 +37,15 @@ struct ConnectionContext {
   std::size_t output_bytes_max() const { return settings.output_bytes_pause + out.allowance; }
   ReplyQueue::Form next_form();
 
-  // Notes that the command begins, and reserves the place of its reply.
+  // Registers a new request, and reserves a place for its reply in `out.replies`.
   std::uint64_t expect(Path path, ReplyQueue::Form form, const kv::Command& row, kv::Args words);
   void note_command(const kv::Command& row) {
     client.last_command = row.name;
     client.is_operator |= row.group == &kv::group::kRaft;
     is_caching_announced = false;
   }
-  // Sends a read whose reply only tells that this node has applied all acknowledged writes.
+  // Submits a dummy read as a barrier. Once the read is answered, this node has applied all writes
+  // that were acknowledged before.
   void read_anything(std::uint64_t request);
   // Returns Verdict::pass() if the next request may enter the log now, and otherwise a hold.
   Verdict hold_for_log();

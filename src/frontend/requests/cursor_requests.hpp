@@ -14,15 +14,16 @@ struct CursorOptions;
 
 namespace holdfast::frontend {
 
-// Runs FT.AGGREGATE with WITHCURSOR, and FT.CURSOR, for one connection. A cursor's rows stay at the
-// node that has opened it, and its id names that node; see Cursors. Each page takes three steps:
-// peek at the next rows, load their documents, and advance the cursor.
+// Runs FT.AGGREGATE with WITHCURSOR, and FT.CURSOR, for one connection. The node that opens a
+// cursor keeps the rows, and the cursor's id names that node; see Cursors. Reading a page takes
+// three steps: peek at the next rows, load their documents, and advance the cursor.
 class CursorRequests {
  public:
   CursorRequests(ConnectionContext& context, IndexSteps& steps) : c_(context), steps_(steps) {}
 
-  // open() runs FT.AGGREGATE, and read() runs FT.CURSOR. Both need several internal requests. While
-  // one is pending, the client's command is held. When it succeeds, the function is called again.
+  // open() runs FT.AGGREGATE, and read() runs FT.CURSOR. Both send a series of internal requests,
+  // and hold the client's command meanwhile. After each successful request, the same function is
+  // called again to continue.
   Verdict open(const ClientCall& call, const search::CursorOptions& options);
   Verdict read(const ClientCall& call, bool is_in_force);
 

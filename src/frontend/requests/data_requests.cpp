@@ -36,8 +36,8 @@ bool DataRequests::may_bypass_log() const {
 }
 
 // Whether the current read should go through the log, because a write follows soon in the input.
-// That write then need not wait for the read's reply. Blocking commands and those with an optional
-// STORE don't count as writes, since they often only read.
+// The log then keeps the two in order, so the write need not wait for the read's reply. Blocking
+// commands and those with an optional STORE don't count as writes, since they often only read.
 bool DataRequests::precedes_write() const {
   constexpr int kLookAheadMax = 128;
   if (c_.parser.unread_bytes() == 0 || c_.out.replies.unanswered() > 0) return false;
@@ -103,8 +103,8 @@ Verdict DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
   } else if (c_.client.tracking.remembers_keys()) {
     c_.note_read_keys(request, call);
   }
-  // Submit the command, unless the executor takes it over to route it to its shard, or `blocked_`
-  // takes it over as a blocking command.
+  // The executor may take over the command to route it to a shard, and `blocked_` may take over a
+  // blocking command. Any other command is submitted here.
   if (!c_.executor->take(request, call, writes) && !blocked_.begin(request, call))
     submit(request, call, *path);
   return Verdict::done();

@@ -21,8 +21,8 @@ class DataRequests {
 
   Verdict run(ClientCall& call) { return run(call, nullptr); }
   Verdict run_watch(kv::Args args);
-  // Whether a read-only transaction may bypass the log. It may not if the log is needed to order it
-  // with the connection's earlier or later requests.
+  // Whether a read-only transaction may bypass the log. False if only the log can keep the
+  // transaction in order with the connection's other requests.
   bool may_bypass_log() const;
 
  private:

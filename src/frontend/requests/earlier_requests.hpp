@@ -25,7 +25,7 @@ class EarlierRequests {
 
   std::size_t watches = 0;       // the number of pending WATCH commands
   bool changes_context = false;  // a pending request may change the client's settings
-  bool runs_alone = false;       // the next command must wait for the last request
+  bool runs_alone = false;       // the newest request must finish before the next command starts
 
  private:
   struct AllAnswered final : HoldReason {

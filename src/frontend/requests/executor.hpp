@@ -25,7 +25,7 @@ class Executor : public HoldReason {
   // Returns an error if this command on data must not be executed.
   virtual std::optional<kv::Reply> refuse(const ClientCall& call) const;
   // Returns true if this executor takes over the request, for example to forward it to another
-  // shard. If it returns false, the caller must submit `call` to the replica. It may modify `call`.
+  // shard. Otherwise the caller must submit `call` to the replica. take() may modify `call`.
   virtual bool take(std::uint64_t /*request*/, kv::Call& /*call*/, bool /*may_write*/) {
     return false;
   }
@@ -35,24 +35,28 @@ class Executor : public HoldReason {
   // Returns the next reply to a request for which take() or take_back() has returned true.
   virtual std::optional<replica::Completion> next_reply() { return std::nullopt; }
 
-  virtual void go_on() {}     // is called when replies were completed or written
-  virtual void end_turn() {}  // is called before the output is taken
+  // Called whenever the connection has moved its completed replies to the output buffer.
+  virtual void go_on() {}
+  // Called at the end of a turn, before the node takes the connection's output for sending.
+  virtual void end_turn() {}
 
   // Called after `command` has subscribed to `names`, unsubscribed from them, or changed the
   // client's CLIENT TRACKING mode.
   virtual void listening_changed(const LocalCommand& /*command*/, kv::Args /*names*/) {}
   // Whether the client may get a pub/sub message from the shard `from` (zero: this node's shard).
   virtual bool admits_message(ShardId /*from*/) { return true; }
-  // Called before the client is sent a cache invalidation from the shard `from`. Returns true if it
-  // must be sent twice: before and after the replies that are still unsent. CacheOrder says why.
+  // Called before the client is sent a cache invalidation from the shard `from`. Returns true if
+  // the invalidation must be sent twice:
+  // - before the unsent replies, which may depend on the change, and
+  // - after them, because they may contain the key's old value.
   virtual bool note_invalidation(ShardId /*from*/) { return false; }
 
  protected:
   ConnectionContext& c_;
 };
 
-// Lets a BlockedCommand send its attempts to another shard. The reply to an attempt is MOVED if the
-// slot has moved to this node's shard.
+// Lets a blocking command (BlockedCommand) try to get an element from a key at another shard. The
+// reply to such an attempt is MOVED if the slot has meanwhile moved to this node's shard.
 class FarTries {
  public:
   virtual ~FarTries() = default;

@@ -15,8 +15,8 @@ namespace holdfast::frontend {
 using CallKinds = unsigned;
 namespace calls {
 inline constexpr CallKinds kQueued = 1U << 0;  // any command that is queued after MULTI
-inline constexpr CallKinds kData = 1U << 1;    // a command on data
-inline constexpr CallKinds kExec = 1U << 2;    // EXEC, with or without ONCE
+inline constexpr CallKinds kData = 1U << 1;
+inline constexpr CallKinds kExec = 1U << 2;  // EXEC, with or without ONCE
 inline constexpr CallKinds kWatch = 1U << 3;
 inline constexpr CallKinds kLocal = 1U << 4;  // any other LocalCommand, or an unknown command
 inline constexpr CallKinds kAll = kQueued | kData | kExec | kWatch | kLocal;
@@ -26,8 +26,8 @@ inline constexpr CallKinds kAll = kQueued | kData | kExec | kWatch | kLocal;
 //   - kGuards names the kinds of calls that the gate sees.
 //   - admit(call) passes, holds or answers the call. A held call starts at the first gate again, so
 //     admit() may see the same call several times.
-//   - note_outcome(call, verdict) is optional. After each admit() that has passed the call, it
-//     learns whether the call is done, or was held further on.
+//   - note_outcome(call, verdict) is optional. If admit() has passed the call, note_outcome() then
+//     tells the gate whether the call is done, or was held at a later stage.
 template <class T>
 concept CallGate = requires(T& gate, ClientCall& call) {
   { std::remove_reference_t<T>::kGuards } -> std::convertible_to<CallKinds>;

@@ -18,7 +18,8 @@
 
 namespace holdfast::frontend {
 
-// Keeps a command from overlapping with earlier requests if either must run alone.
+// Holds a command until the connection's earlier requests are answered, if the command or one of
+// those requests must run alone.
 class OverlapGate {
  public:
   static constexpr CallKinds kGuards = calls::kAll;
@@ -94,7 +95,8 @@ class PauseGate final : public HoldReason {
   const Instant& now_;
 };
 
-// Holds a command until the cluster has confirmed a login that this node accepted on its own.
+// This node may have accepted a login without knowing the newest ACL changes. This gate then holds
+// the client's commands until the login has been checked against the current users.
 class ConfirmedLoginGate {
  public:
   static constexpr CallKinds kGuards = calls::kAll;
@@ -144,7 +146,8 @@ class LocalOrderGate {
 
  private:
   const EarlierRequests& earlier_;
-  // The connection replaces its executor when the store gets a second shard.
+  // This is a reference to the pointer, because the connection replaces its executor when the store
+  // gets a second shard.
   const std::unique_ptr<Executor>& executor_;
 };
 
@@ -171,8 +174,8 @@ class LoginDelayGate final : public HoldReason {
   std::optional<Instant> login_at_;  // when the current login may be tried
 };
 
-// Holds a login that is about to be refused, because the user or password may be too new for this
-// node. The login goes on once the node has applied all acknowledged changes.
+// Holds a login that would fail, until this node has applied all acknowledged changes. One of those
+// changes may create the user or set the password.
 class NewestUsersGate {
  public:
   static constexpr CallKinds kGuards = calls::kLocal;
@@ -188,8 +191,8 @@ class NewestUsersGate {
   LoginGuard& login_;
 };
 
-// Holds a question about the leader during an election. The node wakes the connections of the
-// sentinel port when Cluster::link() changes.
+// During an election, holds the SENTINEL commands that depend on who leads. The node wakes the
+// connections of the sentinel port when Cluster::link() changes.
 class ElectionGate final : public HoldReason {
  public:
   static constexpr CallKinds kGuards = calls::kLocal;
@@ -206,7 +209,8 @@ class ElectionGate final : public HoldReason {
   const Cluster& cluster_;
 };
 
-// Holds a command on a search index while IndexRequests sends the internal requests that it needs.
+// Some search commands take several internal requests, for example FT.DROPINDEX with DD. This gate
+// holds such a command while IndexRequests sends those requests.
 class IndexCommandGate {
  public:
   static constexpr CallKinds kGuards = calls::kData;

@@ -5,9 +5,9 @@
 namespace holdfast::frontend {
 
 // Handles a connection's search commands that take several internal requests (IndexSteps):
-// - FT.CREATE of a known index is rejected after a mere read, because libraries repeat it often.
+// - FT.CREATE of an existing index, which libraries send often, is rejected without a log entry.
 // - FT.DROPINDEX with DD reads and deletes batches of keys, and drops the definition last.
-// - With shards, a search with a large offset first selects its page, and then loads the documents.
+// - With shards, a search with a large offset first finds the keys, and then loads the documents.
 // - Cursors are opened and read by CursorRequests.
 class IndexRequests {
  public:

@@ -7,8 +7,8 @@
 
 namespace holdfast::frontend {
 
-// `step_` may be left over from an earlier command, and is then dropped. That is the case if
-// another reply was queued after the step.
+// Returns the current command's last step, or null. If another reply was queued after `step_`, that
+// step is left over from an earlier command, and is dropped.
 IndexSteps::Step* IndexSteps::last() {
   if (step_ && step_->request + 1 != c_.out.replies.next_number()) step_.reset();
   return step_.get();

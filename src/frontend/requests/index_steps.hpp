@@ -31,7 +31,7 @@ class IndexSteps {
   Verdict ask(const AskPeers& question, const kv::Command& row, int stage);
   Verdict finish(const ClientCall& held, kv::Reply reply);
 
-  // Takes the reply to a request with the purpose ReplyQueue::IndexStep.
+  // Called with the reply to a step. Stores the reply for last().
   void answered(replica::Completion& completion);
 
  private:

@@ -62,9 +62,9 @@ std::optional<IndexedWrites::Written> IndexedWrites::find_written(const ClientCa
   return written;
 }
 
-// If the indexes are too far behind, holds the write and sends kv::kIndexHasRead, which is answered
-// when they have caught up. Even an error reply releases the write, so an index never makes a write
-// fail.
+// Holds the write if the search indexes are too far behind. To wait for the indexes, this sends the
+// request kv::kIndexHasRead, which is answered when they have caught up. Even an error reply
+// releases the write, so an index never makes a write fail.
 Verdict IndexedWrites::await_indexes(const Written& written) {
   IndexDebts::Debt& debt = *written.debt;
   if (steps_.last() != nullptr) {

@@ -13,7 +13,7 @@ namespace holdfast::frontend {
 //
 // Documents are indexed after their writes were acknowledged, and a search waits for the indexing.
 // To keep this wait short, a node limits the unindexed bytes for each key prefix. At the limit, a
-// write to that prefix waits until the indexes at its key's shard have caught up.
+// write to a key with that prefix waits until the shard that owns the key has updated its indexes.
 class IndexedWrites {
  public:
   static constexpr CallKinds kGuards = calls::kData | calls::kExec;

@@ -6,19 +6,20 @@
 
 namespace holdfast::frontend {
 
-// Checks a client's login and rights against changes of users, which this node may learn of late.
+// Rechecks a client's login and rights, because ACL changes may reach this node with a delay.
 class LoginGuard {
  public:
   explicit LoginGuard(ConnectionContext& context) : c_(context) {}
 
-  // Checks a login again that was accepted while this node may not have known the newest users.
-  // Called before each command while ClientState::is_unconfirmed is set.
+  // Rechecks a login that this node accepted while its list of users may have been stale. The node
+  // may first catch up by a linearizable read. Called before each command while
+  // ClientState::is_unconfirmed is set.
   Verdict confirm(const ClientCall& call);
   // Holds an AUTH or HELLO that would fail, until this node has caught up with changes of users.
   Verdict hold_for_login(kv::Args args);
   void read_answered(const ReplyQueue::LoginRead& read, const kv::Reply& reply);
-  // If the read of confirm() has failed, the commands already received get the same error. This
-  // call lets new commands try the read again.
+  // Forgets that confirm() has failed to catch up, so that the new commands try again. Until this
+  // call, each command that needs the cluster gets the error of that failed attempt.
   void input_arrived() {
     if (confirmation_ && confirmation_->is_error()) confirmation_.reset();
   }
@@ -37,8 +38,10 @@ class LoginGuard {
 
   ConnectionContext& c_;
   bool has_asked_for_user_ = false;  // the current login has already waited for ask_for_users()
-  std::optional<kv::Reply> confirmation_;  // the reply to the read of confirm()
-  std::uint64_t rights_changed_at_ = 0;    // requests with lower numbers are checked again
+  std::optional<kv::Reply> confirmation_;  // the reply to the catch-up read that confirm() sent
+  // The number of the first request after the users last changed. Earlier requests were accepted
+  // under the old rights, so they are checked again.
+  std::uint64_t rights_changed_at_ = 0;
 };
 
 }  // namespace holdfast::frontend

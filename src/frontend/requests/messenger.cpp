@@ -17,8 +17,8 @@ bool Messenger::send_monitor_line(std::string_view line) {
 
 // The message is that of Redis Enterprise: ["MOVING", number, seconds, "host:port" or null].
 bool Messenger::announce_move(const Address& address, std::int64_t seconds, std::int64_t number) {
-  // An address is sent only if the setting announce-moves allows it, because the client then keeps
-  // that address, and never returns to its DNS name or load balancer.
+  // A client that is given an address keeps it, and never returns to the DNS name or load balancer
+  // that it used before. So an address is sent only if the setting announce-moves allows that.
   const bool can_be_told = c_.client.wants_moves && c_.client.protocol == resp::Protocol::kResp3 &&
                            (c_.client.wants_no_address || c_.settings.announces_moves);
   if (!can_be_told || c_.client.closing || c_.out.overflowed) return false;
@@ -40,8 +40,8 @@ bool Messenger::announce_move(const Address& address, std::int64_t seconds, std:
 void Messenger::push(Instant now, Push& message, ShardId from) {
   c_.now = now;
   if (c_.client.closing || c_.out.overflowed) return;
-  // If the message can't be delivered, close the connection. Otherwise a later reply could show a
-  // change whose message the client has missed.
+  // If the message can't be delivered, close the connection. On an open connection, a later reply
+  // could show a change whose message the client has missed.
   if (!c_.executor->admits_message(from)) return drop_output_();
   c_.out.put(message, c_.client.protocol);
   if (report_if_slow_reader(c_)) drop_output_();

@@ -8,8 +8,9 @@ namespace holdfast::frontend {
 // combines them into a single command, which the replicas execute as a whole.
 //
 // Local commands, which this node answers without the log, run at one of two times:
-// - Most, such as PING, run at EXEC. The combined command contains only their replies.
-// - SUBSCRIBE and the like run when EXEC is answered. So do reports such as INFO after a write.
+// - Most, such as PING, run when EXEC arrives. The combined command contains only their replies.
+// - Some run after the combined command: SUBSCRIBE and the like, and reports such as INFO that
+//   follow a write in the transaction.
 
 inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
   return c.client.transaction.is_open() && (call.first == nullptr || !call.first->is_never_queued);
@@ -19,8 +20,8 @@ void queue(ConnectionContext& c, const ClientCall& call);
 bool only_reads(const kv::StateMachine& machine, const ClientState& client, const ClientCall& exec);
 // Runs EXEC or `ONCE … EXEC`. REQUIRES: for Path::kRead, only_reads() is true.
 Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path);
-// Runs the local commands that had to wait for the transaction's writes, such as INFO, and puts
-// their results into `replies`.
+// Runs INFO and the other local commands that had to wait for the transaction's writes. Puts their
+// results into `replies`.
 void run_reports(ConnectionContext& c, const ReplyQueue::Exec& exec, kv::Reply::Array& replies);
 // Answers an EXEC that was refused. As in Redis, this ends the transaction.
 Verdict abort_exec(ConnectionContext& c, const kv::Reply& refusal);

@@ -7,7 +7,7 @@
 namespace holdfast::frontend {
 namespace {
 
-// Whether the condition holds for the call, or for a command of the transaction that it executes.
+// Whether `condition` holds for the call. For an EXEC, whether it holds for any queued command.
 bool is_any_command(const ClientCall& call, const Transaction& transaction, const auto& condition) {
   if (call.row != nullptr) return call.is_valid() && condition(*call.row, call.args);
   return std::ranges::any_of(transaction.commands(), [&](const Transaction::Queued& queued) {
@@ -25,9 +25,9 @@ bool needs_waiters_served(const Waiters& waiters, const kv::Command& row, kv::Ar
 
 }  // namespace
 
-// Lets blocked clients retry before the call. Returns false if the call must wait for a pending
-// opaque write, which is one whose arguments don't show what it adds, such as a script. The call
-// could otherwise see elements that the blocked clients should get first.
+// Lets blocked clients retry before `call`. Returns false if `call` must wait, because it could
+// otherwise see elements that the blocked clients should get first. That can happen while an opaque
+// write is pending: a write, such as a script, whose arguments don't show what it adds.
 bool Producer::let_waiters_go_first(const ClientCall& call) {
   if (waiters_.expects_elements() && has_writes()) clients_.let_waiters_try(now_);
   return !has_opaque_write() ||

@@ -40,9 +40,10 @@ class Producer final : public HoldReason {
   }
   bool is_released() const override { return !has_opaque_write(); }
 
-  // Whether a read must go through the log, so as not to overtake the retries of blocked clients.
+  // Whether a read must go through the log. That is so after an opaque write, while blocked clients
+  // are retrying: a read outside the log could see an element that they should have taken first.
   bool follows_tries() const { return opaque_ == Opaque::kApplied && waiters_.has_due_tries(); }
-  // REQUIRES: Waiters has been told of the keys that the answered writes have changed.
+  // REQUIRES: `waiters_` already knows which keys were changed by the writes that have completed.
   void end_turn() {
     if (has_opaque_write() && !has_writes()) opaque_ = Opaque::kApplied;
   }

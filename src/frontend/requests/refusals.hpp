@@ -19,7 +19,8 @@ class Refusals {
   Verdict reject(const kv::Command& row, kv::Reply error);
   // Replies with the error, and closes the connection.
   Verdict close(const std::string& error);
-  // These two refuse a call that is malformed or not permitted, and pass any other.
+  // These two reject a call that is malformed or not permitted. Otherwise they return
+  // Verdict::pass().
   Verdict check_local(const ClientCall& call);
   Verdict check_exec_in_once(const ClientCall& call);
 

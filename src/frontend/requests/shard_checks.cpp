@@ -15,7 +15,7 @@ std::string not_added(ShardId shard) {
          " serves no data until `holdfast shard add` has added it to its store";
 }
 
-// A new shard refuses requests until it has the catalog, which tells it the store's users.
+// A new shard refuses requests until it has the catalog, because it does not know the users before.
 std::optional<kv::Reply> refuse_until_added(const ConnectionContext& c) {
   const kv::ShardState& shards = c.services.machine.shards();
   if (shards.catalog_version > 0) return std::nullopt;

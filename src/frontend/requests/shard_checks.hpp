@@ -9,7 +9,7 @@
 
 namespace holdfast::frontend {
 
-// Whether the functions below have anything to check.
+// Whether this node's store has several shards, or the node is configured as an additional shard.
 inline bool is_of_shards(const Settings& settings, const kv::StateMachine& machine) {
   return settings.shard > 1 || machine.shards().has_several();
 }
@@ -29,9 +29,9 @@ inline bool is_routed(const ConnectionContext& c, const kv::Call& call) {
          (call.is_valid() && !call.once && kv::is_of_indexes(*call.row) &&
           kv::covers_all_shards(*call.row, call.database) && c.far_tries != nullptr);
 }
-// A client that asks for the topology is marked as a cluster client. This function removes the mark
-// if the connection then sends more commands to --listen. A real cluster client would have moved to
-// the shard ports, so this may be a pooled connection of a plain client.
+// Stops treating the connection as a cluster client if it keeps sending commands to the --listen
+// port. It was taken for a cluster client because it asked for the topology, but a real one would
+// then have moved to the shard ports. So it may be a pooled connection of a plain client.
 inline void leave_cluster_mode(ConnectionContext& c) {
   if (c.client.cluster_aware && is_routed(c)) c.client.cluster_aware = false;
 }
@@ -42,8 +42,8 @@ inline bool covers_all_shards(const kv::Call& call, std::uint32_t database) {
 // Checks a command inside a transaction or ONCE. Both run on a single shard, so the command is
 // refused if it needs all shards.
 std::optional<kv::Reply> refuse_as_part(const ConnectionContext& c, const kv::Call& call);
-// Checks a command on data. Set `checks_slot` only if the call's database is known, because the
-// database decides which shard has the keys.
+// Returns an error if a store with shards must refuse this read or write. Set `checks_slot` only if
+// the call's database is known, because the database decides which shard has the keys.
 std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const kv::Call& call,
                                                bool checks_slot);
 std::optional<kv::Reply> refuse_local_on_shards(const ConnectionContext& c, const ClientCall& call);

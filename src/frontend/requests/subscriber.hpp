@@ -15,7 +15,7 @@ class Subscriber {
  public:
   explicit Subscriber(ConnectionContext& context) : c_(context) {}
 
-  // Runs SUBSCRIBE, UNSUBSCRIBE or one of their relatives.
+  // Runs SUBSCRIBE, UNSUBSCRIBE, or their variants for patterns and shard channels.
   void run(const LocalCommand& command, kv::Args args);
   static std::optional<kv::Reply> refuse_long_pattern(const LocalCommand& command, kv::Args args);
   // These two finish a request that changes subscriptions. The ReplyQueue writes no reply for such
@@ -27,8 +27,10 @@ class Subscriber {
   const SubscriptionChanges* changes() const { return changes_.get(); }
   void forget_changes() { changes_.reset(); }
 
-  // These three tell the client that a shard channel's slot has moved, that cached keys are stale,
-  // or that its REDIRECT target has disconnected. Messenger describes the parameters.
+  // Each of these sends a notice to the client. Messenger describes the parameters.
+  // - leave_shard_channel(): the channel's slot has moved.
+  // - invalidate(): the client's cached copies of `keys` are stale.
+  // - redirect_broke(): the client's REDIRECT target has disconnected.
   void leave_shard_channel(std::string_view channel);
   void invalidate(kv::Args keys, bool is_redirected, bool is_also_early);
   void redirect_broke();

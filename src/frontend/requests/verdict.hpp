@@ -3,24 +3,25 @@
 namespace holdfast::frontend {
 
 // A reason why a parsed command can't run yet. The connection keeps the command in its parser, and
-// runs no later one. Whenever the connection has handled an event, it calls is_released(). If that
-// returns true, the command is offered to all gates again. Code that ends a hold from outside the
-// connection must call Connection::wake().
+// runs no later command. After each event, the connection calls is_released(). If that returns
+// true, the command goes through all admission checks ("gates") again. Code that ends a hold from
+// outside the connection must call Connection::wake().
 class HoldReason {
  public:
   virtual ~HoldReason() = default;
 
   // Whether another attempt is worthwhile. That attempt may hold the command again.
   virtual bool is_released() const = 0;
-  // Whether the node delays the client on purpose, as with CLIENT PAUSE. This matters if the client
-  // disconnects with writes left in its input. Other clients normally wait for such writes (see
-  // CloseOrder). During a deliberate delay, the input is dropped instead of making them wait.
+  // Whether the node delays the client on purpose, as with CLIENT PAUSE. Suppose that the client
+  // disconnects with writes left in its input. Normally, other clients wait until those writes are
+  // done; see CloseOrder. But if the delay is deliberate, the writes are dropped instead.
   virtual bool is_deliberate() const { return false; }
   // Whether the client counts as blocked, as it does in BLPOP.
   virtual bool blocks_client() const { return false; }
 };
 
-// The outcome of offering a command to a gate, or to the code that executes the command.
+// The outcome of offering a command to a gate (a check that the command must pass), or to the code
+// that executes the command.
 class [[nodiscard]] Verdict {
  public:
   // The command goes on to the next step.

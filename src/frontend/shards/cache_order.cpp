@@ -79,9 +79,9 @@ void CacheOrder::shard_lost(ShardId shard) {
   lost_.set(shard.value());
 }
 
-// Notes that a lost shard is reachable again. shard_lost() has already emptied the client's cache,
-// but a BCAST client's cache is emptied once more. That client may have refilled it through other
-// connections while the shard's invalidations could not arrive.
+// Notes that a lost shard is reachable again, and empties the cache of a BCAST client once more.
+// Since shard_lost(), such a client may have refilled its cache through other connections, while
+// the shard's invalidations could not arrive.
 void CacheOrder::shard_is_back(ShardId shard) {
   if (!lost_[shard.value()]) return;
   lost_.reset(shard.value());

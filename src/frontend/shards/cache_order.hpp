@@ -18,8 +18,8 @@ class CacheOrder {
  public:
   explicit CacheOrder(ConnectionContext& context);
 
-  // Notes that a tracking client may have cached keys of this node's shard. This covers reads that
-  // were made while the store had only one shard.
+  // If the client uses CLIENT TRACKING, assumes that it has cached keys of this node's shard. This
+  // is needed for reads that were made while the store had only one shard.
   void note_own_keys();
   // Call this before a reply or message from these shards is added to the output. `is_cached` means
   // that the client may cache the reply.
@@ -32,9 +32,9 @@ class CacheOrder {
   void end_parts(const replica::Completion& completion);
   void tracking_changed();
 
-  // The next six functions implement the callbacks of the same names in Executor and ShardEvents.
-  // note_invalidation() returns true if the invalidation must also precede the unsent output.
+  // Returns true if the invalidation must be sent twice: before and after the held output.
   bool note_invalidation(ShardId from);
+  // The next five functions implement the callbacks of the same names in Executor and ShardEvents.
   void keys_dropped(ShardId shard);
   void shard_lost(ShardId shard);
   void shard_is_back(ShardId shard);

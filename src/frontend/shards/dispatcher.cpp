@@ -17,8 +17,8 @@ namespace {
 
 constexpr Duration kDispatchPauseMin = std::chrono::milliseconds(2);
 constexpr Duration kDispatchPauseMax = std::chrono::milliseconds(200);
-// A refused request gets this many retries even if its timeout has passed, because a shard may hold
-// a request for the whole timeout and only then redirect it.
+// A request's first few refusals, up to this many, are retried even after its timeout. A shard may
+// hold a request for the whole timeout, and only then redirect it.
 constexpr int kRefusalsAfterTimeout = 3;
 constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
 
@@ -157,8 +157,8 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
                                 : std::nullopt) {
     finish(id, {{}, std::move(*refusal)});
   } else if (const ShardId down = find_unready(dispatch)) {
-    // The timeout counts from the first request that found this shard down. Otherwise each request
-    // of a pipeline would wait for a full timeout of its own.
+    // The timeout starts with the first request that had to wait for the shard `down`. Otherwise
+    // each request of a pipeline would wait for a full timeout of its own.
     std::optional<Instant>& down_since = lines_[down].down_since;
     down_since = down_since.value_or(dispatch.since);
     if (c_.now - *down_since < timeout) {
@@ -173,7 +173,7 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
   return true;
 }
 
-// Returns a shard for which the request must wait, or zero.
+// Returns a shard that the request needs, but that is not ready. Returns zero if all are ready.
 ShardId Dispatcher::find_unready(const Dispatch& dispatch) {
   const ShardId own = c_.services.machine.shards().own;
   if (!doubtful_.empty() && !router().is_in_doubt(own)) doubtful_ = {};
@@ -276,8 +276,8 @@ bool Dispatcher::receive(replica::Completion& completion) {
 }
 
 // Whether this read was executed while an earlier request for the same slot still waits for its
-// retry. If so, the read must be repeated after that request. Otherwise the client could get a
-// newer value in the first reply than in the second.
+// retry. Such a read must be repeated after the retry, so that it does not show an older value than
+// the request before it.
 bool Dispatcher::is_early_read(const Dispatch& dispatch) const {
   if (dispatch.how.kind != FarRequest::Kind::kRead || !dispatch.route.slot ||
       dispatch.command.empty())
@@ -300,15 +300,16 @@ void Dispatcher::note_refusal(Dispatch& dispatch, replica::Completion& completio
     }
     dispatch.how.kind = FarRequest::Kind::kLog;
   }
-  // A script that declares no keys has no slot yet, so its retry uses the slot named by MOVED. But
-  // a MOVED to the home shard may name an arbitrary slot, as it does for databases other than 0. So
-  // a retry at the home shard uses kHomeSlot, which never moves.
+  // Choose the slot for the retry of a request that has none, such as a script without keys:
+  // - Normally, use the slot that MOVED names.
+  // - If MOVED points to the home shard, use kHomeSlot, which never moves.
+  // In the second case MOVED may name an arbitrary slot, as it does for databases other than 0.
   const auto moved = kv::moved_slot(completion.reply);
   if (moved && dispatch.route.slot.value_or(kHomeSlot) == kHomeSlot)
     dispatch.route.slot = moved->owner == kHomeShard ? kHomeSlot : moved->slot;
   unsent_.insert(dispatch.id);
-  // Back off after repeated refusals. They are counted only for the oldest request, because a later
-  // request may be refused merely to keep it behind the oldest.
+  // Back off after repeated refusals. Only the oldest request's refusals count, because a shard may
+  // refuse later requests merely to keep them in order.
   if (dispatch.id == open_.begin()->first && ++dispatch.refusals > 2) pause(dispatch.since);
 }
 
@@ -321,9 +322,10 @@ void Dispatcher::note_executed(const Dispatch& dispatch, const kv::Reply& reply)
   note_overtaking(dispatch.id.request, *slot, dispatch.how.may_write);
 }
 
-// `request` was executed while earlier requests may still wait for their retry. Those that conflict
-// with it would now run out of order, so they are marked for try_send() to fail. A split request is
-// marked on its first unsent part, so that all its remaining parts fail.
+// Called when `request` was executed. An earlier request for the same slot may still wait for its
+// retry, and would now run out of order. If either of the two writes, this sets `is_overtaken`, so
+// that try_send() fails the earlier request. In a split request, the first unsent part gets the
+// flag, so that all remaining parts fail.
 void Dispatcher::note_overtaking(std::uint64_t request, std::uint16_t slot, bool may_write) {
   for (auto at = unsent_.begin(); at != unsent_.end() && at->request < request; ++at) {
     const Dispatch& earlier = open_.at(*at);

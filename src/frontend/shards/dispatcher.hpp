@@ -28,7 +28,7 @@ struct Dispatch {
   FarRequest how = {};       // how.command is unused; see `command`
   std::string command = {};  // empty if the request went straight to this node's replica
   Instant since = {};
-  ShardId shard = {};   // where it was last sent; never changes if how.slots is set
+  ShardId shard = {};   // where the request was last sent; fixed if how.slots is set
   ShardSet needs = {};  // shards that must also be up before the request is sent
   std::uint64_t flush_id = 0;
   // The request names scripts by hash. A shard refuses it if any of these scripts is missing there.
@@ -45,8 +45,8 @@ struct Dispatch {
 // These rules keep the order that Route::Ordering demands:
 //   - All requests in flight were routed by the same slot map, so those for a slot share one path.
 //   - After a refusal, nothing is sent until all requests are answered. The refused ones go first.
-//   - A kAfterWrites request waits for the writes in flight at other shards. Writes to its own
-//     target shard need no wait: a shard that refuses an earlier write refuses this request too
+//   - A kAfterWrites request waits for the writes in flight at other shards. It need not wait for
+//     writes to the same shard. If that shard refuses such a write, it refuses this request too
 //     (kv::Routing::refusals_max), so both are retried in order.
 class Dispatcher {
  public:
@@ -65,23 +65,24 @@ class Dispatcher {
   // Whether the request could overtake an earlier write that it must follow: the write went to
   // another shard and got UNKNOWN, and that shard may still execute it.
   bool follows_doubt(const Route& route) const;
-  // Whether another request may be forwarded to `shard`. Once max-pending-bytes is reached, that is
-  // allowed only for shards that use less than an equal share of this limit.
+  // Whether another request may be forwarded to `shard`. Once max-pending-bytes is reached, a shard
+  // gets more requests only while it uses less than an equal share of that limit.
   bool has_room(ShardId shard) const;
 
-  // Tracks a request that the caller submits to this node's replica itself. Returns the value for
-  // kv::Call::routing.
+  // Tracks a request without sending it, because the caller submits it to this node's replica.
+  // Returns the value for kv::Call::routing.
   std::string add_submitted(Dispatch dispatch);
   // Queues the request, which a later send_due() sends.
   void add(Dispatch dispatch);
   void send_due();
   void wake() { retry_at_ = {}; }
-  // Backs off: sends nothing for a delay that grows with the time elapsed after `since`.
+  // Backs off: sends nothing for a while. The longer ago `since` is, the longer the pause.
   void pause(Instant since);
-  // Tries to cancel the request. Returns false if it is a write that is already in flight.
+  // Cancels the request. Returns false for a write in flight, which can't be cancelled.
   bool withdraw(Dispatch::Id id);
 
-  // Takes a shard's answer. Returns false, leaving `completion` intact, if the request is unknown.
+  // Takes a shard's answer. If this Dispatcher has no such request in flight, returns false and
+  // leaves `completion` intact.
   bool receive(replica::Completion& completion);
   // Notes that `request` was executed. An earlier, refused request for the same slot must no longer
   // be retried, unless both are reads.
@@ -97,8 +98,9 @@ class Dispatcher {
   struct Line {
     std::size_t requests = 0;
     std::size_t writes = 0;
-    // The shard's count of refusals when the first of these requests was sent. Later requests that
-    // must keep their order carry it as kv::Routing::refusals_max.
+    // The shard's count of refusals when the first of these requests was sent. A later request that
+    // must stay in order carries this count (kv::Routing::refusals_max). If the shard's count has
+    // risen since, the shard refuses that request too, so it can't overtake a retry.
     std::uint64_t refusals = 0;
     bool is_ordered = false;  // later requests must not overtake the ones in flight
     std::optional<Instant> down_since;

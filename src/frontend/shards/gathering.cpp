@@ -76,9 +76,9 @@ std::optional<Gathering::Whole> Gathering::add(Dispatcher::Done part) {
   return whole;
 }
 
-// Takes one shard's reply to a command on all keys, and returns the merged reply once it is
-// complete. A shard that replies with a refusal may still have written: it also sends one if it
-// finds, after executing the command, that its slots have changed.
+// Takes one shard's reply to a command on all keys. Returns the merged reply once all shards have
+// replied. A refusal does not prove that nothing was written: a shard also refuses if it has
+// executed the command and then finds that its slots have changed.
 std::optional<kv::Reply> Gathering::add_of_shard(Open& open, const Dispatch& part,
                                                  kv::Reply reply) {
   auto& whole = std::get<WholeStoreRequest>(open.request);

@@ -15,8 +15,10 @@ class Gathering {
  public:
   struct Whole {
     replica::Completion completion;
-    ShardSet shards;                   // the shards that have answered
-    kv::DetachedRead long_merge = {};  // if set, it must be executed to get the reply
+    ShardSet shards;  // the shards that have answered
+    // Set if merging the replies is too slow for the event loop. The caller must then run this job
+    // to get the merged reply.
+    kv::DetachedRead long_merge = {};
   };
 
   Gathering(ConnectionContext& context, Dispatcher& dispatcher)

@@ -29,8 +29,8 @@ bool hands_work_over(const kv::Command& row) {
   if (row.has(kRunsScript | kTransaction)) return true;
   if (!row.is_write()) return false;
   if (row.has(kPubsub | kMovesValue) || row.names_database_from != nullptr) return true;
-  // A write can wake a blocked client if it adds data, which kDenyOom indicates. Subcommands are
-  // included for XGROUP SETID, which adds nothing but makes entries readable again.
+  // A write that adds data (kDenyOom) can wake a blocked client. Subcommands count too, because
+  // XGROUP SETID makes entries readable again without adding any.
   return (row.has(kDenyOom) || row.is_subcommand()) && (kv::categories_of(row) & kAwaitable) != 0;
 }
 
@@ -59,9 +59,9 @@ Route route_of(const ConnectionContext& c, const kv::Call& call) {
   return {.ordering = is_script ? kAlone : kAfterWrites};
 }
 
-// Routes a transaction by its first command that has a slot. The search stops at any command that
-// the connection executes itself (it has no `row`), because that may be SELECT, and a key's shard
-// depends on its database.
+// Routes a transaction by its first command that has a slot. The search stops at a command without
+// a `row`, which the connection executes locally. Such a command may be SELECT, and in another
+// database the following keys may belong to another shard.
 Route route_of(const ConnectionContext& c, const Transaction& transaction) {
   for (const Transaction::Queued& queued : transaction.commands()) {
     if (queued.row == nullptr) break;

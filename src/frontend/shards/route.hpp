@@ -10,7 +10,7 @@ namespace holdfast::frontend {
 // connection may be in flight at the same time.
 struct Route {
   enum class Ordering : std::uint8_t {
-    kBySlot,       // the request is ordered only after earlier requests for its slot
+    kBySlot,       // the request is ordered after earlier requests for its slot, no others
     kAfterWrites,  // the request is also ordered after all earlier writes
     kAlone,
   };

@@ -22,11 +22,11 @@ class ScriptSearch {
   // result is empty if there is no need to ask, or if a shard is unreachable.
   std::vector<std::string_view> question() const;
   void note_asked(std::uint64_t request);
-  // Takes the reply to question(), and caches the script sources in it. Returns false if the
-  // completion belongs to another request.
+  // Takes the reply to question(), and caches the script sources that the reply contains. Returns
+  // false if the completion belongs to another request.
   bool take_answer(const replica::Completion& completion);
-  // Whether all shards have answered for this transaction, so that any script that the node still
-  // lacks exists nowhere.
+  // Whether all shards have answered for this transaction. If this node then still lacks a script,
+  // no shard has that script.
   bool is_complete_for(std::uint64_t request) const {
     return is_answered_ && request == asked_ + 1;
   }
@@ -34,7 +34,7 @@ class ScriptSearch {
  private:
   ConnectionContext& c_;
   std::uint64_t asked_ = 0;    // the request number under which question() was last sent
-  std::uint64_t flushes_ = 0;  // the count of SCRIPT FLUSH commands when it was sent
+  std::uint64_t flushes_ = 0;  // the count of SCRIPT FLUSH commands when question() was sent
   bool is_answered_ = false;
 };
 

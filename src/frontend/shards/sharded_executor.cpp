@@ -56,9 +56,9 @@ void show_known_script(const ConnectionContext& c, replica::Completion& completi
 
 }  // namespace
 
-// Takes over the connection's unanswered requests in inherited_, to reroute them if their slots
-// move. A blocked command such as BLPOP is left out: it follows a moved slot by itself, and no
-// later request can overtake it.
+// The connection may already have unanswered requests. They are noted in inherited_, so that they
+// can be rerouted if their slots move. A blocked command such as BLPOP does not need this: it
+// follows a moved slot by itself, and no later request can overtake it.
 ShardedExecutor::ShardedExecutor(ConnectionContext& context, BlockedCommand& blocked)
     : Executor(context), blocked_(blocked), inherited_(c_.out.replies.unanswered_requests()) {
   if (blocked.exists()) inherited_.erase(blocked.request());
@@ -149,8 +149,8 @@ kv::Call ShardedExecutor::as_logged(kv::Call call) const {
 }
 
 bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write) {
-  // If the store has shrunk to one shard, the request is still tracked in inherited_, because a
-  // shard may be added before the reply comes.
+  // `is_alone` means that the store has shrunk to one shard. Note the request in inherited_ then:
+  // if a shard is added before the reply comes, the request may have to be rerouted.
   const bool is_alone = !route_ && !c_.services.machine.shards().has_several();
   if (is_alone) cache_.note_own_keys();
   if (BlockedCommand::may_wait(call)) return false;
@@ -170,8 +170,8 @@ bool ShardedExecutor::take(std::uint64_t request, kv::Call& call, bool may_write
   }
 
   kv::Call logged = as_logged(call);
-  // A command for all shards runs in database 0, because only the home shard has the other
-  // databases. For commands such as FLUSHALL, the selected database makes no difference.
+  // Send a command for all shards, such as FLUSHALL, in database 0. Only the home shard has the
+  // other databases, and the client's selected database does not affect such a command.
   if (route.parts == Route::Parts::kByShard) {
     logged.database = 0;
     logged.search_form.is_part = kv::reads_indexes(*call.row);
@@ -311,8 +311,8 @@ void ShardedExecutor::end_turn() {
 
 // Sends one non-blocking attempt of a command such as BLPOP to the shard that owns its slot.
 //
-// If that is now this node's own shard, the attempt is delayed a little. The local replica may not
-// know of the move yet, and would hand the request straight back, which would be a busy loop.
+// If the slot has moved to this node's own shard, the attempt is delayed a little to avoid a busy
+// loop. The local replica may not know of the move yet, and would hand the request straight back.
 void ShardedExecutor::forward_try(std::uint64_t request, const kv::Call& call,
                                   FarRequest::Kind kind, std::uint64_t place) {
   const bool may_write = kind != FarRequest::Kind::kWait && call.outer()->is_write();

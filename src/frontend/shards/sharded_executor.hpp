@@ -70,8 +70,9 @@ class ShardedExecutor final : public Executor, public FarTries, public ShardEven
   std::optional<Route> route_;                // the route of the last command passed to admits()
   std::string routing_;                       // owns the bytes that kv::Call::routing points to
   std::vector<replica::Completion> replies_;  // finished replies that bypass the Dispatcher
-  ShardId waits_at_;                          // the shard where the blocked client may be queued
-  std::optional<std::uint64_t> merging_;      // the request whose LongMerge is running
+  // While the client is blocked (as in BLPOP), the shard that may have it queued as a waiter.
+  ShardId waits_at_;
+  std::optional<std::uint64_t> merging_;  // the request whose LongMerge is running
   // These unanswered requests went to the replica while the store had only one shard.
   std::set<std::uint64_t> inherited_;
 };

@@ -4,12 +4,13 @@
 
 namespace holdfast::frontend {
 
-// Holds SUBSCRIBE and similar commands until the other shards know the channels or patterns, and
-// this node has delivered those shards' earlier messages. So the client gets exactly the messages
-// published after it subscribed.
+// Ensures that a client gets exactly the messages published after it has subscribed. SUBSCRIBE and
+// similar commands are held until:
+// - the other shards know the channels or patterns, and
+// - this node has delivered those shards' earlier messages.
 //
-// A shard that is down is not awaited. If that shard sends a message before it is known to be back,
-// the message may predate the subscription, so the client is disconnected.
+// The command does not wait for an unreachable shard. Until that shard is reported as reachable
+// again, a message from it may predate the subscription. Such a message disconnects the client.
 class SubscriptionStart {
  public:
   explicit SubscriptionStart(ConnectionContext& context) : c_(context) {}
@@ -27,8 +28,8 @@ class SubscriptionStart {
 
  private:
   ConnectionContext& c_;
-  // The Router barrier that tells when all shards know the new subscriptions. It is zero unless a
-  // subscribing command is held or running.
+  // The id from Router::begin_barrier(). That barrier has passed once all shards know the new
+  // subscriptions. The id is zero unless a subscribing command is held or running.
   std::uint64_t barrier_ = 0;
   std::uint64_t held_ = 0;  // the subscribing command's number in the ReplyQueue
   ShardSet unconfirmed_;

@@ -10,11 +10,12 @@
 
 namespace holdfast::frontend {
 
-// One attempt at a command on all keys; see kv::Reach::kAllKeys. Each shard answers only if it has
-// exactly the slots that `owners` gives it, so the replies together cover each slot once.
+// One attempt at a command that concerns the keys of all shards, such as DBSIZE. A shard answers
+// only if its slots are exactly as listed in `owners`. So the replies cover each slot once.
 //
-// SCAN asks only the shard that owns the cursor's slot. The page stops before the next slot of a
-// different shard. A cursor means the same at all shards, so a scan misses no key that moves.
+// SCAN asks just one shard, the owner of the cursor's slot. The returned page ends before the first
+// slot that another shard owns. A cursor means the same at all shards, so a scan misses no key that
+// moves.
 class WholeStoreRequest {
  public:
   WholeStoreRequest(std::string_view command, kv::SlotMap owners);
@@ -45,8 +46,8 @@ class WholeStoreRequest {
 };
 
 // Returns an error if this shard's slots don't match the digest `slots`, or if the keys of some
-// slots are lost. It suffices to check before and after a request: a slot that leaves and returns
-// in between gets a higher epoch, which changes the digest.
+// slots are lost. Calling this before and after a request detects every move in between. Even a
+// slot that leaves and returns changes the digest, because the slot's epoch rises.
 std::optional<kv::Reply> refuse_for_slots(const kv::ShardState& shards, std::uint64_t slots);
 
 // Replaces the reply with an error if a command on all keys began before this node knew of a second

@@ -30,8 +30,8 @@ void AbandonedWrites::end_doubt() {
   for (const Write write : std::exchange(in_doubt_, {})) remove(write);
 }
 
-// Returns the write of the most recently closed connection, up to the close number `limit.close`,
-// that has the same stage and slot as `limit`. Returns end() if there is none.
+// Looks at the writes with the same stage and slot as `limit`. Returns the one with the highest
+// `close` that is at most `limit.close`, or end() if there is none.
 AbandonedWrites::Writes::iterator AbandonedWrites::find_newest(Write limit) {
   auto found = writes_.upper_bound(limit);
   if (found == writes_.begin()) return writes_.end();
@@ -40,8 +40,8 @@ AbandonedWrites::Writes::iterator AbandonedWrites::find_newest(Write limit) {
   return matches ? found : writes_.end();
 }
 
-// Of all abandoned writes for these slots, the client waits for the newest, which usually finishes
-// last. So the client is usually woken only once, and not once per closed connection.
+// If several abandoned writes match, the client waits for the newest, which is likely to finish
+// last. This avoids waking the client once for each closed connection.
 bool AbandonedWrites::wait(std::uint64_t client, Stage stage, std::span<const std::uint16_t> slots,
                            std::uint64_t until) {
   if (slots.empty()) return false;

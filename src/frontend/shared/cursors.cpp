@@ -8,7 +8,8 @@
 namespace holdfast::frontend {
 namespace {
 
-// The time allowed for loading a page. Even a cursor with a shorter idle timeout is kept this long.
+// While a page is being loaded, its cursor stays open for at least this long, even if the cursor's
+// idle timeout is shorter.
 constexpr Duration kPageTimeMax = std::chrono::minutes(1);
 
 }  // namespace

@@ -41,7 +41,7 @@ class Cursors {
   };
 
   bool has(std::uint64_t id) const { return by_id_.contains(id); }
-  // Returns false if all cursors would take more than `bytes_max`. REQUIRES: !has(id).
+  // Returns false if the total size of all cursors would exceed `bytes_max`. REQUIRES: !has(id).
   bool open(Instant now, std::uint64_t id, Cursor cursor, std::size_t bytes_max);
   kv::Reply answer(Instant now, kv::Args request);
 

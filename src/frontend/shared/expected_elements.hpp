@@ -9,9 +9,9 @@
 
 namespace holdfast::frontend {
 
-// The number of elements that in-flight writes will add to a key, guessed from their arguments. It
-// lets blocked clients send their pops early. A wrong guess only costs time, because the order in
-// the log decides which client gets an element.
+// The number of elements that in-flight writes will add to a key, guessed from their arguments.
+// With this guess, a blocked client's pop can be submitted before the push is applied. A wrong
+// guess only costs time, because the order in the log decides which client gets an element.
 struct ExpectedElements {
   std::uint64_t likely = 0;    // from commands such as LPUSH
   std::uint64_t possible = 0;  // in addition to `likely`, e.g. from a script that names the key

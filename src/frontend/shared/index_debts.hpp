@@ -12,9 +12,9 @@ class IndexDefinitions;
 
 namespace holdfast::frontend {
 
-// For each key prefix of a search index, counts the bytes that this node's clients have written,
-// and how many of them are known to be indexed (`read_bytes`). The counts are cumulative, and are
-// reset when the index definitions change.
+// Tracks how far search indexing lags behind this node's clients. For each indexed key prefix,
+// `written_bytes` counts what the clients have written, and `read_bytes` is the part known to be
+// indexed. Both counts are reset when the index definitions change.
 class IndexDebts {
  public:
   struct Debt {

@@ -10,8 +10,8 @@ bool RemoteWaiters::set(NodeId node, const kv::Awaited& awaited, Places places) 
   Key& key = keys_[awaited];
   Places& known = key.places[node];
   const bool has_changed = known != places;
-  // The remote node's first waiter has left the queue, so that node does not hang. Stop the timer
-  // after which this key's remote waiters would be forgotten.
+  // The remote node's first waiter has left the queue, which shows that the node is responsive. So
+  // stop the timer (kPatience) after which this key's remote waiters would be forgotten.
   if (!known.empty() && (places.empty() || places.front() > known.front())) {
     set_yielding({}, awaited, false);
   }

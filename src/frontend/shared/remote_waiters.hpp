@@ -22,8 +22,8 @@ struct AwaitedOrder {
   bool operator()(std::string_view key, const kv::Awaited& a) const { return key < a.key; }
 };
 
-// For each key, the queue positions ("places") of the first clients that are blocked on it at other
-// nodes, as reported by those nodes; see Waiters.
+// Tracks "remote waiters": clients that are blocked on a key at other nodes. For each key, those
+// nodes report the queue positions ("places") of their first waiters; see Waiters.
 //
 // A report may be outdated, and a node may hang. So an element is reserved for a remote waiter for
 // at most kPatience. After that, the key's remote waiters are forgotten until reported again.
@@ -46,10 +46,10 @@ class RemoteWaiters {
   // Returns how many remote waiters are ahead of `place` in the queue.
   std::size_t ahead_of(const kv::Awaited& awaited, std::uint64_t place) const;
 
-  // Records whether a client of this node leaves an available element to a remote waiter. If that
-  // lasts for kPatience, the key's remote waiters are overdue.
+  // Records whether a client of this node is yielding: it leaves an available element to a remote
+  // waiter. After kPatience of yielding, the key's remote waiters are overdue.
   void set_yielding(Instant now, const kv::Awaited& awaited, bool is_yielding);
-  // Forgets the remote waiters that have not taken their element in time, and returns their keys.
+  // Forgets the overdue remote waiters, and returns the keys that they were blocked on.
   std::vector<kv::Awaited> take_overdue(Instant now);
   Instant next_deadline() const {  // Instant::max() if there is none
     return deadlines_.empty() ? Instant::max() : deadlines_.begin()->first;

@@ -7,9 +7,9 @@
 
 namespace holdfast::frontend {
 
-// Caches the scripts that this node's clients have sent by EVAL. Only the executing shard stores
-// such a script, but a client that is unaware of shards may use EVALSHA with any key. The node then
-// sends the cached source to the shard that lacks it.
+// Caches the scripts that this node's clients have sent by EVAL. Only the shard that executes an
+// EVAL stores the script, but the client may later use EVALSHA with a key of another shard. The
+// node then sends the cached source to that shard.
 class ScriptSources {
  public:
   // Forgets all scripts if `flushes`, the count of SCRIPT FLUSH commands so far, has changed.

@@ -56,8 +56,8 @@ std::uint64_t filter_work_max(const Execution& execution) {
 // limit. This is checked in advance, because a short command can ask for gigabytes. Allocations up
 // to kSmallBytes are left to the usual memory check after the write.
 //
-// If the store has evictable keys, the higher limit MemoryGrowth::ceiling() applies, because
-// eviction frees memory only after the write.
+// A store with caches may exceed the memory limit, up to MemoryGrowth::ceiling(), because eviction
+// frees memory only after the write.
 std::optional<Reply> refuse_filter_bytes(Execution& execution, Args args, std::uint64_t bytes) {
   constexpr std::uint64_t kSmallBytes = 1 << 20;
   if (bytes > filter_work_max(execution)) return too_much_filter_work(execution, args);
@@ -295,7 +295,7 @@ Reply do_bf_mexists(const Keyspace& keyspace, Args args) {
   Reply::Array replies;
   replies.reserve(args.size() - 2);
   for (const std::string_view item : args.subspan(2)) replies.push_back(filter_has(filter, item));
-  // Cancel the estimated work, because filter_has() has already counted the actual work.
+  // Replace the up-front work estimate with zero, because filter_has() has counted the actual work.
   keyspace.note_work(0);
   return Reply::array(std::move(replies));
 }

@@ -23,10 +23,10 @@ inline constexpr std::uint64_t kCopiedBytesInUnit = 4;
 // REQUIRES: the number of words matches the command's arity.
 std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
                       Args words);
-// The estimated work of one command in a transaction or script. It excludes the cost of the reply,
-// and of the bytes that the command adds to the store. It is never zero, so that an endless loop of
-// commands reaches the work limit. If a WorkMeter counts more work while the command runs, the
-// higher amount is charged.
+// The estimated work of one command in a transaction or script.
+// - The estimate excludes the reply, and the bytes that the command adds to the store.
+// - It is never zero, so that an endless loop of commands reaches the work limit.
+// - If a WorkMeter counts more work while the command runs, the counted work is charged instead.
 struct PartWork {
   std::uint64_t fixed = 0;
   std::uint64_t on_data = 0;  // an upper bound; Keyspace::note_work() may lower it

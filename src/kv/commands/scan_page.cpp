@@ -18,8 +18,8 @@ std::size_t replied_bytes(std::string_view name, ScannedValue value, const ScanO
   return name.size() + (value && !options.no_values ? value->size() : 0);
 }
 
-// Whether any name or value is longer than kShortMax. As in Redis, a scan returns a small
-// collection in a single page only if it has no such element.
+// Whether any name or value is longer than kShortMax. As in Redis, a small collection without such
+// an element is scanned in a single page.
 bool has_long_element(const ScannedCollection& collection) {
   constexpr std::size_t kShortMax = 64;
   bool has_long = false;
@@ -30,12 +30,12 @@ bool has_long_element(const ScannedCollection& collection) {
   return has_long;
 }
 
-// Returns the cursor of the next page of a small collection (`has_few`), or zero if this page is
-// the last. The cursor is a hash position, as for a large collection, so it stays valid if the
-// collection grows and changes its encoding.
+// For a small collection, returns the cursor of the next page, or zero if this page is the last. As
+// in a large collection, the cursor is a hash position. So it stays valid if the collection grows
+// and changes its encoding.
 std::uint64_t end_among_few(const ScannedCollection& collection, std::uint64_t cursor,
                             const ScanOptions& options) {
-  std::vector<std::pair<std::uint64_t, std::size_t>> rest;  // hash positions and bytes
+  std::vector<std::pair<std::uint64_t, std::size_t>> rest;  // (hash position, size in the reply)
   collection.scan(0, 0, [&](std::string_view name, ScannedValue value) {
     count_work(Effort::kCopy, 4 * name.size());
     const std::uint64_t position = collection::HashPosition(name).number();

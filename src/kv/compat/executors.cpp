@@ -44,7 +44,7 @@ Reply execute_within(const Command& command, Execution& execution, Args words) {
   const std::uint64_t weight = execution.databases.weight(execution.rules);
   Reply reply = execute(command, execution, words);
   // Charge the added bytes as work, because SETRANGE and SETBIT can make long values from short
-  // arguments. The growth is known only now, so the command may have exceeded the work limit.
+  // arguments. The command has already run, so this charge may go beyond the work limit.
   execution.note_work(execution.databases.growth_since(weight, execution.rules));
   const std::size_t bytes = full_bytes(reply);
   const bool is_refused = reads && bytes > reply_bytes_left;
@@ -140,7 +140,7 @@ class CountedCalls final : public ScriptCalls {
 Reply run_script(const Reading& reading, Execution* execution, ScriptCalls::Rights rights,
                  RunScript run) {
   constexpr std::uint64_t kStepsMax = 50'000'000;
-  // One Lua step counts as much work as processing this many bytes of values.
+  // The work charged for one Lua step. Under these rules, one unit of work is one byte processed.
   constexpr std::uint64_t kWorkOfStep = kWorkMax / kStepsMax;
   ScriptReply result(execution == nullptr ? kReplyBytesMax
                                           : std::min(kReplyBytesMax, execution->replied_bytes_max));

@@ -10,8 +10,8 @@
 
 namespace holdfast::kv {
 
-// Shows other threads which request the state machine is executing. One thread at a time may change
-// it, and any thread may call look().
+// Shows other threads which request the state machine is executing. Any thread may call look(), but
+// only one thread at a time may change this object.
 class Activity {
  public:
   struct Seen {

@@ -19,8 +19,8 @@ constexpr std::uint64_t kCacheBudgetMin = 1 << 10;
 constexpr std::uint64_t kCacheBudgetMax = std::uint64_t{1} << 50;
 // In the order of EvictionPolicy.
 constexpr std::array<std::string_view, 4> kEvictionPolicies{"lru", "lfu", "ttl", "random"};
-// Characters that must be written as \xHH in a prefix. The last five would look like a glob pattern
-// or quoting.
+// Characters that must be written as \xHH in a prefix. Among them are *, ?, [ and the quotes, which
+// would be mistaken for a glob pattern or for quoting.
 constexpr std::string_view kEscapedInPrefix = " ,\\*?[\"'";
 
 std::optional<EvictionPolicy> find_eviction_policy(std::string_view name) {

@@ -53,9 +53,9 @@ class CacheSettings {
 
   std::string caches() const;  // in a form that set_caches() accepts
   std::string_view policy() const { return policy_; }
-  // Returns the maxmemory-policy to report to the clients of a database. Client libraries read it
-  // to learn whether their own keys can be evicted. A cache that covers only one key prefix would
-  // cause false alarms, so it does not affect the result.
+  // Returns the maxmemory-policy to report to the clients of a database. Client libraries use that
+  // setting to learn whether their own keys can be evicted. To avoid false alarms, caches that are
+  // limited to a key prefix are ignored.
   std::string_view policy_of(std::uint32_t database) const;
 
   bool has_policy() const { return policy_ != kMemoryPolicies[0]; }

@@ -33,10 +33,10 @@ struct ImportProgress {
   Copied snapshot = {};
 };
 
-// Says whether the cluster is replicating from a Redis server (the source), and how far it has got.
-// While an import is active, only IMPORT STEP transactions may write. Keys don't expire either,
-// because the source sends a DEL for each key that expires there. See
-// kv/request/import_commands.cpp.
+// Says whether the cluster is replicating from a Redis server (the source), and how far it has got;
+// see kv/request/import_commands.cpp. While an import is active:
+// - Only IMPORT STEP transactions may write.
+// - Keys don't expire, because the source sends a DEL for each key that expires there.
 struct ImportState : ImportProgress {
   // Snapshots store the numeric values, so they must not change.
   enum class Phase : std::uint8_t { kNone, kCopying, kFollowing, kSwitched, kRestoring };
@@ -72,7 +72,7 @@ inline std::string restore_source(std::uint64_t backup) {
 }
 
 void put_import_state(const ImportState& state, std::uint32_t rules, Writer& out);
-// Fails `in` if the bytes are malformed.
+// Puts the reader `in` into its error state if the bytes are malformed.
 ImportState get_import_state(std::uint32_t rules, Reader& in);
 
 // While a file is imported, its expiry times are stored with a large number added, so that they

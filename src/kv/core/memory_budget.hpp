@@ -13,19 +13,19 @@
 
 namespace holdfast::kv {
 
-// The lowest realistic `maxmemory`. No node fits into less, so operators and application tests set
-// a lower value only to provoke OOM errors. With such a value, a command with flag::kDenyOom is
-// refused as in Redis, even if it would not grow the data.
+// No node fits into a `maxmemory` below this, so operators and application tests set such a value
+// only to provoke OOM errors. A command with flag::kDenyOom is then refused as in Redis, even if
+// the command would not grow the data.
 inline constexpr std::uint64_t kRealMaxmemoryMin = 1 << 20;
 
 struct MemoryBudget {
   std::uint64_t maxmemory = 0;  // as set on the node that received the write; zero: no limit
   std::uint64_t footprint_max = 0;
-  // The memory limit for one request. It is derived from the setting memory-limit of the node that
-  // received the write, and is zero if that is unset.
+  // The memory limit for one request, or zero for none. It is derived from the setting memory-limit
+  // of the node that received the write.
   //
-  // The request's Lua memory, its replies and its published messages may each be this large. While
-  // it runs, the data plus the old values kept for an undo may exceed footprint_max by this much.
+  // The request's Lua memory, its replies and its published messages may each be this large. During
+  // the request, the data plus the undo copies may exceed footprint_max by this much.
   std::uint64_t request_bytes_max = 0;
 
   // The budget of a node that uses `used_bytes` of memory while its state has this footprint.
@@ -37,7 +37,6 @@ struct MemoryBudget {
     return {.maxmemory = maxmemory, .footprint_max = room > used_bytes ? room - used_bytes : 0};
   }
   bool is_set() const { return maxmemory != 0; }
-  // Returns `bytes`, or request_bytes_max if that is lower.
   std::uint64_t limited(std::uint64_t bytes) const {
     return request_bytes_max == 0 ? bytes : std::min(bytes, request_bytes_max);
   }

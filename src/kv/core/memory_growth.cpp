@@ -18,8 +18,8 @@ std::uint64_t MemoryGrowth::end_of_reserves(const MemoryBudget& budget) {
 }
 
 // Whether the command may grow the data. This includes commands without flag::kDenyOom, such as
-// XREADGROUP. A deletion can grow the data too, by its feed entries. It is excluded anyway, because
-// deletions must never be refused.
+// XREADGROUP. Deletions don't count, although they can add entries to a change feed, because they
+// must never be refused.
 bool MemoryGrowth::may_add_data(const Command& spec) {
   return spec.is_write() && spec.reach == Reach::kKeys && !spec.is_internal() &&
          !spec.has(flag::kFreesSpace | flag::kAdmin);

@@ -9,10 +9,10 @@ namespace holdfast::kv {
 
 // Decides whether one request has made the data larger than its MemoryBudget allows.
 //
-// A request that does not increase the footprint is always allowed. As in Redis, the normal limit
-// applies only to requests that have a command with flag::kDenyOom. Some other commands, such as
-// XREADGROUP, can also add data without bound. If memory-limit is set, a second, higher limit stops
-// those too; see end_of_reserves().
+// Only a request that increases the footprint (the estimated memory of the data) can be refused. As
+// in Redis, the normal limit applies only if the request has a command with flag::kDenyOom. But
+// some commands without that flag, such as XREADGROUP, can also add data without bound. If
+// memory-limit is set, they are refused at a second, higher limit: end_of_reserves().
 class MemoryGrowth {
  public:
   MemoryGrowth(const MemoryBudget& budget, std::uint64_t footprint,
@@ -31,9 +31,9 @@ class MemoryGrowth {
   const MemoryBudget& budget() const { return budget_; }
   bool is_limited() const { return budget_.is_set(); }
   bool was_full() const { return is_limited() && first_ >= budget_.footprint_max; }
-  // Whether a command outside a transaction or script might be refused after it has run. The caller
-  // must then prepare an undo. Even a store that was not full may refuse a command such as COPY,
-  // which can add any amount of data.
+  // Whether a standalone command (not in a transaction or script) may turn out to add too much
+  // data. If so, the caller must be prepared to undo the command. That can happen even if the store
+  // was not full, because a command such as COPY can add any amount of data.
   bool may_refuse(const Command& spec) const {
     if (!spec.has(flag::kDenyOom)) return first_ >= exhausted_at_;
     return was_full() || (exhausted_at_ != UINT64_MAX &&

@@ -40,7 +40,7 @@ std::uint64_t floor_after(KnownNumber known, std::uint64_t cluster_ms) {
 
 std::uint64_t session_floor_after(KnownNumber known, std::uint64_t index,
                                   std::uint64_t cluster_ms) {
-  constexpr std::uint64_t kIdsPerEntry = 1024;  // see Sessions::open()
+  constexpr std::uint64_t kIdsPerEntry = 1024;  // a session id is at least its log index times this
   constexpr std::uint64_t kEntriesPerMs = 16;
   const std::uint64_t by_index = index * kIdsPerEntry + floor_growth(known.cluster_ms, cluster_ms,
                                                                      kEntriesPerMs * kIdsPerEntry);

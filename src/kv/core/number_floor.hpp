@@ -11,17 +11,17 @@
 
 namespace holdfast::kv {
 
-// Lua and cjson print only 14 digits, so counters should stay below 10^14. A floor below this
-// constant leaves them some headroom, and is called a short floor.
+// A "short floor" is a floor below this constant. Lua and cjson print only 14 digits, so counters
+// should stay below 10^14, and a short floor leaves them some headroom.
 inline constexpr std::uint64_t kShortFloorEnd = 95'000'000'000'000;
 
-// A restore records the kind of floor in the new cluster's id: a multiple of this factor selects
-// the short floor.
+// A restore encodes the kind of floor in the new cluster's id. If the id is a multiple of this
+// factor, the cluster prefers the short floor (see floor_after()).
 inline constexpr std::uint64_t kShortNumbersIdFactor = std::uint64_t{1} << 25;
 
-// Returns the long floor: a number above all that any cluster can have handed out by `cluster_ms`.
-// From January 2024 until 2092, it rises faster than a database can use up revisions. It always
-// stays below 2^53, the limit of exact integers in Lua and JavaScript.
+// Returns the long floor, which exceeds every number that any cluster can have handed out by
+// `cluster_ms`. From January 2024 until 2092, this floor rises faster than a database can use up
+// revisions. It always stays below 2^53, the limit of exact integers in Lua and JavaScript.
 std::uint64_t floor_at(std::uint64_t cluster_ms);
 
 // The highest number that a cluster is known to have given out, and when.
@@ -30,14 +30,16 @@ struct KnownNumber {
   std::uint64_t cluster_ms = 0;
 };
 
-// Whether the cluster's numbers have outgrown the short floor, which rises by 200,000 per second.
+// Whether `known.highest` was above the short floor at the time `known.cluster_ms`. The short floor
+// rises by 200,000 per second.
 bool is_above_short_floor(KnownNumber known);
 // Returns the floor for a cluster that is restored at `cluster_ms`:
 // - Normally, the short floor.
-// - If is_above_short_floor(known), `known.highest` plus the fastest possible growth since then.
+// - If is_above_short_floor(known): known.highest plus the maximum growth since known.cluster_ms.
 // - If either result reaches kShortFloorEnd, the long floor. This always happens from 2039 on.
 std::uint64_t floor_after(KnownNumber known, std::uint64_t cluster_ms);
-// Like floor_after(), for session ids, which also grow with the log index.
+// Like floor_after(), but for session ids. These are derived from log indexes, so the floor also
+// allows for the growth of the log beyond `index`.
 std::uint64_t session_floor_after(KnownNumber known, std::uint64_t index, std::uint64_t cluster_ms);
 
 }  // namespace holdfast::kv

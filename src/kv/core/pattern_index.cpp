@@ -13,9 +13,9 @@ std::size_t PatternIndex::hash_of_beginning(std::string_view text) {
   return hash % std::tuple_size_v<decltype(beginnings_)>;
 }
 
-// Indexes the pattern under one of its literal substrings, the anchor. It chooses the substring
-// that the fewest other patterns use as their anchor. In a tie it prefers the pattern's prefix,
-// which is fastest to look up, and then the longer substring, which occurs in fewer texts.
+// Indexes the pattern under one of its literal substrings, the anchor. The best anchor is the one
+// that the fewest other patterns use. A tie goes to the pattern's prefix, which is fastest to look
+// up, or else to the longer substring, which occurs in fewer texts.
 void PatternIndex::add(std::string_view pattern) {
   const auto cost = [&](std::string_view anchor, bool is_at_start) {
     const Anchors& anchors = is_at_start ? at_start_ : anywhere_;

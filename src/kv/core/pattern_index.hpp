@@ -36,8 +36,9 @@ class PatternIndex {
   std::map<std::string, Filed, std::less<>> patterns_;
   Anchors at_start_;
   Anchors anywhere_;
-  // A filter that lets matching() skip positions of the text at which no anchor starts. Each
-  // pattern in anywhere_ is counted under a hash of its anchor's first two bytes (or only byte).
+  // Counts the patterns in anywhere_ by a hash of their anchor's first two bytes (or only byte).
+  // matching() hashes the bytes at each position of the text, and skips the position if the count
+  // is zero, because no anchor can start there.
   std::array<std::uint32_t, 1024> beginnings_{};
 };
 

@@ -9,8 +9,8 @@
 namespace holdfast::kv {
 namespace {
 
-// Returns the limit for a script's Lua memory. A low `maxmemory` suggests a small machine, so it
-// lowers the configured limit.
+// Returns the limit for a script's Lua memory. The configured limit is lowered if `maxmemory` is
+// low, which suggests a small machine.
 std::uint64_t memory_for_scripts(const RequestLimits& limits, const MemoryBudget& budget) {
   constexpr std::uint64_t kLeastBytes = 256 << 20;
   if (!budget.is_set()) return limits.script_memory_bytes;

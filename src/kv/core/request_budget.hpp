@@ -32,7 +32,7 @@ class RequestBudget {
  public:
   RequestBudget(const RequestLimits& limits, const MemoryGrowth& growth);
 
-  // Work is in the unit of kv/core/work.hpp. spend() returns false if a limit is reached.
+  // Charges `work`, in units of about a nanosecond. Returns false if any limit is reached.
   bool spend(std::uint64_t work) {
     if (work > work_left_) stop(Limit::kWork);
     work_left_ -= std::min(work, work_left_);
@@ -72,7 +72,6 @@ class RequestBudget {
     stop(Limit::kOfCommand);
   }
   std::optional<Limit> reached() const { return reached_; }
-  // The reply to a request that has reached this limit.
   Reply refusal(Limit limit, bool is_transaction) const;
 
  private:

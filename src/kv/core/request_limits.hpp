@@ -12,9 +12,9 @@ namespace holdfast::kv {
 struct RequestLimits {
   // Maximum work, in milliseconds of an ordinary processor. Work is counted, not timed.
   std::uint64_t work_ms = 5000;
-  // Maximum total size of a transaction's replies, and of the messages that a transaction or script
-  // publishes. The default is a little below that of --maxmemory-clients, so that the client gets
-  // an error before its replies are large enough to have its connection closed.
+  // Maximum total bytes of a transaction's replies, and of the messages that a transaction or
+  // script publishes. The default is a little below that of --maxmemory-clients, so that a client
+  // with huge replies gets an error instead of being disconnected.
   std::uint64_t reply_bytes = 1'000'000'000;
   std::uint64_t script_memory_bytes = 1 << 30;
   // Whether scripts that keep hitting a limit are throttled. Needs feature::kRunawayScripts.

@@ -2,14 +2,14 @@
 
 #include <cstdint>
 
-// Replicas execute the log, so all of them must follow the same rules, whatever version of Holdfast
+// Replicas execute the log, so all of them must follow the same rules, whatever release of Holdfast
 // they run. The rules in force are part of the state. The leader raises them by a log entry
-// (RaiseRules) when all members know newer ones. Until then, this version must do exactly what the
-// version before it does:
+// (RaiseRules) when all members know newer ones. Until then, this release must do exactly what the
+// previous release does:
 //  - A new command names its feature in its row of the command table.
 //  - A change in what a command does depends on has(Execution::rules, feature).
 //  - New kinds of batches, peer messages and log records, and new fields of snapshots, are written
-//    only when their feature is in force. So every node that reads them knows them.
+//    only when their feature is in force. So no node gets a format that it does not know.
 //  - A change of Sessions::digest() or of kv/machine/history.cpp needs a feature, because replicas
 //    compare these digests. So does a change in the behavior of the Lua interpreter (src/script).
 //
@@ -39,19 +39,23 @@ inline constexpr Feature kConditionalWrites{4};   // DELEX, DIGEST, MSETEX, SET 
 inline constexpr Feature kUnchangedBits{4};       // SETBIT and BITFIELD write only if a bit changes
 inline constexpr Feature kHistory{4};             // replicas compare their states; see State::history
 inline constexpr Feature kWorkLimits{4};          // work is limited for every request, not only transactions
-inline constexpr Feature kClockMessages{4};       // nodes send their wall clock, and wire::Alive
+// Nodes send each other their wall clocks, and keepalives (wire::Alive) during long commands.
+inline constexpr Feature kClockMessages{4};
 
 inline constexpr Feature kUndo{5};  // a request that reaches a limit is undone; see Journal
 inline constexpr Feature kLimitSettings{5};       // CONFIG SET can change the RequestLimits
 inline constexpr Feature kMemoryBudget{5};  // maxmemory is checked when an entry is applied
 inline constexpr Feature kRightsAtExecution{5};  // the log names a request's user, for ACL checks
 inline constexpr Feature kCategoriesInAcl{5};     // replicas accept all of Redis's ACL categories
-inline constexpr Feature kRealScriptCost{5};      // a unit of a script's work is about a nanosecond
+// A script's work is counted so that one unit takes about a nanosecond.
+inline constexpr Feature kRealScriptCost{5};
 inline constexpr Feature kRedis8Replies{5};       // adopts reply changes of Redis 8 and Valkey 9
 inline constexpr Feature kRedis8Options{5};       // BITOP DIFF, AGGREGATE COUNT, XTRIM ACKED and others
-inline constexpr Feature kCoarseCursors{5};       // SCAN cursors are rounded; see kCursorGrain
+// SCAN cursors are short enough for doubles, and for the 14 digits that Lua prints.
+inline constexpr Feature kCoarseCursors{5};
 inline constexpr Feature kAllEncodings{5};        // RESTORE reads encodings up to Redis 8.8 and Valkey 9.1
-inline constexpr Feature kSubscriberCounts{5};    // subscriber counts are replicated, for scripts
+// Subscriber counts are replicated, so that scripts see the same counts on all replicas.
+inline constexpr Feature kSubscriberCounts{5};
 inline constexpr Feature kImport{5};              // the cluster can replicate from a Redis server
 inline constexpr Feature kFeeds{5};
 inline constexpr Feature kCaches{5};              // caches, whose keys the leader evicts
@@ -73,17 +77,21 @@ inline constexpr Feature kLongListpackEntries{6}; // DUMP encodes back pointers 
 inline constexpr Feature kRequestMemory{6};       // memory-limit also bounds each request's memory
 // Pending feed entries count toward a request's memory, and FEED CREATE has the option MAXBYTES.
 inline constexpr Feature kFeedMemory{6};
-inline constexpr Feature kPacedExpiry{6};         // writes remove expired keys; reads wait for due expiries
+// Writes that add expiry times also remove some expired keys. A read of a key that is due to expire
+// waits for that expiry.
+inline constexpr Feature kPacedExpiry{6};
 inline constexpr Feature kShards{6};              // a store can have several shards
 
 inline constexpr Feature kVisitedWork{7};         // work includes the data that a command visits
-inline constexpr Feature kRunawayScripts{7};      // a script that keeps reaching its limit gets a lower one
+// A script that keeps reaching its work limit gets a lower limit.
+inline constexpr Feature kRunawayScripts{7};
 inline constexpr Feature kStateMemory{7};         // users, scripts and other non-key state count as used memory
 inline constexpr Feature kImportTarget{7};  // a continuous import can target one chosen database
-// An ordinary restore keeps revisions and ids below 10^14, because Lua prints only 14 digits.
+// By default, a restore keeps revisions and ids below 10^14, because Lua prints only 14 digits.
 inline constexpr Feature kShortNumbers{7};
-inline constexpr Feature kSnapshotTerms{7};       // a snapshot lists the last terms of its entries
-// A key chosen for eviction is kept if its cache has been removed from the settings since.
+// A snapshot lists the most recent Raft terms of the log that it replaces.
+inline constexpr Feature kSnapshotTerms{7};
+// An eviction in flight has no effect if the key's cache is removed from the settings first.
 inline constexpr Feature kDeclaredVictims{7};
 
 inline constexpr Feature kForwarding{7};          // nodes forward requests to other shards
@@ -91,22 +99,29 @@ inline constexpr Feature kForwarding{7};          // nodes forward requests to o
 inline constexpr Feature kStoreScope{7};
 inline constexpr Feature kMovedChanges{7};        // a slot move resends only the changed parts of a large key
 inline constexpr Feature kMoveRoom{7};            // the target of a slot move checks its own capacity
-inline constexpr Feature kShardRecovery{7};       // any shard can be replaced, and a stale one stops serving
+// Any lost shard can be replaced. A shard that was replaced or rolled back stops serving.
+inline constexpr Feature kShardRecovery{7};
 inline constexpr Feature kLiveRestore{7};         // a backup can be restored into a running store
 
 inline constexpr Feature kDocuments{7};           // JSON documents and Bloom filters
 inline constexpr Feature kIndexes{7};             // the definitions and aliases of search indexes
 
-inline constexpr Feature kSearchSteps{8};         // search cursors, deep paging, and writers that wait for an index
+// Searches support cursors, and load only the requested page if the offset is large. Writes wait
+// while indexing is far behind.
+inline constexpr Feature kSearchSteps{8};
 inline constexpr Feature kIndexTuning{8};         // FT.CREATE accepts tuning options and languages
 inline constexpr Feature kMeasuredThrottle{8};    // script throttling uses measured run times
-inline constexpr Feature kLastShard{8};           // a stopped shard 1 can go on without the other shards
+// The operator can tell a new or restored home shard to serve without the other shards.
+inline constexpr Feature kLastShard{8};
 inline constexpr Feature kLastAdministrator{8};   // a change of the users must leave an administrator
 inline constexpr Feature kRescueUser{8};          // the setting rescue-password creates an administrator
-inline constexpr Feature kLoginsOfBoth{8};        // a restore keeps the logins of the running store
+// After a restore into a running store, that store's users can still log in.
+inline constexpr Feature kLoginsOfBoth{8};
 inline constexpr Feature kAdminWrites{8};         // +@write allows no command of @admin
-inline constexpr Feature kScriptsOfStore{8};  // in a transaction, an unknown script fails only its EVALSHA
-inline constexpr Feature kBitwiseUndo{8};  // a Bloom filter's undo memory is counted by changed bits
+// EVALSHA of an unknown script fails by itself, and does not abort its transaction.
+inline constexpr Feature kScriptsOfStore{8};
+// The memory for undoing a Bloom filter write is counted per changed bit, and not per page.
+inline constexpr Feature kBitwiseUndo{8};
 inline constexpr Feature kNameFilters{8};         // a lookup in a large JSON object has capped work
 inline constexpr Feature kJsonCauses{8};          // errors about JSON and its limits name their causes
 inline constexpr Feature kManyMatches{8};         // only returned JSONPath matches count toward the reply size
@@ -124,7 +139,6 @@ constexpr bool has(std::uint64_t rules, Feature feature) {
   return rules >= feature.since;
 }
 
-// Whether `rules` have features that `other` lacks.
 constexpr bool are_newer(std::uint64_t rules, std::uint64_t other) {
   return rules > other;
 }

@@ -10,9 +10,9 @@
 
 namespace holdfast::kv {
 
-// Builds a reply that is a list of strings. If the reply goes straight to a client, and not to a
-// script for example, the strings are encoded as RESP at once (Reply::Encoded). That avoids
-// creating an object for each item.
+// Builds a reply that is a list of strings. If the reply goes straight to a client, the strings are
+// encoded as RESP at once (Reply::Encoded). Other receivers, such as scripts, get one object per
+// item, which is slower.
 class StringItems {
  public:
   // While this object lives, every StringItems on this thread encodes in `protocol`; see

@@ -66,9 +66,9 @@ void DatabaseIndexes::define(const std::vector<IndexDefinitions::Defined>& wante
   dirty.follow(std::move(prefixes));
 }
 
-// Starts to build an index. It joins the scan that all indexes share, for one cycle through the
-// slots. If the scan is in the middle of a slot, the index has missed some keys there, so that slot
-// is visited again at the end.
+// Starts to build an index. All indexes share one scan, which cycles through the slots, and a new
+// index takes part for one full cycle. If the index joins in the middle of a slot, it has missed
+// some keys there, so that slot is visited again at the end.
 void DatabaseIndexes::begin(DerivedIndex& index) {
   index.queued.emplace(*index.defined.definition);
   slots_left_ = index.slots_left = kSlotCount + (position_ == 0 ? 0U : 1U);
@@ -110,12 +110,13 @@ void DatabaseIndexes::maybe_retry(const Keyspace& keyspace, std::uint64_t room_b
   }
 }
 
-// Queues the key's current value for the indexes that cover it, and returns the work done. Even
-// expired keys and keys of slots that this shard does not serve are queued, because they may become
-// visible later without any write.
+// Queues the key's current value for the indexes that cover the key, and returns the work done.
+// This includes expired keys, and keys of slots that this shard does not serve, because both may
+// become visible later without any write.
 //
-// Writers may have to wait until the queue is processed, so the scan must not queue too much at
-// once. Therefore the size of a scanned document counts as work.
+// `scan_turn` is nonzero if the key comes from the scan that builds new indexes. The document's
+// size then counts as work too, so that the scan queues little at a time. A long queue could make
+// writers wait.
 std::uint64_t DatabaseIndexes::pass_key(const Keyspace& keyspace, std::string_view key,
                                         std::uint64_t scan_turn) {
   constexpr std::uint64_t kKeyWork = 500;

@@ -58,7 +58,8 @@ class DatabaseIndexes {
   bool is_scanning() const { return slots_left_ > 0; }
   void notice_built();
 
-  // Frees memory by dropping DerivedIndex::previous if it exists, and otherwise the index itself.
+  // Drops the index to free memory. If the index still has its version from before an FT.ALTER
+  // (DerivedIndex::previous), drops only that version.
   void give_up(const std::string& name, const Keyspace& keyspace);
   void maybe_retry(const Keyspace& keyspace, std::uint64_t room_bytes);
 

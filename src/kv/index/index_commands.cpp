@@ -16,8 +16,8 @@ namespace {
 
 constexpr std::uint64_t kWorkPerDefiningWord = 400;
 
-// Whether a command fails if it has nothing to do. For example, FT.CREATE fails if the index exists
-// already. The commands whose names end with IFNX or IFX reply OK instead.
+// Whether a command fails if its change has been made already. For example, FT.CREATE fails if the
+// index exists. The commands whose names end with IFNX or IFX reply OK instead.
 enum class Repetition : bool { kFails, kSucceeds };
 
 Reply when_repeated(Repetition repetition, Reply error) {

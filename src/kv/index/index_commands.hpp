@@ -10,7 +10,7 @@ namespace holdfast::kv {
 // A client's node sends these internal commands; see frontend::IndexRequests.
 //
 //   |ft-exists index        Replies with 1 if an index or an alias has this name, and else with 0.
-//   |ft-keys index          Names a batch of the index's documents, for FT.DROPINDEX with DD.
+//   |ft-keys index          Replies with a batch of the indexed keys, for FT.DROPINDEX with DD.
 //   |ft-delete index key …  Deletes those of the keys that this shard serves and the index covers.
 inline constexpr std::string_view kIndexExists = "|ft-exists";
 inline constexpr std::string_view kIndexedKeys = "|ft-keys";

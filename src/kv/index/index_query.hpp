@@ -14,7 +14,7 @@ namespace holdfast::kv {
 // shard's definition of the index, and is zero if the shard lacks the index.
 Reply in_form(SearchForm form, std::uint64_t digest, Reply reply);
 
-// Runs a search, or merges the shards' partial results, on a thread chosen by its cost.
+// Runs a search, or merges the shards' partial results. Expensive work moves to another thread.
 //
 // The cost is not known in advance, so the search starts on the node's thread with a low work
 // limit. If it exceeds that limit, it restarts on a thread for long reads, and if necessary again
@@ -28,7 +28,7 @@ struct IndexQuery {
   Args words;  // the arguments after the command's name
   SearchForm form;
   std::uint64_t digest;
-  search::Scope scope;       // scope.work_max is the limit on the node's thread
+  search::Scope scope;       // scope.work_max limits the work done on the node's thread
   std::uint64_t work_limit;  // the overall limit, also for background threads
 
   // A null reply means that the caller must run `detached` on another thread to get the result.

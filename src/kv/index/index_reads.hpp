@@ -18,15 +18,15 @@ class IndexDefinitions;
 class Indexer;
 
 // The internal read `|ft-has-read key` is answered once the indexes that cover the key have
-// processed all earlier writes. A node sends it to the key's shard to slow down a client that
-// writes faster than the indexes can keep up; see frontend::IndexedWrites.
+// processed all earlier writes. If a client writes faster than the indexes can keep up, its node
+// makes it wait for this read at the key's shard; see frontend::IndexedWrites.
 inline constexpr std::string_view kIndexHasRead = "|ft-has-read";
 
 std::optional<search::Verb> verb_of(const Command& row);
 // Whether the read must wait, because Indexer::step() has not yet brought its index up to date.
 bool awaits_index(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call);
 
-// Whether the command needs only the index definitions. If so, shard 1 can answer it alone.
+// Whether the command needs only the index definitions. If so, the home shard can answer it alone.
 bool reads_only_definitions(const Command& row);
 
 // Executes a command that reads an index; see StateMachine::read(). The reply is LOADING if the

@@ -49,7 +49,7 @@ void Indexer::step(std::uint64_t work_max) {
 //  - Updates of complete indexes get `work_max`.
 //  - Builds get their own budget, so that steady writes can't stall them. It is small, so that
 //    builds hardly delay clients.
-//  - Garbage collection gets at least as much as the updates took, because they create the garbage.
+//  - Garbage collection gets at least the work that the updates took, as updates create garbage.
 // Each call starts with a different index, so a slow index can't starve the others.
 void Indexer::let_indexes_read(std::uint64_t work_max) {
   struct Reader {
@@ -143,8 +143,8 @@ void Indexer::recount() {
   }
 }
 
-// Drops an index if the memory is over its limit, and otherwise may retry an index that lacked
-// memory. Waits while dropped indexes (retired_) are being freed, since the usage is about to fall.
+// Does nothing while dropped indexes (retired_) are still being freed, because the memory usage is
+// about to fall.
 std::string Indexer::limit_memory(const Memory& memory) {
   if (!retired_.empty()) return {};
   const std::uint64_t used_bytes = std::max(memory.data_bytes, memory.heap_bytes);
@@ -205,8 +205,8 @@ bool Indexer::has_read(std::uint32_t database, const QueuedIndex& index, std::ui
   return is_current(database, index) || index.read_turn() >= turn;
 }
 
-// A lagging index must have reached both `turn` and the last change of the index definitions.
-// Otherwise a search could combine a new alias with documents from before that alias existed.
+// Also returns nullopt if the index has not caught up to the last change of the index definitions.
+// Otherwise a search could use a new alias, but find documents from before that alias existed.
 std::optional<IndexedMoment> Indexer::moment_of(std::uint32_t database, const QueuedIndex& index,
                                                 std::uint64_t turn) const {
   if (is_current(database, index)) return present(database);

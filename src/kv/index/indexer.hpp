@@ -32,8 +32,8 @@ class Indexer {
   Indexer(const Indexer&) = delete;
   Indexer& operator=(const Indexer&) = delete;
 
-  // Continues indexing, for at most about 3 * `work_max` work. REQUIRES: no request is being
-  // executed.
+  // Continues indexing. One call may cost up to about three times `work_max`.
+  // REQUIRES: no request is being executed.
   void step(std::uint64_t work_max);
   bool has_work() const;
   std::uint64_t turn() const { return turn_; }  // a logical clock that each step() advances
@@ -49,17 +49,17 @@ class Indexer {
     std::uint64_t data_bytes = 0;  // the estimated memory of the stored data and the indexes
     std::uint64_t heap_bytes = 0;  // the heap usage; needed only if is_any_incomplete()
   };
-  // If the usage exceeds the limit, may drop an index, and then returns a message for the log.
-  // Below the limit, may start to rebuild a dropped index. Returns "" if nothing was dropped.
+  // Above the limit, tries to free memory by dropping an index. Below the limit, may start to
+  // rebuild a dropped index. Returns a message for the log if an index was dropped, or else "".
   std::string limit_memory(const Memory& memory);
   bool is_any_incomplete() const { return incomplete_ > 0; }
 
   // Returns this node's index for a definition, or null if step() has not yet started to build it
   // from the database's current keys.
   const DerivedIndex* find(std::uint32_t database, const IndexDefinitions::Defined& defined) const;
-  // Whether the index has processed all changes up to `turn`, a value of turn().
+  // Whether the index has processed all key changes up to the logical time `turn` (see turn()).
   bool has_read(std::uint32_t database, const QueuedIndex& index, std::uint64_t turn) const;
-  // An index may lag behind the keys. This returns the moment whose keys the index reflects.
+  // An index may lag behind the keys. This returns the moment up to which the index is complete.
   // Returns nullopt if that moment is before `turn`, or if the index is halfway through a batch of
   // changes. REQUIRES: the index is built.
   std::optional<IndexedMoment> moment_of(std::uint32_t database, const QueuedIndex& index,
@@ -86,9 +86,9 @@ class Indexer {
   std::uint64_t definitions_digest_ = 0;
   std::uint64_t turn_ = 0;
   std::uint64_t definitions_turn_ = 0;  // turn() at which the definitions last changed
-  std::size_t next_index_ = 0;          // rotates the index that step() serves first
+  std::size_t next_index_ = 0;          // the index that step() serves first, round-robin
   bool has_caught_up_ = false;
-  bool has_own_work_ = false;  // the last step() left changes or garbage in an index
+  bool has_own_work_ = false;  // an index still has changes to process or garbage to free
   std::uint64_t bytes_ = 0;
   std::size_t incomplete_ = 0;  // indexes being built, or dropped for lack of memory
 };

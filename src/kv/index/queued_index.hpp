@@ -20,17 +20,17 @@ struct IndexedMoment {
   SlotSet hidden;
 };
 
-// A key's value at some time. It shares its memory with the keyspace.
+// A snapshot of one key's value, which shares its memory with the keyspace.
 struct KeyVersion {
   search::Source source;  // empty unless the key is a hash or a JSON document
   std::uint64_t expires_ms = 0;
 };
 
-// A search index, and a queue of the key versions that it has yet to read.
+// A search index, and a queue of the key versions that are not indexed yet.
 //
-// The index reads them in batches. A batch has all keys that had changed at one moment, with their
-// values of that moment, while later changes gather for the next batch. So between two batches, the
-// index equals the keyspace as it once was, and can be searched however many writes follow.
+// Keys are indexed in batches. A batch holds all keys changed since the previous batch, with their
+// values as of begin_batch(). Later changes wait for the next batch. So after each batch, the index
+// matches one past state of the keyspace, and can be searched even if writes never pause.
 class QueuedIndex {
  public:
   explicit QueuedIndex(const search::Definition& definition) : postings_(definition) {}

@@ -10,9 +10,9 @@
 
 namespace holdfast::kv {
 
-// Executes a logged request if this shard owns its slot. That was checked when the request arrived,
-// but the slot may have moved since. A refusal is not recorded in the request's session, so the
-// request can be retried.
+// Executes a request from the log if this shard owns the request's slot. Ownership was checked when
+// the request arrived, but the slot may have moved since. A refusal is not recorded in the
+// request's session, so the request can be retried.
 Reply State::execute_in_slot(const Call& call, Execution& execution) {
   if (call.once || !call.has(flag::kAlone)) ++client_requests;
   const NodeId source = notifier.origin.source;
@@ -34,8 +34,8 @@ Reply State::execute_in_slot(const Call& call, Execution& execution) {
     execution.slots = nullptr;
     notifier.published_count = nullptr;
   }
-  // FLUSHDB and FLUSHALL can drop search indexes. Their definitions are part of the catalog, so
-  // raise its version to make the other shards copy the change.
+  // FLUSHDB and FLUSHALL can drop search indexes, whose definitions are part of the catalog. Raise
+  // the catalog's version, so that the other shards copy the change.
   if (databases.indexes().digest() != indexes_before && !execution.copies_catalog &&
       !guard.changes_catalog())
     ++shards.catalog_version;

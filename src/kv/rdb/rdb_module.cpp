@@ -25,8 +25,9 @@ constexpr std::uint64_t kJsonAsText = module_id_of(Type::kJson, 3);
 constexpr std::uint64_t kJsonAsCbor = module_id_of(Type::kJson, 4);
 constexpr std::uint64_t kFilterModuleId = module_id_of(Type::kBloom, 4);
 
-// The two supported values of RedisBloom's `options` field. Old filters with other options hash
-// differently, and are rejected. So are filters whose layers have a nonzero `exponent` field.
+// The two supported values of RedisBloom's `options` field. Any other value means an old filter
+// that hashes its items differently. Such a filter is rejected, as is one with a nonzero `exponent`
+// field in a layer.
 constexpr std::uint32_t kScalingOptions = 5;
 constexpr std::uint32_t kFixedOptions = 13;
 

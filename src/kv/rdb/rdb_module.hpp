@@ -25,12 +25,12 @@ struct ModuleId {
 
   std::string name() const { return module_name(bits >> 10, 9); }
   std::uint64_t version() const { return bits & 1023; }
-  // Returns nullopt unless Holdfast reads this type in this version.
+  // Returns nullopt unless Holdfast can read values with this name() and version().
   std::optional<Type> type() const;
 };
 
-// Reads a module id and its fields. Fails `in` if they are malformed, or if the reader's version of
-// the rules lacks the type.
+// Reads a module id and its fields. Puts the reader into its error state if they are malformed, or
+// if the reader's rules are too old for the value's type.
 Content read_module_value(RdbReader& in);
 // Skips the fields that follow a module id. Returns nullopt if Holdfast can't load the value.
 std::optional<SkippedSizes> pass_module_value(ModuleId id, RdbReader& in);
@@ -41,8 +41,8 @@ std::uint64_t put_items(const RdbHead& head, const collection::Bloom& filter, st
 // The first chunk of BF.SCANDUMP describes a filter without its bits.
 std::string first_chunk_of(const collection::Bloom& filter);
 std::optional<collection::Bloom> read_first_chunk(std::string_view chunk);
-// After the first chunk, BF.SCANDUMP returns the filter's bits in chunks of this size. The iterator
-// returned with a chunk is the byte offset of the chunk's end, plus one.
+// After the first chunk, BF.SCANDUMP returns the filter's bits in chunks of this size. Each chunk
+// comes with a cursor, which Redis calls the iterator: the byte offset of the chunk's end, plus 1.
 inline constexpr std::size_t kFilterChunkBytes = 64 << 10;
 [[nodiscard]] bool load_later_chunk(collection::Bloom& filter, std::uint64_t iterator,
                                     std::string_view chunk);

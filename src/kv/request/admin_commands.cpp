@@ -17,8 +17,8 @@
 namespace holdfast::kv {
 namespace {
 
-// Sets notify-keyspace-events. The node that received CONFIG SET has validated the value, but
-// parsing can still fail here if that node runs a newer version with more event classes.
+// Sets notify-keyspace-events. The value was validated by the client's node. Parsing can still fail
+// here, because that node may run a newer release with more event classes.
 Reply do_set_key_events(Execution& execution, Args args) {
   const auto setting = EventSetting::parse(args[1]);
   if (!setting) return Reply::error("ERR unknown class of keyspace events");
@@ -68,9 +68,10 @@ bool is_valid_line(std::string_view name, std::string_view value) {
   return value == kNoPassword || (value.starts_with('#') && !User().apply(value));
 }
 
-// Calls change(settings, users), and stores the resulting settings and users. `change` updates the
-// Declarations, which record what each member's configuration says. Shards other than shard 1 keep
-// only that update, because they copy their settings and users from shard 1.
+// Calls change(settings, users), which must do two things:
+// 1. Update the Declarations, which record what each member's configuration says.
+// 2. Adjust `settings` and `users` to match.
+// A shard that copies its settings and users from the home shard discards the result of step 2.
 template <class Change>
 Reply follow_declarations(Execution& execution, const Change& change) {
   ClusterSettings settings = settings_in(execution);
@@ -123,8 +124,8 @@ Logins take_logins(Args& args) {
   return Logins::kAlsoCertificates;
 }
 
-// Whether removing the users in `names` would take away the store's last administrator. A store
-// that already has no administrator gives false, so that its users can be changed to create one.
+// Whether removing the users in `names` would take away the store's last administrator. Returns
+// false if the store has no administrator anyway, so that nothing prevents creating one.
 bool are_last_administrators(const Execution& execution, Args names, Logins logins) {
   return has(execution.rules, feature::kLastAdministrator) &&
          !execution.users.has_administrator(logins, names) &&
@@ -167,9 +168,9 @@ Reply do_delete_users(Execution& execution, Args args) {
   return Reply::integer(count);
 }
 
-// |rescue NAME PASSWORD makes the user an administrator. Only nodes send it, so ACLs and memory
-// limits don't apply. Normally only shard 1 changes users, but with this command any shard changes
-// its own copy, so that an operator can log in there while shard 1 is lost.
+// |rescue NAME PASSWORD makes the user an administrator. Only nodes send this command, so ACLs and
+// memory limits don't apply. Unlike other changes to users, it works at any shard, on that shard's
+// copy of the users. That lets an operator log in while the home shard is lost.
 Reply do_rescue(Execution& execution, Args args) {
   if (!args[2].starts_with('#')) return syntax_error();
   const std::array<std::string_view, 6> rules{"reset", "on", args[2], "~*", "&*", "+@all"};
@@ -196,8 +197,8 @@ Reply do_set_subscribers(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// |run-duration STOP MILLISECONDS tells the Throttle how long an aborted script ran. STOP is the
-// sequence number of that run.
+// |run-duration STOP MILLISECONDS tells the Throttle how long a script ran before it was aborted.
+// The Throttle numbers the aborted runs, and STOP is that number.
 Reply do_set_run_duration(Execution& execution, Args args) {
   const auto stop = parse_unsigned<std::uint64_t>(args[1]);
   const auto took_ms = parse_unsigned<std::uint64_t>(args[2]);

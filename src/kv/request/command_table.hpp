@@ -16,9 +16,9 @@ Call parse_call(Args words);
 // that precede a command (see LoggedWords).
 Call parse_logged_call(Args words);
 
-// Whether this version of the rules supports a logged request. It checks the outermost command, its
-// number of arguments, and the markers before it (see LoggedWords). A command that is newer than
-// `rules` gives false, just as in an older release that does not know the command.
+// Whether version `rules` supports a logged request. Checks the outermost command, its number of
+// arguments, and the preceding markers, such as `|db` (see LoggedWords). A command that is newer
+// than `rules` is treated as unknown, just as an older release would treat it.
 inline bool is_in_force(const Call& call, std::uint32_t rules) {
   const Command* row = call.outer();
   return row != nullptr && has(rules, row->feature) && row->accepts(call.words.size()) &&

@@ -99,8 +99,8 @@ bool may_see(const User* user, const Feed& feed) {
   return user == nullptr || !user->check(kListOne, words);
 }
 
-// FEED LIST shows only the feeds that the user may read. Only logged commands are told their user,
-// so it goes through the log although it changes nothing.
+// FEED LIST shows only the feeds that the user may read. It goes through the log although it
+// changes nothing, because only the handlers of logged commands know the calling user.
 Reply do_feed_list(Execution& execution, Args /*args*/) {
   Reply::Array feeds;
   for (const Feed& feed : execution.feeds) {

@@ -10,12 +10,12 @@
 // that the operator is repeating an earlier one. IMPORT END keeps the source and the position, and
 // IMPORT BEGIN keeps the list of earlier sources.
 //
-// Steps that copy the source's snapshot also record that snapshot's position. It has its own
-// fields, because the tool takes a non-empty `replication-id` to mean that the copy is complete.
+// Steps that copy the source's snapshot also record that snapshot's position. That position is
+// kept apart from `replication-id`, which must stay empty until the copy is complete.
 //
 // From feature::kShards on, the source may be a Redis Cluster. Each of its masters has its own
-// numbers and its own position. In a store with several shards, each shard has its own state, and
-// no slot moves while the import is active.
+// write numbers and its own position. In a store with several shards, each shard has its own
+// ImportState, and no slot moves while the import is active.
 
 #include <algorithm>
 #include <string>
@@ -120,10 +120,11 @@ std::optional<std::uint32_t> read_import_target(OptionReader& in, std::uint32_t 
 }
 
 // IMPORT BEGIN url [REPLACE] [IF phase owner] [INTO database] [SLOTS ranges] [MASTERS name …]
-// Starts an import. The cluster must be empty unless REPLACE is given; with INTO, only that
-// database must be. With IF, the command fails unless the import still has this phase and owner.
+// Starts an import. Unless REPLACE is given, the destination must be empty: the database after
+// INTO, or else the whole cluster. With IF, the command fails unless the import still has this
+// phase and owner.
 //
-// If an import is already active, the sender becomes its owner. Its progress is reset if the list
+// If an import is already active, the sender becomes its owner. The import starts over if the list
 // of masters has changed, or if both MASTERS and REPLACE are given.
 Reply do_import_begin(Execution& execution, Args args) {
   OptionReader in(args.subspan(3));
@@ -155,8 +156,9 @@ Reply do_import_begin(Execution& execution, Args args) {
       return Reply::error(resp::ErrorCode::kNotEmpty, {"the cluster has keys or functions"});
     state = {};
     for (const std::string_view name : names) state.masters.push_back({std::string(name)});
-    // Record the target database now, and not only with the first IMPORT STEP. Otherwise a tool
-    // that resumes before that step would assume a full import, and delete the other databases.
+    // Record the target database now, without waiting for the first IMPORT STEP. The tool may be
+    // restarted before that step. If it then found no target database, it would assume an import of
+    // all databases, and delete the other ones.
     for (ImportProgress* progress : progress_in(state)) progress->snapshot.into_database = into;
     execution.databases.hold_expiry(true);
   }
@@ -171,7 +173,7 @@ Reply do_import_begin(Execution& execution, Args args) {
   return describe_import(state, execution.rules);
 }
 
-// [SNAPSHOT replication-id offset [ONLY database [INTO database]]]
+// Parses this part of IMPORT STEP: [SNAPSHOT replication-id offset [ONLY database [INTO database]]]
 ImportState::Copied read_copied_snapshot(OptionReader& in, std::uint32_t rules) {
   if (!in.take("snapshot", 2)) return {};
   ImportState::Copied snapshot{std::string(in.word()), in.count(kSyntaxError)};
@@ -183,9 +185,10 @@ ImportState::Copied read_copied_snapshot(OptionReader& in, std::uint32_t rules) 
   return snapshot;
 }
 
-// IMPORT STEP owner first last replication-id offset database [LENIENT] [MASTER index]
-// [SNAPSHOT …]. Without LENIENT, an error of any command rolls back the whole transaction. Steps
-// that copy the source's snapshot have an empty replication-id, and only they may have SNAPSHOT.
+// IMPORT STEP owner first last replication-id offset database [LENIENT] [MASTER index] [SNAPSHOT …]
+// Begins a transaction with the source's writes numbered `first` to `last`. Without LENIENT, an
+// error of any command rolls back the whole transaction. A step that copies the source's snapshot
+// has an empty replication-id. Only such a step may have SNAPSHOT.
 Reply do_import_step(Execution& execution, Args args) {
   if (execution.budget == nullptr) return Reply::error("ERR IMPORT STEP without MULTI");
   execution.aborts_at_error = true;
@@ -246,8 +249,9 @@ Reply do_import_flush(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// IMPORT END [replication-id offset …]. If a position is given for each master, the import ends
-// only if it has reached all of them.
+// IMPORT END [replication-id offset …]
+// Ends the import. The optional arguments give one position for each master. With them, the command
+// fails unless the import has reached all these positions.
 Reply do_import_end(Execution& execution, Args args) {
   ImportState& state = execution.import;
   if (args.size() == 2) {
@@ -273,8 +277,10 @@ Reply do_import_end(Execution& execution, Args args) {
   return Reply::integer(1);
 }
 
-// IMPORT NOTE splittable atomic. Stores the SpanningExamples, so that `holdfast import
-// --switch-over` can show them even if it runs as another process.
+// IMPORT NOTE splittable atomic
+// Stores examples of the source's cross-slot requests; the two arguments are the fields of
+// SpanningExamples. `holdfast import --switch-over` shows the examples, and may run as another
+// process.
 Reply do_import_note(Execution& execution, Args args) {
   constexpr std::size_t kBytesMax = 1024;
   if (!execution.import.is_active())
@@ -297,8 +303,8 @@ Reply do_import_status(const Reading& reading, Execution* /*execution*/, Args /*
 }  // namespace
 
 // Returns an error if slots are moving, or if this shard's slots are not those that the import tool
-// expects. In either case the shard could miss a write for one of its slots. It would still store a
-// later replication offset, so the write would never be sent again.
+// expects. In either case the shard could miss a write for one of its slots. The shard's stored
+// replication offset would still advance past that write, so the tool would never resend the write.
 std::optional<Reply> refuse_unsettled_slots(const ShardState& shards, Args expected) {
   if (!shards.is_sharded()) return std::nullopt;
   if (expected.empty() && shards.has_several())

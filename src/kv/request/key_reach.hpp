@@ -8,7 +8,7 @@
 
 #include "kv/core/call.hpp"
 
-// Finds the keys that a request touches, without executing it and ignoring database numbers. A
+// Finds the keys that a request touches, without executing it. Database numbers are ignored. A
 // command whose effects are not known here is assumed to touch every key.
 namespace holdfast::kv {
 
@@ -18,9 +18,9 @@ using KeyVisitor = std::function<void(std::string_view)>;
 // those keys and the time.
 bool for_each_read_key(const Call& read, const KeyVisitor& visit);
 
-// Visits the keys that a log entry may write, not counting appends to feeds and the expiry of keys.
-// Returns the entry's cluster time (zero for an empty entry), or nullopt if the entry may have
-// other effects than these. `words` is a scratch buffer.
+// Visits the keys that a log entry may write, and returns the entry's cluster time (zero for an
+// empty entry). Returns nullopt if the entry may do more than write the visited keys. Appends to
+// feeds and the expiry of keys are ignored throughout. `words` is a scratch buffer.
 std::optional<std::uint64_t> for_each_written_key(std::string_view entry,
                                                   std::vector<std::string_view>& words,
                                                   const KeyVisitor& visit);

@@ -22,9 +22,9 @@ bool is_script(const Command& command) {
   return command.has(flag::kRunsScript);
 }
 
-// Returns the context for a read in a log entry. Taking a seed advances the replicated random
-// generator, and so affects what a later SPOP returns. Changing which commands take a seed
-// therefore needs a new feature in rules.hpp.
+// Returns the context for a read in a log entry. next_seed() advances the replicated random
+// generator, and so affects what a later SPOP returns. To change for which commands next_seed() is
+// called, you must therefore add a feature to rules.hpp.
 ReadContext next_context(const Command& command, Execution& execution) {
   return {.now_ms = execution.keyspace().now_ms(),
           .seed = command.has(flag::kOfThisNode) ? 0 : execution.next_seed(),
@@ -50,7 +50,7 @@ FeedWriter* counted_feeds(const Execution& execution) {
   return has(execution.rules, feature::kFeedMemory) ? execution.notifier.feed_writer : nullptr;
 }
 
-// Executes a write, and tells `growth` about it.
+// Executes a write, and records its effect on memory in `growth`.
 Reply execute_write(const Command& command, Execution& execution, Args args, MemoryGrowth& growth) {
   if (!growth.is_limited()) return execute(command, execution, args);
   const Databases& databases = execution.databases;
@@ -70,13 +70,14 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
   return reply;
 }
 
-// Executes a standalone write, and undoes it if it uses too much memory or damages a feed's stream.
+// Executes a write outside a transaction or script. Undoes the write if it uses too much memory or
+// damages a feed's stream.
 //
 // As in Redis, the command that first crosses the memory limit is allowed, so most commands need no
 // undo journal. The journal is used in three cases:
-// - The command may be refused after it has run, as in a full store.
-// - The command names a feed's stream.
-// - The command's feed entries may far exceed the memory limit.
+// - may_refuse(): the command may turn out to add too much data, as in a full store.
+// - `names_feed`: the command names a feed's stream.
+// - `may_run_away`: the command's feed entries may far exceed the memory limit.
 Reply execute_guarded(const Command& command, Execution& execution, Args args, bool names_feed) {
   MemoryGrowth growth = growth_from_now(execution);
   const bool is_growing = command.has(flag::kDenyOom);
@@ -90,8 +91,8 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
     execution.journal.undo();
     return Reply::error(std::move(*misuse));
   }
-  // A command that first removes an element, such as LMOVE, is allowed in a full store, because it
-  // adds at most a key for the moved element.
+  // A full store refuses growth, except by a command that first removes an element
+  // (has_taken_first()). Such a command, LMOVE for example, adds at most a key for that element.
   const bool adds_to_full =
       growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first();
   if (adds_to_full || growth.has_grown_beyond_reserves() ||
@@ -121,9 +122,9 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
   return reply;
 }
 
-// Whether a script failed with OOM because the node that received it was over `maxmemory`. Such a
-// node sets memory_is_full in the log entry. The RequestBudget does not notice this failure, so the
-// reply is inspected.
+// Whether a script failed with OOM because the client's node was over `maxmemory`. That node then
+// sets memory_is_full in the log entry. Only the reply shows this failure; the RequestBudget does
+// not notice it.
 bool is_refused_by_full_node(const Reply& reply, const Execution& execution) {
   const auto* error = std::get_if<Reply::Error>(&reply.value);
   return error != nullptr && execution.limits.memory_is_full &&

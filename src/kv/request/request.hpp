@@ -35,7 +35,8 @@ Reply execute_request(const Command& command, Execution& execution, Args args);
 // Like execute(), for a command in a transaction or script. The caller must then check
 // `execution.budget`, and ignore the reply if a limit was reached. REQUIRES: the budget is set.
 Reply execute_part(const Command& command, Execution& execution, Args args);
-// The overload for reads also replaces the random seed in `reading`, so each command has its own.
+// The overload for reads. It also replaces the seed in `reading`, so that each command draws
+// different random numbers.
 Reply execute_part(const Command& command, Reading& reading, Args args);
 // Whether an active import forbids this command outside an IMPORT STEP transaction. If so,
 // import_refusal() makes the error.

@@ -84,8 +84,9 @@ void note_outcome(const Routing& routing, const Call& call, const Reply& reply,
   if (!has(execution.rules, feature::kForwarding)) return;
   Forwarders& forwarders = execution.shards.forwarders;
   if (const Refusal refusal = reply.refusal()) {
-    // Count the refusal. The client's later requests then fail their Routing::refusals_max, so they
-    // can't overtake the retry. kOutOfOrder is not counted, because they already fail in that case.
+    // Count the refusal, so that the client's later requests can't overtake its retry. The count
+    // then exceeds their Routing::refusals_max, so they are refused with kOutOfOrder. These
+    // follow-up refusals need not be counted, because the count is already too high.
     if (refusal.kind != Refusal::Kind::kOutOfOrder) forwarders.note_refusal();
   } else if (routing.source && !(call.has(flag::kBlocking) && reply.is_null())) {
     forwarders.note_executed(*routing.source);

@@ -148,9 +148,9 @@ bool SlotGuard::admits_slot(std::uint16_t slot) {
   return refuse(moved_to({named, owner}));
 }
 
-// Checks an additional slot of a script that uses several. Such a script never gets MOVED, because
-// its other slots are at this shard. If the slot is moving, the script gets TRYAGAIN. It can't wait
-// for the move, because later requests for its other slots would overtake it.
+// Checks one more slot of a script that uses several slots. The script never gets MOVED, because
+// its other slots are at this shard. If `slot` is moving, the script gets TRYAGAIN. If the script
+// waited for the move instead, later requests for its other slots would overtake it.
 bool SlotGuard::admits_further_slot(std::uint16_t slot) {
   is_bound_to_shard_ = true;
   if (refusal_) return false;

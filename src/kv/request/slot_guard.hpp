@@ -8,16 +8,16 @@
 
 namespace holdfast::kv {
 
-// Checks that a request in a sharded store uses only one slot, and that this shard owns the slot. A
-// node checks when the request arrives. Its state may be stale, so the state machine checks again
-// when it executes the request, and for each command that a script calls.
+// Checks that a request in a sharded store uses only one slot, and that this shard owns the slot.
+// The first check runs when the request arrives, against the node's possibly stale state. The state
+// machine checks again when it executes the request, and for each command that a script calls.
 //
 // Only database 0 is sharded. The other databases and the catalog (the metadata that all shards
-// share) count as one pseudo-slot, kHomeSlot, which shard 1 owns.
+// share) count as one pseudo-slot, kHomeSlot. The home shard (shard 1) owns that slot.
 //
-// A script that a client has sent to one specific shard may use several slots of that shard. Any
-// other script addresses the whole store, so it must not call a command, such as DBSIZE, that would
-// see only this shard's keys.
+// As an exception, a script that a client has sent to one specific shard may use several slots of
+// that shard. Any other script addresses the whole store, so it must not call a command, such as
+// DBSIZE, that would see only this shard's keys.
 class SlotGuard {
  public:
   // `source` is the node that put the request into the log, or zero if the request is not logged.
@@ -44,8 +44,8 @@ class SlotGuard {
   // `may_cross_slots` says whether the script's flags allow it to use several slots.
   bool admits_in_script(const Command& command, Args args, std::uint32_t database,
                         bool may_cross_slots);
-  // For a write in a session: checks that the session is valid for the request's slot. Slots that a
-  // script uses later are then checked against the session too.
+  // For a write in a session: checks that the session is valid for the request's slot. If the
+  // request is a script, the guard will make the same check for each slot that the script uses.
   bool admits_in(const Session& session);
   // The reply for a request that was not admitted. A MOVED names only the owning shard; see
   // moved_slot(). The client's node adds the address, because only it knows the shards' leaders.
@@ -54,8 +54,9 @@ class SlotGuard {
   std::optional<std::uint16_t> slot() const;
   // Like slot(), but returns kHomeSlot for a request that uses another database or the catalog.
   std::optional<std::uint16_t> any_slot() const { return slot_; }
-  // A reply that a session records moves between shards together with this slot. Returns nullopt if
-  // the request is not confined to one slot.
+  // The slot under which a session records the request's reply. When the slot moves to another
+  // shard, the recorded reply moves too. Returns nullopt if the request is not confined to one
+  // slot.
   std::optional<std::uint16_t> slot_of_reply() const;
   bool changes_catalog() const { return changes_catalog_; }
   bool is_sharded(std::uint32_t database) const { return database == 0 && shards_.has_several(); }

@@ -14,7 +14,7 @@ bool limits_state(const Execution& execution) {
          execution.memory.maxmemory >= kRealMaxmemoryMin;
 }
 
-// Returns the bytes by which the footprint may still grow, if it may exceed its limit by `reserve`.
+// Returns the bytes by which the footprint can grow until it reaches footprint_max + `reserve`.
 std::uint64_t free_footprint(const Execution& execution, std::uint64_t reserve) {
   const std::uint64_t limit = std::min(execution.memory.footprint_max, UINT64_MAX / 2) + reserve;
   return limit - std::min(limit, footprint_of(execution));
@@ -22,10 +22,11 @@ std::uint64_t free_footprint(const Execution& execution, std::uint64_t reserve) 
 
 }  // namespace
 
-// Definitions are scripts, function libraries or users. Even a full store allows kAlwaysBytes of
-// them, because an application may have to load its scripts before it can delete any data. With
-// memory-limit, they may take only a fraction of the memory, because a snapshot or an undo copies
-// them all at once.
+// Even a full store allows kAlwaysBytes of definitions, such as scripts. An application may have to
+// load its scripts before it can delete any data.
+//
+// With `memory-limit` (request_bytes_max != 0), definitions may take only a fraction of the memory,
+// because a snapshot or an undo copies all of them at once.
 std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t bytes) {
   constexpr std::uint64_t kAlwaysBytes = 2 << 20;
   if (!limits_state(execution)) return UINT64_MAX;
@@ -58,8 +59,9 @@ std::size_t evaluated_bytes_max(const Execution& execution) {
 // The replies that sessions record may take half of the free memory. Free memory is estimated as
 // `maxmemory` minus twice the data's footprint.
 //
-// footprint_max is not used, because it depends on the heap of the node that received the write.
-// One full node would then lower this limit, and so end the sessions of other nodes' clients.
+// The estimate avoids MemoryBudget::footprint_max, which depends on the heap of the node that
+// received the write. Otherwise one full node would lower the limit for the whole cluster, and so
+// end the sessions of other nodes' clients.
 std::size_t recorded_bytes_max(const Execution& execution) {
   constexpr std::uint64_t kAlwaysBytes = 8 << 20;
   if (!limits_state(execution)) return SIZE_MAX;

@@ -22,9 +22,9 @@ using MovePhase = Outgoing::Phase;
 // A slot move is refused if the clocks of the two shards differ by more than this. If the target's
 // clock is ahead, moved keys, such as locks, expire early.
 constexpr std::uint64_t kMoveClocksApartMaxMs = 1000;
-// A shard records a handover of slots once its own clock has reached the handover's time. If it
-// gains no slots itself, and would have to wait longer than this, it records the handover at once.
-// The check shard_clock of `holdfast doctor` fails at the same clock skew.
+// A shard normally waits until its clock has reached the time of a slot handover, and then records
+// the handover. A shard that gains no slots skips a wait that would be longer than this. `holdfast
+// doctor` uses the same limit in its check shard_clock.
 constexpr std::uint64_t kHintWaitMaxMs = 5000;
 // If an incomplete incoming transfer gets no chunk for this long, the target may drop it in favor
 // of a transfer from another shard.
@@ -111,8 +111,8 @@ Reply apply_move(Execution& execution, const EndMove& end) {
   return Reply::ok();
 }
 
-// Executes HoldMoves, which keeps moves from freezing slots for a while. The duration comes from a
-// client (SHARD HOLD), so an invalid one gets a descriptive error.
+// Executes HoldMoves, which keeps moves from freezing slots for a while. The duration is a client's
+// argument to SHARD HOLD, so it must be validated.
 Reply do_hold_moves(Execution& execution, Args args) {
   constexpr std::uint64_t kHoldMaxMs = 60'000;
   const auto hold = decode_move<HoldMoves>(args);
@@ -294,9 +294,11 @@ constexpr Command kAcceptLossRight{
     .name = "shard|accept", .flags = flag::kAdmin, .group = &group::kCluster};
 constexpr Flags kEndsMove = flag::kAlone | kFrees;
 
-// Returns the number above which revisions must continue when this shard gains slots whose keys are
-// lost. Lua prints only 14 digits, so a shard whose floor has at most 14 (`is_short`) tries to keep
-// it that way; see number_floor.hpp.
+// Returns the new revision floor for a shard that gains slots whose keys are lost. All further
+// revisions are above the floor, so they don't repeat those of the lost keys.
+//
+// Lua prints only 14 digits. So if the current floor fits in 14 digits (`is_short`), the new floor
+// does too if possible; see number_floor.hpp.
 std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover handover) {
   const std::uint64_t own = execution.databases.revision_floor();
   const std::uint64_t now_ms = execution.databases[0].now_ms();
@@ -309,15 +311,15 @@ std::uint64_t floor_for_lost_slots(const Execution& execution, SlotMap::Handover
 
 }  // namespace
 
-// The merge must wait until this shard's cluster time has reached the time of the last handover.
-// Until then, this changes nothing and replies with the milliseconds left. There are two reasons:
+// Normally, the maps are merged only once this shard's cluster time has reached the time of the
+// last slot handover. There are two reasons to wait:
 //  - Keys that had expired at the former owner must not reappear here.
-//  - A point-in-time restore must not find the new owner recorded here before the handover. The
+//  - A restore to a time before the handover must not find the new owner in this shard's map. The
 //    slots would have two owners, or an owner that lacks their keys.
-// A shard that gains no slots skips the wait if its clock is far behind.
+// A shard that gains no slots skips a wait that would be longer than kHintWaitMaxMs.
 //
 // If this shard gains slots without having received all their keys, it marks the slots as lost.
-// That happens only after it was restored from a backup.
+// That happens only after the shard was restored from a backup.
 Reply learn_slots(Execution& execution, const SlotMap& other) {
   ShardState& shards = execution.shards;
   Moves& moves = shards.moves;
@@ -370,7 +372,7 @@ void note_flush_for_moves(Execution& execution, bool is_routed) {
   Moves& moves = execution.shards.moves;
   const Keyspace& keyspace = execution.databases[0];
   if (!is_routed) moves.flushing_until_ms = keyspace.now_ms() + kFlushOfAllMastersMs;
-  // Check that the received keys are really gone, because the request may have been undone.
+  // Check that the received keys are really gone, because the flush may have been rolled back.
   if (moves.incoming && size_of_slots(keyspace, SlotSet(moves.incoming->span)) == 0)
     moves.incoming->is_flushed = true;
 }

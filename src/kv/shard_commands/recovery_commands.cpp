@@ -44,7 +44,8 @@ Reply do_check_shard(Execution& execution, Args args) {
 
 // Raises the counters for revisions, session ids and feed positions, so that they don't repeat
 // numbers that clients got from lost log entries. `knows_old_numbers` is false for a new cluster
-// that replaces a lost shard. Its counters jump to floor_at(), which is above any possible number.
+// that replaces a lost shard. The counters then jump to floor_at(), which is above any number that
+// the lost shard can have handed out.
 void skip_lost_numbers(Execution& execution, bool knows_old_numbers) {
   KnownNumber known{execution.databases.revision_floor(), execution.databases[0].now_ms()};
   for (const Keyspace& keyspace : execution.databases)
@@ -82,9 +83,9 @@ std::optional<std::string> objection_to_adoption(const Execution& execution,
   return std::nullopt;
 }
 
-// Makes this cluster the replacement for a store's lost shard 1. The other shards accept only a
-// catalog that is newer than theirs. So its version jumps above any version that the old shard 1,
-// or an earlier replacement, can have reached.
+// Makes this cluster the replacement for a store's lost shard 1, the home shard. The other shards
+// accept only a catalog that is newer than theirs. So the catalog version jumps above any version
+// that an earlier home shard can have reached.
 Reply do_adopt_store(Execution& execution, Args args) {
   constexpr std::uint64_t kVersionsSkipped = 1 << 24;
   auto catalog = Catalog::decode(args[1], execution.rules, execution.request_limits);
@@ -156,11 +157,12 @@ constexpr Flags kOfRecovery = flag::kAlone | kFrees;
 
 }  // namespace
 
-// Whether this shard's state confirms the suspicion. `entry` is the suspicion's own log index.
+// Whether another shard's evidence (this Suspicion) proves that this shard must stop serving.
+// `entry` is the index at which the Suspicion was written to this shard's log.
 //
-// kPutBack means that the shard has lost committed entries. Example: another shard saw index 100
-// committed here, but the suspicion, which was submitted later, gets index 90. Shard 1 has also
-// lost entries if another shard has a newer catalog, because shard 1 creates all catalog versions.
+// kPutBack means that this shard has lost committed entries. There are two proofs of that:
+// - The log has shrunk. For example, another shard saw index 100 committed here, but `entry` is 90.
+// - This is the home shard, which creates all catalog versions, but another shard has a newer one.
 bool Suspicion::holds(const ShardState& shards, Index entry) const {
   if (shards.has_left_old_store()) return false;
   const bool has_older_catalog = shards.catalog_version < catalog_version;

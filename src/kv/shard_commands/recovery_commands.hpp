@@ -16,8 +16,8 @@ namespace holdfast::kv {
 //   |shard-adopt catalog group   Makes this cluster the home shard of the catalog's store. It stays
 //                                stopped.
 //   |shard-follow catalog        Takes the catalog of a new home shard.
-//   |shard-resume                Lets a stopped shard serve again. A new or restored shard 1 that
-//                                is still alone then ignores the shards of its former store.
+//   |shard-resume                Lets a stopped shard serve again. If it is a new or restored home
+//                                shard that has met no other shard, it leaves its former store.
 //
 // |shard-adopt and |shard-follow may reply with the milliseconds to wait before a retry. That
 // happens if this shard's cluster time is still before the time of a slot handover in the catalog.
@@ -27,14 +27,15 @@ inline constexpr std::string_view kAdoptStore = "|shard-adopt";
 inline constexpr std::string_view kFollowHome = "|shard-follow";
 inline constexpr std::string_view kResumeShard = "|shard-resume";
 
-// Evidence from another shard that this shard must stop serving. The node that receives it may have
-// a stale state, so it only writes the evidence to the log, and the state machine decides.
+// Evidence from another shard that this shard must stop serving. The receiving node's state may be
+// stale, so the node only writes the evidence to the log, and the state machine decides.
 //
-// REQUIRES: command() is submitted after the evidence was received. In an intact log, its entry
-// then comes after `committed`. If it does not, holds() concludes that the log was rolled back.
+// REQUIRES: command() is submitted after the evidence was received. An intact log then gives the
+// command an index above `committed`. So any other index tells holds() that the log was rolled
+// back.
 struct Suspicion {
   StopReason reason = StopReason::kNone;
-  std::uint64_t catalog_version = 0;  // the other shard's version
+  std::uint64_t catalog_version = 0;  // the version of the other shard's catalog
   std::uint64_t generation = 0;
   Index committed = {};  // an index that this shard is said to have committed in `generation`
 

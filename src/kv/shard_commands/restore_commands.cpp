@@ -2,7 +2,7 @@
 // expires, is evicted or moves meanwhile. It reuses these fields of ImportState:
 //
 //   source   identifies the backup
-//   owner    numbers the attempt. It is also the version of the catalog that ends the restore
+//   owner    is the attempt's number. Committing the restore raises the catalog version to it
 //   writes   counts the records so far. It is zero after an abort
 //   offset   is the tool's checksum of these records. After the restore it is Databases::revision()
 
@@ -34,7 +34,8 @@ namespace {
 constexpr std::uint64_t kVersionsPerRestore = 1'000'000;
 constexpr std::uint64_t kRestoredNumberMax = Entry::kRevisionMax / 4;
 
-// Concatenates the arguments. The tool splits long data, because max-value-bytes limits each one.
+// Concatenates the arguments. `holdfast restore` splits long data into several arguments, because
+// each argument must fit max-value-bytes.
 std::string joined_arguments(Args args) {
   std::string bytes;
   for (const std::string_view part : args) bytes += part;
@@ -191,9 +192,9 @@ bool load_restored_numbers(Execution& execution, Reader& in) {
                                         floor_after({old.revision, old.cluster_ms}, now_ms)});
   execution.databases.set_revision_floor(floor);
   execution.feeds.skip_to(floor);
-  // Session ids always continue above floor_at(), which exceeds every id handed out so far. The
-  // revisions' `floor` may be too low for them: an earlier restore of this backup into a sharded
-  // store may have handed out higher ids.
+  // New session ids start above floor_at(now_ms), which exceeds every id that any cluster has
+  // issued. The variable `floor` may be too low for session ids: if this backup was restored into a
+  // sharded store before, that store may have issued higher ones.
   execution.sessions.restore_last_id(
       std::max({execution.sessions.last_id(), old.session_id, floor_at(now_ms)}));
   return true;
@@ -350,8 +351,8 @@ RestoredNumbers RestoredNumbers::decode(Reader& in) {
   return {in.u64(), in.u64(), in.u64(), in.u8() != 0};
 }
 
-// A starting node searches its log for the text kSetUser to see whether any entry changes users. A
-// restore changes users too, so the encoding begins with that text.
+// The encoding begins with the command name kSetUser, because a restore changes users. A starting
+// node searches its log for that name to learn whether any entry changes users.
 std::string RestoredCatalog::encoded() const {
   std::string bytes(kSetUser);
   Writer out(bytes);
@@ -395,9 +396,9 @@ Reply restore_refusal() {
                        "ended, repeat it, or run `holdfast restore --abort`"});
 }
 
-// Ends the restore at this shard if shard 1 has committed it. Shard 1 signals that by raising the
-// catalog version to the number of the restore attempt (`state.owner`). A much higher version is no
-// commit: it means that shard 1 was lost and replaced.
+// Ends the restore at this shard once the home shard has committed the restore. The commit raises
+// the catalog version to a number that was chosen in advance, `state.owner`. A much higher version
+// does not mean a commit, but that the home shard was lost and replaced.
 void maybe_end_restore(Execution& execution) {
   const ImportState& state = execution.import;
   const std::uint64_t version = execution.shards.catalog_version;

@@ -15,11 +15,11 @@ namespace holdfast::kv {
 
 // The first byte of each record of IMPORT LOAD. The rest of a record is encoded as in a snapshot.
 enum class RestoreRecord : std::uint8_t {
-  kPair,     // u32 database, u8 type, the pair
+  kPair,     // u32 database, u8 type, the key-value pair
   kScript,   // a script; function libraries are in RestoredCatalog
   kSession,  // a session, whose idle timeout restarts
   kFeeds,    // length-prefixed Feeds::encoded()
-  kSwap,     // u32 database, u64 revision of the last change to all its keys at once
+  kSwap,     // u32 database, u64 revision of the last database-wide change, such as SWAPDB
   kNumbers,  // RestoredNumbers; it is the last record
 };
 
@@ -49,8 +49,8 @@ struct RestoredCatalog {
 // Whether a shard that is being restored refuses this request. restore_refusal() makes the error.
 bool is_refused_by_restore(const Call& call);
 Reply restore_refusal();
-// Opens this shard to clients if its copy of the catalog shows that shard 1 has committed the
-// restore.
+// Opens this shard to clients once shard 1, the home shard, has committed the restore. This shard
+// learns of the commit from its copy of the catalog.
 void maybe_end_restore(Execution& execution);
 
 }  // namespace holdfast::kv

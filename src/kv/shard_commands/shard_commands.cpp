@@ -30,8 +30,9 @@ Reply follows_import(ShardId shard) {
   return shard_error(shard, "follows an import; end that first");
 }
 
-// Returns an error if this cluster can't become shard `own` of a store. Except for shard 1, a
-// joining cluster must be empty, because the store's catalog will replace its users and functions.
+// Returns an error if this cluster can't become shard `own` of a store. Only the home shard may
+// bring data. Any other cluster must be empty, because the store's catalog will replace its users
+// and functions.
 std::optional<Reply> refuse_first_meeting(const Execution& execution, ShardId own) {
   if (execution.import.is_active()) return follows_import(own);
   const bool is_empty = execution.databases.size() == 0 && execution.libraries.all().empty() &&
@@ -62,11 +63,11 @@ Reply do_meet_shard(Execution& execution, Args args) {
   if (const ShardGroup* left = shards.find_group(*other);
       left != nullptr && shards.removed.contains(*other) && left->origin == met.at(*other).origin)
     return shard_error(*other, "was removed. Start it with empty folders to add it again");
-  // Once shard 1 has stopped serving, it may add shards only right after a restore (`begins_anew`).
-  // That is needed in this case:
-  //  1. A whole store is restored at its old addresses, while some old shards still run.
-  //  2. Contact with those old shards makes the new shard 1 stop serving.
-  //  3. The new shard 1 must still add the other restored shards.
+  // If the home shard has stopped serving, it may not add shards, unless it was just restored
+  // (`begins_anew`). The exception is for this case:
+  // 1. A whole store is restored at its old addresses, while some old shards still run.
+  // 2. Contact with those old shards makes the restored home shard stop serving.
+  // 3. The restored home shard must still add the other restored shards.
   const bool begins_anew = shards.is_sharded() && !shards.is_listed();
   if (own == kHomeShard && shards.recovery.stop != StopReason::kNone && !begins_anew)
     return shard_error(*own, "has stopped serving; see `holdfast doctor`");
@@ -154,8 +155,8 @@ Reply do_remove_shard(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Takes a removed shard back into the store. This is a separate command from kMeetShard, which
-// nodes also send automatically: a delayed kMeetShard could otherwise undo a removal.
+// Takes a removed shard back into the store. kMeetShard must not do this, because nodes send that
+// command automatically, and a delayed one would undo a removal.
 Reply do_readmit_shard(Execution& execution, Args args) {
   ShardState& shards = execution.shards;
   const auto left = shards.removed.find(parse_shard(args[1]).value_or(ShardId()));
@@ -212,11 +213,10 @@ Reply do_load_scripts(Execution& execution, Args args) {
 }
 
 // Adds a session that another shard has opened. args[2] is a digest of the slots that the sender
-// expects this shard to own. The reply is 0 if a slot move interferes.
-//
-// If the digest differs, the session is not added, because the client may already have used it at a
-// slot's former owner. If slots are merely frozen for a move, the session is added here, but those
-// slots may reach their new owner without it.
+// expects this shard to own. The reply is 0 if a slot move interferes, which has two cases:
+// - The digest differs, so slots have moved. The session is not added, because the client may
+//   already have used the session at a slot's former owner.
+// - Slots are frozen for a move. The session is added, but may not reach their new owner.
 Reply do_share_session(Execution& execution, Args args) {
   const auto id = parse_unsigned<std::uint64_t>(args[1]);
   const ShardState& shards = execution.shards;
@@ -270,11 +270,11 @@ constexpr Flags kOfNodes = flag::kAlone | kFrees;
 
 }  // namespace
 
-// The owners of slots are taken from the catalog too. So a restored shard never serves a slot that
-// it gave away after its backup.
+// Adopts the catalog, the metadata that all shards share. This includes the owners of the slots, so
+// a restored shard never serves a slot that it gave away after its backup.
 //
-// With its first catalog, a shard raises its session ids to a floor derived from the time. A new
-// shard may reuse the number of a removed shard, and must not repeat that shard's session ids.
+// A new shard may reuse the number of a removed shard, but must not repeat its session ids. So a
+// shard's first catalog also raises the session ids to a minimum derived from the current time.
 Reply take_catalog(Execution& execution, Catalog catalog) {
   ShardState& shards = execution.shards;
   if (Reply wait = learn_slots(execution, catalog.slots); wait != Reply::ok()) return wait;

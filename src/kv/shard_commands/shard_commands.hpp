@@ -16,27 +16,27 @@ struct Execution;
 //       Makes this cluster the shard `own`. Adds the shard `other`, or updates its members. One of
 //       the two must be the home shard (shard 1). Each group is a ShardGroup::encoded().
 //   |shard-plan pause-ms bytes-per-second [first last to …]
-//       Replaces the MovePlan, and replies with its id. This and the next three are for the home
-//       shard.
+//       Replaces the MovePlan, and replies with its id. This command and the next three run at
+//       the home shard.
 //   |shard-remove shard
 //       Takes a shard without slots out of the store.
 //   |shard-readmit shard cluster
 //       Takes a removed shard back. Replies with 0 if that cluster is not a removed shard.
 //   |shard-detach shard origin
-//       Forgets the cluster of a lost shard, so that another can take its place. That one must have
-//       this `origin`: the id of the first cluster in its history, before any restores.
+//       Forgets the cluster of a lost shard, so that a new cluster can take its place. The new
+//       cluster must have this `origin`, which is the id that a cluster had before any restores.
 //   |shard-slots map
 //       Merges the SlotMap of another shard, and takes over the slots given to this shard.
-//       If this shard's clock is behind the giver's, it replies with the milliseconds to wait.
+//       If this shard's clock is behind the former owner's, replies with the milliseconds to wait.
 //   |shard-copy catalog
 //       Replaces this shard's copy of the Catalog, if `catalog` is newer.
 //   |shard-load flushes source …
 //       Loads scripts. `flushes` is the number of SCRIPT FLUSH commands that the sender knows of.
 //       If this shard's count differs, nothing is loaded.
 //   |session-share id slots
-//       Opens a session that another shard has opened. `slots` is a digest of the slots that the
-//       opener believes this shard to own. With feature::kMovedChanges, the reply is 0 if that
-//       belief is outdated, or if some of the slots are about to move away.
+//       Makes another shard's session valid here too. `slots` is a digest of this shard's slots, as
+//       the sender knows them. With feature::kMovedChanges, the reply is 0 if the digest
+//       is outdated, or if some of the slots are about to move away.
 //   |session-replace id
 //       Closes a session that no client knows yet, and replies with the id of a new one.
 //   |session-touch id …

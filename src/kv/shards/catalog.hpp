@@ -30,8 +30,8 @@ struct Catalog {
   // Omits the settings that are newer than `rules`, because an older shard would refuse the
   // catalog.
   std::string encoded(std::uint32_t rules = kRules) const;
-  // Returns nullopt if `bytes` are malformed. The result has views into them. Any limit that the
-  // sender has left out is taken from `present`.
+  // Returns nullopt if `bytes` are malformed. The result points into `bytes`. If the sender has
+  // left out one of the RequestLimits, its value is taken from `present`.
   static std::optional<Catalog> decode(std::string_view bytes, std::uint32_t rules = kRules,
                                        const RequestLimits& present = {});
 };

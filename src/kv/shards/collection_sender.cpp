@@ -12,7 +12,7 @@ namespace holdfast::kv {
 // Encoded as: u8 kind, u8 section.kind, bytes section.group, u64 number, and then the remainder.
 struct CollectionChange {
   enum class Kind : std::uint8_t {
-    kErase,   // erases the indexes [number, end), where the remainder is `end` as a u64
+    kErase,   // erases the indexes [number, end); the remainder holds `end` as a u64
     kHead,    // the remainder is the collection's metadata (VersionPair::head)
     kInsert,  // the number is the index, and the remainder has the elements
     kCheck,   // the number is the digest of the collection
@@ -49,8 +49,8 @@ using collection::CellRange;
 using collection::TreeDifference;
 
 constexpr std::uint64_t kCollectionChangeBytes = 48;  // record overhead, excluding key and elements
-// An erasure and a patch are short but slow to apply, so they count as this many extra bytes of a
-// chunk; see ChunkWriter::charge().
+// Erasures and patches are short to encode but slow to apply. So each erased element and each patch
+// counts as this many extra bytes toward a chunk's size limit; see ChunkWriter::charge().
 constexpr std::uint64_t kErasedElementBytes = 32;
 constexpr std::uint64_t kPatchBytes = 256;
 
@@ -114,10 +114,10 @@ class CollectionSender::Update {
   }
 
   bool is_found() const { return searched_ == pair_.sections.size(); }
-  std::uint64_t search();  // continues the comparison, and returns the effort spent
+  std::uint64_t search();  // compares some more, and returns the cost in cell comparisons
 
-  // Returns how many elements the target has after the edits, or nullopt if sending must start
-  // over. This function and the following ones require is_found().
+  // Returns how many elements the target shard will have after the edits, or nullopt if the whole
+  // collection must be sent again. This function and the following ones require is_found().
   std::optional<std::uint64_t> held() const {
     if (patches_) return patches_->held();
     return must_restart_ ? std::nullopt : std::optional(held_);

@@ -9,12 +9,14 @@
 
 namespace holdfast::kv {
 
-// Sends a large collection to the target of a move, and then its changes.
+// Sends a large collection to the target shard of a slot move, and then the collection's changes.
 //
 // The sender keeps a copy-on-write version of the collection. The target has a prefix of that
-// version, and the unsent tail is called the rest. To advance to a newer version, the target first
-// erases elements, then takes the new metadata (VersionPair::head), and then inserts elements. In
-// this order its copy is a valid collection at all times, so it can write a snapshot at any point.
+// version, and the unsent tail is called the rest. The target advances to a newer version in steps:
+// 1. Erase elements.
+// 2. Take the new metadata (VersionPair::head).
+// 3. Insert elements.
+// This order keeps the collection valid throughout, so the target can write a snapshot at any time.
 class CollectionSender {
  public:
   explicit CollectionSender(const Entry& entry);
@@ -30,10 +32,10 @@ class CollectionSender {
   void update(const Entry& entry);
   // put_changes() and put_rest() return false if the chunk fills up before they are done.
   bool put_changes(ChunkWriter& chunk, collection::Garbage& garbage);
-  // Sends the elements that the target does not have yet, and then a digest for the target to
-  // check. This may take a series of calls. The series ends once it has sent as many elements as
-  // were missing at its start. If the collection has grown meanwhile, a later series sends the
-  // remaining elements and the digest.
+  // Sends the elements that the target lacks, and then a digest for the target to check. Call this
+  // repeatedly until it returns true, which happens once it has sent as many elements as were
+  // missing at the first call. If the collection has grown meanwhile, the remaining elements and
+  // the digest may need another round of calls.
   // REQUIRES: put_changes() has returned true.
   bool put_rest(ChunkWriter& chunk);
 

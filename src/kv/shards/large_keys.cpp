@@ -33,8 +33,8 @@ void LargeKeys::send(const Keyspace& keyspace, const Entry& entry) {
   }
 }
 
-// Drops the key's sender if it is a CollectionSender. A StringSender is already dropped by
-// note_change() when its key is replaced.
+// Drops the key's CollectionSender, if any. StringSenders need no handling here, because
+// note_change() drops them when their key is replaced.
 void LargeKeys::forget(const Keyspace& keyspace, const std::string& key) {
   const auto found = collections_.find(key);
   if (found == collections_.end()) return;
@@ -78,8 +78,9 @@ void LargeKeys::refresh_next(const Keyspace& keyspace) {
   refreshed_ = std::move(key);
 }
 
-// Continues to send `key`, and returns true when it is done. A key without a sender also counts as
-// done: it was replaced or removed meanwhile, so SlotCopier's next round sends it.
+// Continues to send `key`, and returns true if nothing is left to send. Also returns true if the
+// key is in neither strings_ nor collections_. Such a key was replaced or removed meanwhile, and
+// SlotCopier's next round deals with it.
 bool LargeKeys::put_current(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk) {
   if (const auto string = strings_.find(key); string != strings_.end())
     return string->second.put(*keyspace.tables().find(key), chunk);

@@ -13,11 +13,12 @@ namespace holdfast::kv {
 // Holds the senders for the large keys of a slot move. A large key is sent once, and after that
 // only its changes are sent.
 //
-// A CollectionSender keeps a copy-on-write version of its collection, so each write duplicates a
-// tree leaf. During a long round (one pass of SlotCopier over the keys), this could double the
-// collection's memory. To prevent that, senders are "refreshed" between chunks: they send the
-// changes so far, and release the old version. SlotCopier still treats a refreshed key as changed,
-// and visits it in the next round.
+// To find the changes, a CollectionSender keeps a copy-on-write version of its collection. So a
+// client's write duplicates a leaf of the collection's tree. During a long round (one pass of
+// SlotCopier over the keys), the collection's memory could double.
+//
+// To prevent that, senders are "refreshed" between chunks: they send the changes so far, and
+// release the old version. SlotCopier still visits a refreshed key in the next round.
 class LargeKeys {
  public:
   static bool is_large(const Entry* entry);  // `entry` is null for a missing key
@@ -41,8 +42,9 @@ class LargeKeys {
   // need no refresh.
   void begin_round() { stale_.clear(); }
 
-  // Estimates the bytes that must still be sent for the key. If comparing a collection's versions
-  // uses up `effort_left`, returns the size of the whole key.
+  // Estimates the bytes that must still be sent for the key. For a collection, this compares the
+  // sent version with the current one, within the budget `effort_left`. If the budget runs out,
+  // returns the size of the whole key.
   std::uint64_t backlog(const Entry& entry, std::uint64_t& effort_left) const;
   void discard(const Keyspace& keyspace);
 
@@ -53,7 +55,7 @@ class LargeKeys {
   std::map<std::string, CollectionSender, std::less<>> collections_;
   std::map<std::string, StringSender, std::less<>> strings_;
   std::optional<std::string> current_;    // the key of the last send(), until it is done
-  KeyNames stale_;                        // collections that differ from their senders' versions
+  KeyNames stale_;                        // collections changed since their last send or refresh
   KeyNames refreshing_;                   // collections queued for the current refresh
   std::optional<std::string> refreshed_;  // the collection being refreshed now
   std::size_t owed_bytes_ = 0;            // bytes of normal chunks due before the next refresh

@@ -65,7 +65,7 @@ struct HoldMoves {
 // The next five commands go into the log of the target shard. BeginMove, StageMove and SealMove are
 // the numbered chunks of one transfer. Each chunk is safe to retry, and its reply is the target's
 // cluster time as a string. The target serves the slots only after a later command, kLearnSlots,
-// has told it that it owns them.
+// has named it as their owner.
 
 struct ChunkId {
   ShardId from;
@@ -82,7 +82,8 @@ struct MovedRevisions {
 struct BeginMove {
   static constexpr std::string_view kName = "|move-begin";
   ChunkId id = {};
-  std::uint64_t cluster = 0;  // `cluster`, `rules` and `time_ms` describe the source
+  // `cluster`, `rules` and `time_ms` are the source's cluster id, rules version and cluster time.
+  std::uint64_t cluster = 0;
   SlotSpan span;
   std::uint64_t rules = 0;
   std::uint64_t time_ms = 0;
@@ -114,7 +115,7 @@ struct DropMove {
   auto fields() { return std::tie(from, step); }
 };
 
-// Makes a restored shard serve the slots whose keys its backup lacks (Moves::lost). They are empty.
+// Makes a restored shard serve the slots that its backup lacks (Moves::lost), as empty slots.
 struct AcceptLoss {
   static constexpr std::string_view kName = "|move-accept";
   static auto fields() { return std::tie(); }
@@ -128,9 +129,9 @@ struct SweepKeys {
   static auto fields() { return std::tie(); }
 };
 
-// Lets the sending node use these slots again. When a shard refuses a request because of a move, it
-// also refuses that node's later requests for the slot, so that they can't overtake the retry
-// (Moves::fences). The node sends this command before it retries.
+// A node sends this command before it retries requests that the shard has refused because of a
+// move. Until then, the shard also refuses that node's later requests for the same slots
+// (Moves::fences), so that those requests can't overtake the retry.
 struct ResumeSlots {
   static constexpr std::string_view kName = "|move-resume";
   SlotSet slots;
@@ -180,7 +181,7 @@ std::vector<std::string> move_words(Move command) {
   return std::move(out.words);
 }
 
-// Returns nullopt if `words` are malformed or another command. The result has views into `words`.
+// Returns nullopt unless `words` are a valid `Move` command. The result has views into `words`.
 template <class Move>
 std::optional<Move> decode_move(std::span<const std::string_view> words) {
   if (words.empty() || words.front() != Move::kName) return std::nullopt;

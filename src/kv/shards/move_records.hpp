@@ -34,7 +34,7 @@ struct MoveRecord {
                                                          : feature::kMovedChanges;
   }
   void encode(Writer& out) const;
-  static MoveRecord decode(Reader& in);  // fails `in` if the bytes are malformed
+  static MoveRecord decode(Reader& in);  // malformed bytes put `in` into its error state
 };
 
 // Visits the records that add or change a key, and stops at malformed bytes. `record_bytes`
@@ -59,7 +59,8 @@ class ChunkWriter {
   void put_change(const Entry& entry, std::string_view change);
   // Counts `bytes` against the size limit without adding data, for records that are slow to apply.
   void charge(std::size_t bytes) { charged_bytes_ += bytes; }
-  // Counts time spent on comparing versions, in the unit of TreeDifference::step().
+  // Counts the time spent on finding what has changed in a value. The unit is one cell comparison,
+  // as in TreeDifference::step().
   void add_effort(std::uint64_t effort) { effort_ += effort; }
 
   // Returns the records. A chunk that reached its limit without any record gets a padding record,

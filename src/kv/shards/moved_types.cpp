@@ -47,8 +47,8 @@ std::optional<VersionPair> pair_of(const List& before, const List& after) {
 }
 
 // Encodes a range of list elements. A range that does not reach the list's end is sent backward,
-// and the target inserts each element at the same index. New elements at the front thus become
-// pushes at index 0, which are much faster than insertions in the middle.
+// and the target inserts all its elements at one index. For example, new elements a, b at the front
+// are sent as b, a. Both are pushed at index 0, which is much faster than inserting b after a.
 void take(const List& list, Taking& to) {
   constexpr std::size_t kMiddleInsertionBytes = 256;
   CellRange& range = to.range;
@@ -209,8 +209,8 @@ void erase(Stream& stream, CellRange range, Garbage& garbage) {
   stream.trim(range.begin, range.size(), garbage);
 }
 
-// JSON documents and Bloom filters. These functions send the bytes that the target has not received
-// yet, in the snapshot format. Changes to bytes that it already has are sent by StructurePatches.
+// JSON documents and Bloom filters. These functions send only the part of a value that the target
+// lacks, in the snapshot format. StructurePatches sends the changes to the part already sent.
 
 template <class T>
 concept Structure = std::same_as<T, json::Document> || std::same_as<T, collection::Bloom>;
@@ -268,9 +268,9 @@ bool erase_pending(ConsumerGroup& group, CellRange range) {
   return true;
 }
 
-// Erases the consumers in `range`, except those that still have pending entries. The source sends a
-// change of a consumer's timestamps as an erasure followed by an insertion. A consumer with pending
-// entries is such a case, so it is kept, and the insertion updates it.
+// Erases the consumers in `range`, except those that still have pending entries. Such a consumer
+// was not really deleted: its timestamps have changed, which the source sends as an erasure
+// followed by an insertion. The insertion will update the kept consumer.
 bool erase_consumers(ConsumerGroup& group, CellRange range, Garbage& garbage) {
   if (range.end > group.consumers()) return false;
   std::vector<std::string> names;

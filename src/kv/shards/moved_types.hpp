@@ -22,7 +22,7 @@ struct ValueSection {
   std::string_view group = {};  // the stream's consumer group, unless `kind` is kMain
 };
 
-// The parts in which two versions of a collection may differ. Both versions must outlive it.
+// The parts in which two versions of a collection may differ. Both must outlive this object.
 struct VersionPair {
   struct Trees {
     ValueSection section;
@@ -33,21 +33,23 @@ struct VersionPair {
   // earlier section, as a pending entry refers to its consumer.
   std::vector<Trees> sections;
   std::string head = {};     // metadata for set_head(); empty if the type has none
-  std::uint64_t effort = 0;  // the cost of building this object; see TreeDifference::step()
+  std::uint64_t effort = 0;  // the cost of building this object, in cell comparisons
 };
 
-// Returns a collection's number of elements, or the bytes of a JSON document or Bloom filter.
+// Returns a collection's number of elements. For JSON or a Bloom filter, returns the size in bytes.
 std::uint64_t moved_count(const Content& content);
 
 // The next three functions run at the source shard. pair_versions() returns nullopt if `after` must
 // be sent whole.
 std::optional<VersionPair> pair_versions(const Content& before, const Content& after);
-// Encodes as many elements of `range` as fit into the chunk, at least one, and removes them from
-// `range`. They come from the front of `range`, or from its back if it is a range of a list that
-// ends before the list does. In both cases, the target must insert them at the old range.begin.
+// Encodes as many elements of `range` as fit into the chunk, at least one, and shrinks `range`
+// accordingly. The target must insert the elements at the old range.begin.
+//
+// Elements normally come from the front of `range`. For a list, they come from the back unless
+// `range` reaches the list's end.
 std::string take_elements(const Content& content, ValueSection section,
                           collection::CellRange& range, ChunkWriter& chunk);
-// Whether the time to erase a range hardly depends on its size.
+// Whether erasing a range of many elements is about as fast as erasing a few.
 bool erases_in_bulk(Type type, ValueSection section);
 
 // These functions run at the target shard. They return false if the arguments are invalid for the

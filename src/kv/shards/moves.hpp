@@ -50,7 +50,7 @@ struct Incoming {
   Index step;
   SlotSpan span;
   ShardId from;
-  std::uint64_t cluster = 0;   // the source's cluster id, which a restore changes
+  std::uint64_t cluster = 0;   // the source's cluster id, to notice if the source is restored
   std::uint64_t chunks = 0;    // the number of the last chunk received
   std::uint64_t heard_ms = 0;  // cluster time of the last chunk
   bool is_sealed = false;
@@ -67,19 +67,20 @@ struct Moves {
   std::optional<Outgoing> outgoing = {};
   std::optional<Incoming> incoming = {};
   PinnedSlots pinned = {};  // valid only for the current plan
-  // For each node, the slots for which one of its requests was refused because of a move. The node
-  // will retry that request, and its later requests must not overtake it. So they are refused too,
-  // until the node sends ResumeSlots.
+  // For each node, the slots for which all its requests are refused until it sends ResumeSlots. A
+  // slot is added when a request of the node is refused because of a move. This keeps the node's
+  // later requests from overtaking the retry of that request.
   std::map<NodeId, SlotSet> fences = {};
-  // Slots whose keys are lost: this shard got them after the backup from which it was restored.
+  // Slots whose keys are lost, because this shard was restored from a backup that was made before
+  // the slots moved here.
   SlotSet lost = {};
   std::uint64_t held_until_ms = 0;      // a move must not freeze slots before this cluster time
   std::uint64_t flushing_until_ms = 0;  // no slots start to arrive before this cluster time
 
   bool is_frozen() const { return outgoing && outgoing->phase == Outgoing::Phase::kFrozen; }
-  // Whether a request for the slot must wait because the slot is changing owner. `in_log` says
-  // whether the request goes through the log. While a slot is frozen, only such requests wait, and
-  // ordinary reads are still served.
+  // Whether a request for the slot must wait because the slot is changing owner. A request that
+  // goes through the log (`in_log`) waits from Phase::kFrozen on. Ordinary reads are served until
+  // Phase::kReleased.
   bool is_unsettled(std::uint16_t slot, bool in_log) const;
   bool is_fenced(NodeId node, std::uint16_t slot) const {
     const auto fence = fences.find(node);
@@ -133,7 +134,7 @@ struct MoveStatus {
   Sending sending = {};
   Room room_by_eviction = room;
   bool is_sweeping = false;   // the shard is deleting keys of slots that it does not serve
-  bool decides_room = false;  // feature::kMoveRoom is in force
+  bool decides_room = false;  // `room_by_eviction` applies, because feature::kMoveRoom is in force
 
   const Room& room_for(const MovePlan& plan) const {
     return plan.may_evict ? room_by_eviction : room;

@@ -62,7 +62,7 @@ std::uint64_t Forwarders::epoch_of(NodeId node) const {
 }
 
 // Invalidates all open epochs by incrementing their numbers. No node has been told the new numbers,
-// so every forwarded write is refused until its node calls open() again.
+// so a node's forwarded writes are refused until that node opens a new epoch with open().
 void Forwarders::close_all() {
   for (Epoch& epoch : epochs_ | std::views::values) ++epoch.number;
 }

@@ -13,21 +13,21 @@
 
 namespace holdfast::kv {
 
-// The conditions under which a shard executes a request that a node has routed to it. The log has
-// them in a marker before the request; see LoggedWords and docs/internals/forwarding.md.
+// The conditions under which a shard executes a request that a node has routed to it. In the log,
+// the conditions precede the request's words; see LoggedWords and docs/internals/forwarding.md.
 struct Routing {
   // Identifies a write that a node of another shard has forwarded. The write is executed only if
-  // `epoch` is still that node's current epoch, so a node can cancel its writes in flight by
-  // opening a new one.
+  // `epoch` is still that node's current epoch. So a node can cancel its writes in flight by
+  // opening a new epoch.
   struct Source {
     NodeId node;  // the forwarding node, as an id made by far_node()
     std::uint64_t epoch = 0;
     std::uint64_t seq = 0;  // rises with each write of that node, across its epochs
   };
   std::optional<Source> source = {};
-  // The request is refused if the shard's count of refusals (Forwarders::refusals()) is above this
-  // value. A higher count means that an earlier request of the same client may have been refused,
-  // and this request must not overtake its retry.
+  // The request is refused if Forwarders::refusals() at the shard exceeds `refusals_max`. The shard
+  // may then have refused an earlier request of the same client, and the retry of that earlier
+  // request must run first.
   std::optional<std::uint64_t> refusals_max = {};
   // Identifies a FLUSHDB or FLUSHALL that a node sends to all shards. The id is the same for all
   // shards and retries. It is zero for other requests.
@@ -46,9 +46,9 @@ struct Routing {
 // `|open-forwarding node` closes that node's epoch and opens the next one. The reply is an array
 // of the two numbers in Forwarders::Epoch.
 inline constexpr std::string_view kOpenForwarding = "|open-forwarding";
-// A placeholder epoch for shards whose rules lack feature::kForwarding, and thus have no epochs.
-// The host gives this value to forwarding nodes, and logs their requests without a Routing. No real
-// epoch has this value, so those nodes must open a real epoch once the rules are raised.
+// A placeholder epoch. A shard has no real epochs while its rules lack feature::kForwarding. The
+// host then gives this value to forwarding nodes, and logs their requests without a Routing. Once
+// the rules are raised, this value matches no epoch, which forces those nodes to open a real one.
 inline constexpr std::int64_t kUnloggedEpoch = INT64_MAX;
 
 // The replicated state with which a shard rejects stale writes forwarded by nodes of other shards.
@@ -57,7 +57,7 @@ class Forwarders {
  public:
   struct Epoch {
     std::uint64_t number = 0;
-    std::uint64_t last_seq = 0;  // upper bound on the Source::seq of writes that took effect
+    std::uint64_t last_seq = 0;  // no write with a higher Source::seq has taken effect
   };
 
   Epoch open(NodeId node);
@@ -75,7 +75,7 @@ class Forwarders {
 
   bool empty() const { return epochs_.empty() && refusals_ == 0; }
   void encode(Writer& out) const;
-  static Forwarders decode(Reader& in);  // fails `in` if the bytes are malformed
+  static Forwarders decode(Reader& in);  // malformed bytes put `in` into its error state
 
  private:
   std::map<NodeId, Epoch> epochs_;

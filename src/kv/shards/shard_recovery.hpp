@@ -8,15 +8,18 @@
 #include "base/ids.hpp"
 
 // The replicated state with which shards detect that one of them has lost data or was replaced; see
-// docs/internals/recovery.md. Each decode function fails `in` if the bytes are malformed.
+// docs/internals/recovery.md. On malformed bytes, each decode function puts the reader into its
+// error state.
 namespace holdfast::kv {
 
 // The reason why a cluster has stopped serving.
 enum class StopReason : std::uint8_t {
   kNone,
   kReplaced,  // the store has given this shard's number to another cluster
-  kUnlisted,  // this cluster is a new shard 1, and the other shards expect the old one
-  kPutBack,   // this cluster was rolled back, and lacks entries that it had committed
+  // This cluster is an empty or restored home shard (shard 1), but the other shards still expect
+  // the previous cluster in that role.
+  kUnlisted,
+  kPutBack,  // this cluster was rolled back, and lacks entries that it had committed
 };
 std::string_view name_of(StopReason reason);  // is empty for kNone
 StopReason decode_stop_reason(Reader& in);
@@ -25,7 +28,7 @@ StopReason decode_stop_reason(Reader& in);
 // the mark, so that they can notice if that shard later loses committed entries.
 struct CommitMark {
   std::uint64_t cluster = 0;     // zero: there is no mark
-  std::uint64_t generation = 0;  // see ShardRecovery
+  std::uint64_t generation = 0;  // rises when an operator accepts a data loss at the shard
   Term term = {};
   Index index = {};
   std::uint64_t process = 0;  // identifies the leader's process
@@ -41,8 +44,8 @@ struct CommitMark {
 
 struct ShardRecovery {
   StopReason stop = StopReason::kNone;
-  // Raised to the cluster time when an operator accepts a data loss. CommitMarks of earlier
-  // generations are then ignored.
+  // Increases when an operator accepts a data loss. CommitMarks of earlier generations are then
+  // ignored. The new value is at least the cluster time in milliseconds.
   std::uint64_t generation = 0;
   std::map<ShardId, CommitMark> marks = {};  // the last recorded commit of each other shard
 

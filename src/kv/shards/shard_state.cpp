@@ -47,9 +47,9 @@ ShardGroups get_groups(Reader& in) {
   return groups;
 }
 
-// Clears the nodes and cluster ids of all shards after a restore. It also resets catalog_version,
-// so that this shard copies the catalog from shard 1 again, even if shard 1 was restored from an
-// older backup and has a lower version.
+// Clears the nodes and cluster ids of all shards after a restore. Also resets catalog_version, so
+// that this shard copies the catalog from the home shard again. Without the reset, a home shard
+// that was restored from an older backup would have too low a version to be copied.
 void ShardState::forget_nodes() {
   for (auto& [shard, group] : groups) group = {.origin = group.origin};
   for (auto& [shard, group] : removed) group = {.origin = group.origin};

@@ -32,7 +32,8 @@ struct ShardGroup {
   std::vector<ShardNode> nodes = {};
 
   std::string encoded() const;
-  static ShardGroup decode(Reader& in);  // fails `in` if the bytes are malformed
+  // Puts `in` into its error state if the bytes are malformed.
+  static ShardGroup decode(Reader& in);
   bool operator==(const ShardGroup&) const = default;
 };
 using ShardGroups = std::map<ShardId, ShardGroup>;
@@ -48,23 +49,23 @@ struct ShardState {
   ShardId own;
   ShardGroups groups = {};
   SlotMap slots = {};
-  std::uint64_t catalog_version = 0;  // zero: this shard has no copy yet
+  std::uint64_t catalog_version = 0;  // zero until this shard has a catalog
   std::uint64_t script_flushes = 0;   // counts SCRIPT FLUSH commands; part of the catalog
-  std::uint64_t published = 0;        // counts this shard's store-wide Pub/Sub messages
+  std::uint64_t published = 0;        // counts Pub/Sub messages sent to all shards
   // Shards that were removed from the store. Until they are shut down, they keep learning who owns
   // the slots, so that they can redirect clients.
   ShardGroups removed = {};
   Moves moves = {};
-  Forwarders forwarders = {};   // is empty before feature::kForwarding
-  ShardRecovery recovery = {};  // is empty before feature::kShardRecovery
+  Forwarders forwarders = {};   // empty until feature::kForwarding is enabled
+  ShardRecovery recovery = {};  // empty until feature::kShardRecovery is enabled
 
   bool is_sharded() const { return static_cast<bool>(own); }
   bool has_copy_of_catalog() const { return own > kHomeShard; }
   // Whether the catalog has this shard's cluster id. False after a restore, until the shard has
   // been in contact with another shard.
   bool is_listed() const { return is_sharded() && find_group(own)->cluster != 0; }
-  // Whether this is a new or restored shard 1 that the operator has told to serve alone, with SHARD
-  // RESUME. It then ignores the other shards of its former store.
+  // Whether this cluster was created or restored as a home shard, and the operator has told it with
+  // SHARD RESUME to serve alone. It then ignores the other shards of its former store.
   bool has_left_old_store() const {
     return !is_listed() && recovery.stop == StopReason::kNone && recovery.generation != 0;
   }
@@ -72,14 +73,15 @@ struct ShardState {
   bool has_several() const { return groups.size() > 1 || has_copy_of_catalog(); }
   // Looks up the shard in `groups` and in `removed`. Returns null if it is in neither.
   const ShardGroup* find_group(ShardId shard) const;
-  // The slots whose keys no command sees here: this shard does not own them, or has lost their
-  // data.
+  // Returns the slots that this shard does not own, or whose data it has lost. Their keys are
+  // invisible to commands.
   SlotSet hidden_slots() const;
 
   // Called after a restore, so that the new cluster never contacts the nodes of the old store.
   void forget_nodes();
 
-  // For snapshots and digests. The bytes are empty without shards.
+  // Serializes the state for snapshots and digests. Returns "" if the store is unsharded and
+  // `recovery` is empty.
   std::string encoded() const;
   bool restore(std::string_view encoded);  // returns false if the bytes are malformed
 };

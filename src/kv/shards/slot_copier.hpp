@@ -25,12 +25,12 @@ class SlotCopier {
   void note_change(std::optional<std::string_view> key, ChangedBytes bytes);
   bool was_flushed() const { return was_flushed_; }
 
-  // Returns the next records, at most about `bytes` of them. The result is empty only if the
+  // Returns the next records, up to a total size of about `bytes`. The result is empty only if the
   // current round is complete, or if FLUSHDB or FLUSHALL has emptied the database.
   std::string next_chunk(const Keyspace& keyspace, const Scripts& scripts, std::size_t bytes);
   void begin_round();
-  // Whether the changes of large keys did not fit into the last chunk. If so, the next chunk should
-  // not be delayed, because the old versions that LargeKeys keeps take more memory with each write.
+  // Whether the changes of large keys did not fit into the last chunk. If so, send the next chunk
+  // soon. Until then LargeKeys holds old copy-on-write versions, so each write costs extra memory.
   bool is_behind() const { return large_.is_refreshing(); }
 
   // The size of the changes that the next round would send. Computing it may take milliseconds.
@@ -41,8 +41,8 @@ class SlotCopier {
   };
   Backlog backlog(const Keyspace& keyspace) const;
 
-  // Lets another thread free the kept versions of large keys. Afterwards, the only valid operation
-  // is destruction.
+  // Lets another thread free the old versions of large keys. Afterwards, this object may only be
+  // destroyed.
   void discard(const Keyspace& keyspace) { large_.discard(keyspace); }
 
  private:

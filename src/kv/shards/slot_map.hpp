@@ -52,11 +52,12 @@ class SlotMap {
   SlotMap merged_with(const SlotMap& other) const;
 
   void encode(Writer& out) const;
-  static SlotMap decode(Reader& in);  // fails `in` if the bytes are malformed
+  // Puts `in` into its error state if the bytes are malformed.
+  static SlotMap decode(Reader& in);
   bool operator==(const SlotMap&) const = default;
 
  private:
-  // REQUIRES: the range begins after the last one.
+  // REQUIRES: `range` begins after the end of the last range in ranges_.
   void append(const SlotRange& range);
   void note(Handover handover);
 

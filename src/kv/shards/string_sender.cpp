@@ -14,10 +14,10 @@ constexpr std::size_t kStringPageBytes = 64 * kStringBlockBytes;
 
 // A change begins with its kind and a u64 number.
 enum class StringChange : std::uint8_t {
-  // The number is the capacity that the string gets, so that it is not copied while it grows.
+  // The number is the capacity to reserve, so that the string is not copied while it grows.
   kReserve,
-  // The number is the offset at which a page ends. It is followed by the page's u64 digest, a u64
-  // bitmask of the blocks that are sent, and the bytes of those blocks.
+  // The number is the offset at which a page ends. After the number come the page's u64 digest, a
+  // u64 bitmask of the blocks that are sent, and the bytes of those blocks.
   kPage,
   kCheck,  // the number is the length of the string
 };
@@ -30,7 +30,7 @@ std::string string_change(StringChange kind, std::uint64_t number) {
   return bytes;
 }
 
-// Calls visit(offset, length) for the blocks of a page whose bits are set.
+// Calls visit(offset, length) for each block of a page that the mask `bits` selects.
 template <class Visit>
 void for_each_block(std::size_t page_bytes, std::uint64_t bits, const Visit& visit) {
   for (std::size_t at = 0; at < page_bytes; at += kStringBlockBytes, bits >>= 1U) {
@@ -81,14 +81,14 @@ bool StringSender::put(const Entry& entry, ChunkWriter& chunk) {
     put_page(entry, next == changed_.end() ? held_ / kStringPageBytes : next->first, chunk);
   }
   // Have the target check the string's length. If the string has grown during this pass, the target
-  // may lack its end, so the check is left to the next pass.
+  // may lack the new bytes, so the check is left to the next pass.
   if (entry.view().size() == pass_end_)
     chunk.put_change(entry, string_change(StringChange::kCheck, pass_end_));
   return true;
 }
 
-// Sends the first page, and has the target reserve memory for the whole string. If the string has
-// spare capacity here, it has grown before and may grow again, so the target reserves up to 25%
+// Sends the first page, and has the target reserve memory for the whole string. A string with spare
+// capacity has grown before and may grow again. For such a string, the target reserves up to 25%
 // extra.
 void StringSender::put_start(const Entry& entry, ChunkWriter& chunk) {
   const LongString& string = *std::get<Value::Shared>(entry.content());

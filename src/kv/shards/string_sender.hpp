@@ -8,11 +8,13 @@
 
 namespace holdfast::kv {
 
-// Sends a long string to the target of a slot move, and then the blocks that change in it. Keeping
-// the sent version would double the memory, so the sender reads the live key, and must be told of
-// each in-place change. The sender must be dropped when the key is replaced or removed.
+// Sends a long string to the target of a slot move, and afterwards the parts that have changed.
 //
-// Blocks are sent page by page, each time with a digest of the whole page, which the target checks.
+// The sender reads the live key, because keeping a copy would double the memory. So it must be told
+// of each in-place change, and must be dropped when the key is replaced or removed.
+//
+// Changes are tracked in small blocks, and 64 blocks form a page. A page's changed blocks are sent
+// together with a digest of the whole page, which the target checks.
 class StringSender {
  public:
   void note_change(ByteRange bytes);
@@ -34,8 +36,8 @@ class StringSender {
   std::size_t pass_end_ = 0;  // the string's length when the current pass began
 };
 
-// Applies a change from a StringSender at the target shard. Returns false if the change is invalid
-// for the entry, or if the changed page does not match its digest.
+// Runs at the target shard, and applies a change that a StringSender has sent. Returns false if the
+// change is invalid for the entry, or if the changed page does not match its digest.
 bool change_string(const EntryHandle& entry, std::string_view change);
 // The capacity in bytes that this change makes the target reserve for the rest of the string.
 std::size_t reserved_by_string_change(std::string_view change);

@@ -78,9 +78,9 @@ StructurePatches::Patch StructurePatches::next(std::size_t room) {
   return difference_ ? next_splice(*difference_, room) : next_words(room);
 }
 
-// Returns the next patch for a JSON document, of which the first held_ bytes were sent so far. If a
-// change reaches the end of those bytes, the patch just truncates the target's copy where the
-// change begins. That is the last patch, because the rest of the text is sent afterwards anyway.
+// Returns the next patch for a JSON document. The target has only the first held_ bytes so far. If
+// a change extends to the end of those bytes, the patch just cuts the target's copy off where the
+// change begins. No further patch is needed, because all text after the cut is sent later anyway.
 StructurePatches::Patch StructurePatches::next_splice(json::Difference& difference,
                                                       std::size_t room) {
   constexpr std::size_t kAddedBytesMin = 256;
@@ -100,9 +100,9 @@ StructurePatches::Patch StructurePatches::next_splice(json::Difference& differen
   return patch;
 }
 
-// Returns the next patch for a Bloom filter, with changed 64-bit words of one layer. For a new
-// layer, the patch has only its size and item count. CollectionSender::put_rest() sends its bits
-// later.
+// Returns the next patch for a Bloom filter, with changed 64-bit words of one layer. The patch for
+// a new layer has only the layer's size and item count. CollectionSender::put_rest() sends the
+// layer's bits later.
 StructurePatches::Patch StructurePatches::next_words(std::size_t room) {
   constexpr std::uint64_t kEffortMax = 50'000;
   const collection::Bloom::Layer& layer = new_layers_.front();

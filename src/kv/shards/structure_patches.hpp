@@ -15,7 +15,7 @@ namespace holdfast::kv {
 class StructurePatches {
  public:
   struct Patch {
-    std::string bytes;         // for patch_structure(); empty if nothing was found yet
+    std::string bytes;         // for patch_structure(); empty if next() found no change to send
     std::uint64_t effort = 0;  // the cost of finding the patch; see TreeDifference::step()
   };
 
@@ -25,7 +25,8 @@ class StructurePatches {
   bool is_done() const;
   // Returns a patch of about `room` bytes at most. REQUIRES: !is_done().
   Patch next(std::size_t room);
-  // How many bytes of `after` the target has after all patches; nullopt if sending must start over.
+  // Once all patches are applied, the target has this many leading bytes of the new version.
+  // nullopt means that the value must be sent again from the start.
   std::optional<std::uint64_t> held() const {
     return held_ == 0 ? std::nullopt : std::optional(held_);
   }

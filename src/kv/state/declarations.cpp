@@ -52,13 +52,14 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
     const std::string& value = given->second;
     const bool is_changed = old == before.end() || old->second.value != value;
     Since since = is_changed ? Since::kChange : old->second.since;
-    // A changed declaration overrides an earlier CONFIG SET, but adding a member must not. So it is
-    // no change if a new member only repeats a value that another member declared earlier.
+    // Since::kChange would make this value override an earlier CONFIG SET. Merely adding a member
+    // must not have that effect. So if a new member (`is_first`) only repeats a value that another
+    // member declared earlier, count that as a restart.
     if (is_first && has_line(setting, value, Since::kRestart)) since = Since::kRestart;
     if (has_started) since = std::max(since, Since::kRestart);
-    // If another member declares the setting's default, that blocks this node's value. Forget that
-    // this node has changed the value or restarted. Otherwise the value would suddenly take effect
-    // when the other member's declaration is removed.
+    // While another member declares the default (`initial`), this node's value can't take effect.
+    // Don't leave the value pending: it would suddenly take effect when the other member's
+    // declaration is removed.
     if (has_line(setting, initial, Since::kChange)) since = Since::kNothing;
     record[given->first] = {value, since};
     const bool decides = value == initial;

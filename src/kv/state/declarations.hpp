@@ -22,10 +22,10 @@ bool has_password(const User& user, std::string_view rule);
 // decides which value is in force. A setting that a node was given is called a line, whether it
 // comes from its file, a flag or a variable.
 //
-// The policy favors the default value, because for eviction the default (off) is the safe choice.
-// It applies to all ClusterSettings:
-//  - One member is enough to restore the default: it starts with a line that gives the default, or
-//    it removes its line with the value in force.
+// All ClusterSettings follow one policy. It favors the default value, because some of the settings
+// turn on eviction, and their default (off) is the safe choice:
+//  - One member is enough to restore the default. The member either starts with a line that gives
+//    the default, or removes a line whose value is currently in force.
 //  - The default also returns when the last line for the setting is gone, for example because its
 //    member was removed.
 //  - Any other new or changed line comes into force once all members have declared their lines, and
@@ -45,7 +45,7 @@ class Declarations {
     ClusterSettings& settings;
     Users& users;
     Index index;                  // index of the log entry being applied
-    bool keeps_password = false;  // record passwords even if `default` is not replicated
+    bool keeps_password = false;  // record passwords even if the user `default` is not replicated
   };
 
   // Records all settings that a node was configured with. `members` is that node's view of the
@@ -55,15 +55,16 @@ class Declarations {
                const Governed& state);
   // Sets the membership, and forgets the declarations of nodes that are not in it.
   void set_members(std::set<NodeId> members, const Governed& state);
-  // Records that the setting got a value, as by CONFIG SET, that overrides all current
-  // declarations.
+  // Records that the setting got a new value, for example by CONFIG SET. The new value overrides
+  // all current declarations.
   void overrule(std::string_view setting);
   // Called when the user `default` is first stored in the replicated state. `rule` is its initial
   // password, which comes from a node's configuration.
   void inherit_password(std::string_view rule) { password_ = rule; }
 
-  // Whether declared passwords are recorded even if the user `default` is not replicated. A shard
-  // does that, so that a node whose configuration has lost its password can't open the whole store.
+  // Whether declared passwords are recorded even if the user `default` is not replicated. In a
+  // shard, a node that is started without its password falls back on the recorded one. Otherwise
+  // that node would let anybody access the whole store.
   static bool keeps_password(bool is_sharded, std::uint32_t rules) {
     return is_sharded && has(rules, feature::kStoreScope);
   }
@@ -83,7 +84,8 @@ class Declarations {
   bool restore(std::string_view encoded);
 
  private:
-  // Whether a node has restarted or changed its declared value since the last overrule().
+  // What has happened since the setting last got a value, for example by CONFIG SET: nothing, a
+  // restart of the node, or a change of the node's declared value.
   enum class Since : std::uint8_t { kNothing, kRestart, kChange };
   struct Line {
     std::string value;

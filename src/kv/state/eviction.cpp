@@ -39,8 +39,8 @@ std::uint64_t eviction_rank(const Cache& cache, const CacheIndex::Member& member
   std::unreachable();
 }
 
-// Samples about `count` keys of the cache from all databases. It takes all keys whose hashes lie in
-// a range, which begins where the previous call's range ended.
+// Samples about `count` keys of the cache from all databases. The sample consists of all keys in
+// one range of hash values. Each call's range begins where the previous range ended.
 std::vector<Candidate> sample_cache(const Databases& databases, Cache& cache, std::uint64_t count,
                                     bool skips_chosen) {
   constexpr std::uint64_t kHashes = std::uint64_t{1} << 32;

@@ -28,7 +28,8 @@ class Eviction {
   // The number of keys that this object has evicted. It is not part of the replicated state.
   std::uint64_t evicted() const { return evicted_; }
 
-  // Deletes the batch's keys that are unchanged and still in a cache. Returns the work done.
+  // Deletes the batch's keys, except those that have changed since they were chosen or are no
+  // longer in a cache. Returns the work done.
   std::uint64_t apply(const Evict& batch);
 
   // After a cache is declared or a snapshot is loaded, the existing keys are not yet in the

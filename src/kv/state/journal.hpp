@@ -27,7 +27,7 @@ class Journal {
 
   // Must be called before a command loads or removes scripts or libraries.
   void before_change_of_code();
-  // The size of the messages that wait for commit(). It is equal on all replicas.
+  // The total bytes of the messages that wait for commit(). The result is equal on all replicas.
   std::size_t message_bytes() const { return notices_.message_bytes(); }
 
  private:

@@ -15,8 +15,8 @@ constexpr std::size_t kRunawaysMax = 128;
 constexpr std::size_t kProvenMax = 256;
 constexpr std::uint64_t kThrottleDivisor = 100;
 
-// Returns how long a script stays throttled. Afterwards it gets the full work limit again, so a
-// script that never terminates can use up that limit once per period.
+// Returns how long a script stays throttled. Afterwards the script gets the full work limit again.
+// So an endless script can run up to the full limit once in each such interval.
 std::uint64_t throttle_ms(const ScriptRun& run) {
   return std::max<std::uint64_t>(60'000, 12 * (run.work_max / 1'000'000));
 }

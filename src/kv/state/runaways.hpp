@@ -18,15 +18,15 @@ class Runaways {
     std::string script;
     std::string user;
     std::uint64_t library = 0;  // the checksum of a function's library; zero for a script
-    // The number of runs that were aborted at a limit. In a record for kAnyScript or kAnyUser, it
-    // counts the different scripts or users that had such a run.
+    // The number of runs that were aborted at a limit. A wildcard record (kAnyScript or kAnyUser)
+    // instead counts how many different scripts or users had such a run.
     std::uint32_t stops = 0;
     std::uint32_t stops_in_a_row = 0;
     std::uint64_t throttled_until_ms = 0;  // zero: never throttled
     std::uint64_t kept_until_ms = 0;
-    // Rate-limits throttled runs: each one that is aborted moves this time further into the future.
-    // Once it is a whole throttling period ahead, runs get only the minimal budget kHarmlessWork.
-    // So even many clients together can't take much time.
+    // Limits the total work of throttled runs, however many clients send them. Each throttled run
+    // that is aborted pushes this timestamp further into the future. While the timestamp is at
+    // least one throttling period later than now, runs get only the minimal budget kHarmlessWork.
     std::uint64_t debt_until_ms = 0;
   };
 
@@ -36,7 +36,7 @@ class Runaways {
   void note_throttled_stop(const ScriptRun& run, const Record& throttle);
   // Records that an unthrottled run was stopped at a limit.
   void note_stop(const ScriptRun& run);
-  // Records that a run finished within its limits, after more than kHarmlessWork.
+  // Records that a run did more work than kHarmlessWork, but finished within its limits.
   void note_long_success(const ScriptRun& run);
   void forget_stops() { records_.clear(); }
 
@@ -50,7 +50,7 @@ class Runaways {
   std::vector<Record>::iterator find(const ScriptRun& run);
   void forget_expired(std::uint64_t now_ms);
 
-  // In both lists, the element that was changed last comes last.
+  // Both vectors are ordered from the least to the most recently changed element.
   std::vector<Record> records_;
   // Checksums of the (script, user) pairs whose last long run succeeded. These pairs are not
   // throttled when other scripts or users reach limits.

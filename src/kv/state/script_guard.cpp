@@ -27,10 +27,12 @@ bool was_long(const ScriptRun& run, std::uint64_t work) {
   return work > std::max(kHarmlessWork, run.work_max / 1000);
 }
 
-// Whether a run that was aborted at `limit` counts toward throttling the script. The work limit
-// always counts. Most other limits count if the run did much work, because an endless loop may fill
-// Lua's memory or a reply first. A full store (kMemory) or a moved slot (kOfCommand) never counts,
-// because it is not the script's fault.
+// Whether a run that was aborted at `limit` is a reason to throttle the script:
+// - The work limit always is.
+// - kMemory and kOfCommand never are. Their cause, such as a full store or a moved slot, need not
+//   be the fault of the script.
+// - Any other limit is if the run did much work. An endless loop may fill Lua's memory or a reply
+//   before it reaches the work limit.
 bool is_stop_for_work(Limit limit, const ScriptRun& run, std::uint64_t work) {
   if (limit == Limit::kMemory || limit == Limit::kOfCommand) return false;
   return limit == Limit::kWork || work >= run.work_max / 10;
@@ -98,8 +100,8 @@ ScriptGuard::Outcome ScriptGuard::watch(RequestBudget& budget, const ScriptRun& 
   return outcome;
 }
 
-// Whether the user may load this library, which is refused if the library itself is throttled. A
-// user whose scripts are all throttled (kAnyScript) may still load a corrected library.
+// Returns false if this particular library is throttled. A throttle on all of the user's scripts
+// (kAnyScript) does not prevent loading, so that the user can still load a corrected library.
 bool ScriptGuard::may_load(const Execution& execution, std::string_view source) {
   const script::Sha1Hex hash(source);
   const ScriptRun run = script_run_of(reading_of(execution, {}), hash.view(), {});

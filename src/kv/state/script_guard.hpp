@@ -13,8 +13,8 @@
 
 namespace holdfast::kv {
 
-// Watches each run of a script: lowers its budget if it is throttled, and keeps the names of
-// running and stopped scripts for the operator. Only what encoded() returns is replicated.
+// Watches each run of a script. Gives throttled scripts a lower budget, and records the names of
+// running and stopped scripts for the operator. Only the state in encoded() is replicated.
 class ScriptGuard {
  public:
   // Counts how often a script was aborted at a limit on this node.
@@ -23,12 +23,13 @@ class ScriptGuard {
     std::string user;
     std::uint64_t count = 0;
     std::uint64_t last_ms = 0;  // cluster time
-    // The value that full_stops() reached when this script last increased it.
+    // The sequence number of this script's latest stop among those that full_stops() counts. The
+    // node uses it to log only new stops.
     std::uint64_t last_full_stop = 0;
   };
 
-  // Returns the reply of `execute`, which runs the script within the budget of `reading`. `script`
-  // is a script's SHA-1 hash or a function's name. `library` is the source of a function's library.
+  // Runs a script by calling `execute`, within the budget of `reading`. `script` is a script's
+  // SHA-1 hash or a function's name. `library` is the source of a function's library.
   Reply run(const Reading& reading, std::string_view script, std::string_view library,
             absl::FunctionRef<Reply()> execute);
   // Returns false while this library is throttled because earlier attempts to load it reached a
@@ -46,11 +47,11 @@ class ScriptGuard {
 
   Throttle& logged() { return logged_; }
   const Throttle& logged() const { return logged_; }
-  // The throttle for scripts that this node runs as reads, outside the log. The node itself must
-  // call Throttle::advance() on it.
+  // The throttle for scripts that this node runs as reads, outside the log. ScriptGuard does not
+  // advance this throttle's clock, so the caller must call Throttle::advance().
   Throttle& of_reads() { return of_reads_; }
-  // Like Throttle::throttled() for logged scripts, but also works before
-  // feature::kMeasuredThrottle.
+  // Lists the calls that are throttled when they go through the log, under old or new rules. If the
+  // last stopped run is not measured yet, `estimate_ms` is used as its duration.
   std::vector<ThrottledCalls> throttled_in_log(std::uint64_t now_ms,
                                                std::uint64_t estimate_ms) const;
   const std::vector<Stops>& stops() const { return stops_; }  // the most recently stopped scripts

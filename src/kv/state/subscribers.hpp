@@ -15,9 +15,9 @@
 
 namespace holdfast::kv {
 
-// How many clients of each node have subscribed to each channel and pattern. Scripts see these
-// counts through PUBLISH and PUBSUB, so they must be replicated. Each node writes its own counts to
-// the log; see node::SubscriberLog.
+// How many clients of each node have subscribed to each channel and pattern. These counts must be
+// replicated, because scripts see them through PUBLISH and PUBSUB. Each node writes its own counts
+// to the log; see node::SubscriberLog.
 class Subscribers {
  public:
   enum class Kind : std::uint8_t { kChannel, kPattern, kShardChannel };

@@ -15,7 +15,7 @@ struct ScriptRun {
   // The source of a function's library. If it changes, the function counts as a different script.
   std::string_view library = {};
   std::uint64_t now_ms = 0;    // cluster time
-  std::uint64_t work_max = 0;  // the setting max-work-ms, in the unit of kv/core/work.hpp
+  std::uint64_t work_max = 0;  // the setting max-work-ms, converted to work (about nanoseconds)
 
   std::uint64_t library_checksum() const;  // zero for a script
   std::uint64_t checksum_of_names() const;
@@ -25,7 +25,7 @@ struct ScriptRun {
 // call. They can't collide with real names, which have no spaces.
 inline constexpr std::string_view kAnyScript = "any script";
 inline constexpr std::string_view kAnyUser = "any user";
-// A throttled script may do at least this much work, or a tenth of max-work-ms if that is less.
+// Throttling never lowers a script's work limit below min(kHarmlessWork, a tenth of max-work-ms).
 inline constexpr std::uint64_t kHarmlessWork = 500'000;
 
 // A script and user whose calls are throttled. They may be kAnyScript and kAnyUser.
@@ -35,10 +35,13 @@ struct ThrottledCalls {
   std::uint64_t left_ms = 0;
 };
 
-// Lowers the work limit of scripts that keep reaching it, so that other clients get 90% of the
-// time; see docs/scripts.md. It is a leaky bucket. Each aborted run (a stop) is added to the
-// bucket, and scripts are throttled while it is full. Whenever a certain period (the pause) passes
-// without a new stop, the oldest stop is removed.
+// Throttles scripts that keep reaching the work limit, so that other clients get 90% of the time. A
+// throttled script gets a lower limit; see docs/scripts.md.
+//
+// The class is a leaky bucket:
+// - Each aborted run (a stop) is added to the bucket.
+// - Scripts are throttled while the bucket is full.
+// - Whenever a certain period (the pause) passes without a new stop, the oldest stop is removed.
 //
 // The pause is proportional to the measured duration of the last aborted run, because counted work
 // only approximates time; see set_duration(). The class is deterministic and part of the replicated
@@ -48,8 +51,8 @@ class Throttle {
   // Removes the oldest stop from the bucket, once for each pause that has elapsed by `now_ms`. All
   // calls must use the same clock.
   void advance(std::uint64_t now_ms);
-  // Returns nullopt if the run is not throttled. Otherwise returns the throttled (script, user)
-  // pair that matches the run, which may have wildcards. Its left_ms is not set.
+  // Returns the (script, user) pair under which the run is throttled, or nullopt if there is none.
+  // The pair may have wildcards, and its left_ms is not set.
   std::optional<ThrottledCalls> find(const ScriptRun& run) const;
   std::uint64_t work_for(const ScriptRun& throttled) const;
 
@@ -60,10 +63,10 @@ class Throttle {
   void forget_stops();
 
   // Returns the sequence number of the last stopped run if its duration is not known yet, and
-  // otherwise zero. advance() drops nothing until the duration is known.
+  // otherwise zero. No stop leaves the bucket until that duration is known.
   std::uint64_t unmeasured_stop() const { return stops_.empty() || pause_ms_ != 0 ? 0 : counted_; }
   // Records that the last stopped run took `took_ms`, and starts a pause proportional to that time.
-  // `stop` is the run's sequence number. Does nothing unless it equals unmeasured_stop().
+  // `stop` is the run's sequence number. The call is ignored unless `stop` == unmeasured_stop().
   void set_duration(std::uint64_t stop, std::uint64_t took_ms, std::uint64_t now_ms);
 
   // Lists the throttled calls. If the last stopped run is not measured yet, `estimate_ms` is used
@@ -83,14 +86,15 @@ class Throttle {
     auto operator<=>(const Stop&) const = default;
   };
 
-  // Returns one (script, user) pair that covers all of stops_, with kAnyScript or kAnyUser where
-  // they differ. Returns nullopt if stops_ has fewer than kStopsThatThrottle different elements.
+  // Returns one (script, user) pair that covers all of stops_. It has kAnyScript if the scripts
+  // differ, and kAnyUser if the users differ. Returns nullopt if stops_ has fewer than
+  // kStopsThatThrottle different elements.
   std::optional<ThrottledCalls> find_wide_name() const;
 
   std::vector<Stop> stops_;            // the oldest first
   std::uint64_t counted_ = 0;          // total number of note_stop() calls
-  std::uint64_t throttled_stops_ = 0;  // throttled runs stopped since the last note_stop()
-  std::uint64_t pause_ms_ = 0;         // zero until set_duration() for the last aborted run
+  std::uint64_t throttled_stops_ = 0;  // number of note_throttled_stop() calls since note_stop()
+  std::uint64_t pause_ms_ = 0;         // the pause's length; zero while the last stop is unmeasured
   std::uint64_t pause_end_ms_ = 0;
   // Checksums of the (script, user) pairs whose last long run succeeded, oldest first. These pairs
   // are not throttled when other scripts or users reach limits.

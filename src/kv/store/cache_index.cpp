@@ -158,9 +158,9 @@ void CacheIndex::add_old(const Entry& entry, std::uint32_t age) {
   insert(*part, {hash, part->cache->clock.used_before(age), &entry});
 }
 
-// Removes a key from the index, and returns its Usage. part_for() would be wrong here, because it
-// returns null for a feed's stream. SWAPDB can turn an already indexed key into such a stream, and
-// that key must still be removed.
+// Removes a key from the index, and returns its Usage. This must work even for a feed's stream,
+// because SWAPDB can turn an already indexed key into such a stream. So it calls part_of() and not
+// part_for(), which returns null for these streams.
 Usage CacheIndex::take(const Entry& entry) {
   Part* part = const_cast<Part*>(part_of(entry.key()));
   if (part == nullptr || (part->cache->rule.scope.needs_expiry && entry.expires_ms() == 0))

@@ -66,7 +66,7 @@ struct Cache {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;  // the keys' memory, including the overhead of the index
   UsageClock clock = {};
-  std::uint32_t next_sample = 0;          // the hash at which eviction samples next
+  std::uint32_t next_sample = 0;          // the key hash at which the next eviction sample starts
   std::vector<CacheRead> own_reads = {};  // local reads not yet reported to the other nodes
 };
 
@@ -92,7 +92,7 @@ class CacheIndex {
   };
 
   CacheIndex() = default;
-  // Makes an empty index for those of the caches that may have keys in this database.
+  // Makes an empty index. Caches that can't have keys in `database` are ignored.
   CacheIndex(std::span<Cache> caches, std::uint32_t database);
   // Keeps the streams that `feeds` has in `database` out of the index. `feeds` may be null.
   void spare_streams(const Feeds* feeds, std::uint32_t database) {
@@ -106,13 +106,13 @@ class CacheIndex {
   bool has_caches() const { return !parts_.empty(); }
   bool has_same_caches(const CacheIndex& other) const;
   const Cache* cache_of(const Entry& entry) const;  // null: the key must not be evicted
-  // Like cache_of(), but goes by the key's name alone, even if the cache takes only keys with a
-  // TTL.
+  // Returns the cache whose prefix matches `key`, or null. Unlike cache_of(), this does not check
+  // whether the cache requires its keys to have a TTL.
   const Cache* cache_for(std::string_view key) const;
   const Members* members_of(const Cache& cache) const;
   const Member* member_of(const Entry& entry) const;  // null if the index does not have the key
   std::uint64_t size() const { return size_; }        // number of keys
-  // See UsageClock::frequency(). Returns nullopt if the index does not have the key.
+  // Returns the key's use count, which decays with age, or nullopt if the key is not indexed.
   std::optional<std::uint32_t> frequency_of(const Entry& entry) const;
 
   // Adds a key, which counts as a use. For a changed key, pass the Usage that remove() returned.
@@ -124,8 +124,8 @@ class CacheIndex {
   // used `age` ticks of the UsageClock ago.
   void add_old(const Entry& entry, std::uint32_t age);
 
-  // Records a read. `is_own` means that a client of this node has made it. Such a read is also
-  // queued in Cache::own_reads for the other nodes, if it changes the key's Usage.
+  // Records a read. `is_own` means that the reader is a client of this node. If such a read changes
+  // the key's Usage, the read is also queued in Cache::own_reads for the other nodes.
   void note_read(std::string_view key, std::uint32_t database, bool is_own) const;
   void note_read(const CacheRead& read) const;
 

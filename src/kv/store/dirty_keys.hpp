@@ -8,7 +8,7 @@
 
 namespace holdfast::kv {
 
-// The keys of a keyspace that have changed since the search indexes have read them. They are no
+// The keys of a keyspace that have changed since the search indexes last read them. This set is not
 // part of the replicated state.
 class DirtyKeys {
  public:

@@ -34,7 +34,7 @@ void pack_number(std::uint64_t number, std::string& packed) {
                packed);
 }
 
-// Empties a buffer. It keeps its memory, unless a large request has made it large.
+// Empties a buffer. Keeps the capacity for reuse, unless it exceeds kReusedBytesMax.
 template <class Buffer>
 void empty_for_reuse(Buffer& buffer) {
   constexpr std::size_t kReusedBytesMax = 64 << 10;
@@ -103,9 +103,9 @@ void FeedWriter::note_reset(SlotSpan span) {
   }
 }
 
-// Attaches the event's name to the note about the key's change. Searching the last two notes is
-// enough, because a command changes at most two keys (as RENAME does) before it reports their
-// events. If the event comes before the change, it starts a new note.
+// Attaches the event's name to the note about the key's change. If the change has no note yet, a
+// new note is started. Only the last two notes are searched, because a command changes at most two
+// keys (as RENAME does) before it reports their events.
 //
 // A written key keeps its first event, so SET with EX is reported as "set" and not as "expire".
 void FeedWriter::note_event(std::uint32_t database, std::string_view key, std::string_view name) {

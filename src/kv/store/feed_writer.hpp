@@ -32,22 +32,22 @@ class FeedWriter {
   void note_reset(SlotSpan span);  // all keys of these slots have changed
   void note_event(std::uint32_t database, std::string_view key, std::string_view name);
 
-  // end_command() and append() return the work done; see kv/core/work.hpp. end_command() gives up
-  // once waiting_bytes() exceeds `bytes_max`, and the caller must then undo the request.
+  // Makes the feed entries for the current command, and returns the work done. Gives up once
+  // waiting_bytes() exceeds `bytes_max`. The caller must then undo the request.
   std::uint64_t end_command(std::uint64_t bytes_max = UINT64_MAX);
-  // Calls end_command(), and then appends all pending entries to the feeds' streams.
+  // Calls end_command(), appends all pending entries to their streams, and returns the work done.
   // REQUIRES: no keyspace reports changes to this object during the call.
   std::uint64_t append();
   void discard();
-  // The size of the entries that wait for append(). It is equal on all replicas.
+  // The total bytes of the entries that wait for append(). The result is equal on all replicas.
   std::size_t waiting_bytes() const { return waiting_bytes_; }
 
   // An upper bound on the bytes of feed entries that a single-key command with `args` produces.
   std::uint64_t bytes_for(Args args) const;
   // Whether a command with these words may change the stream of a feed.
   bool names_stream(Args args) const;
-  // Returns an error if the request has changed a feed's stream key so that the feed can't append
-  // to it any more. The caller must then undo the request.
+  // Returns an error if a feed can't append to its stream any more, because the request has changed
+  // that key. The caller must then undo the request.
   std::optional<std::string> find_misuse();
 
  private:

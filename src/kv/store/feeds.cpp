@@ -48,8 +48,8 @@ Feed& Feeds::append(Feed feed) {
 
 Feed& Feeds::add(FeedSettings settings, Databases& databases) {
   Keyspace& keyspace = databases[settings.database];
-  // An expired key with the stream's name may still be stored. Erase it before the name belongs to
-  // a feed, because from then on, other feeds would not report its expiry.
+  // An expired key with the stream's name may still be stored. Erase that key first, so that other
+  // feeds report its expiry. After append(), they would ignore the key as a feed's stream.
   keyspace.erase(settings.stream);
   Feed& feed = append(Feed{std::move(settings), above_dropped_, 0});
   collection::Stream stream;

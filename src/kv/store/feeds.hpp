@@ -26,7 +26,7 @@ struct FeedSettings {
   std::uint32_t maxlen = 10'000;
   std::uint32_t value_bytes = 0;  // entries include string values up to this size; zero: none
   std::uint32_t ttl_s = 0;        // zero: the feed lasts until FEED DROP
-  std::uint64_t maxbytes = 0;     // maximum size of the stream's entries; zero: no limit
+  std::uint64_t maxbytes = 0;     // maximum total bytes of the stream's entries; zero: no limit
 
   bool operator==(const FeedSettings&) const = default;
 };

@@ -11,8 +11,8 @@ void KeyJournal::note_change(const EntryHandle& entry) {
 }
 
 // Estimates the bytes that a change copies to preserve the old value: a short string, or one tree
-// leaf. For lists and streams, only the request's first change counts. They change at their ends,
-// so later changes hit leaves that are copied already.
+// leaf. Lists and streams change at their ends, so repeated changes hit leaves that are copied
+// already. For these types, only the request's first change counts.
 void KeyJournal::count_copied_bytes(const Entry& entry) {
   constexpr std::uint64_t kCopiedBytesMax = 2048;
   const bool copies = !has_changed(entry) || row_of(entry.type()).edits == Edits::kAnywhere;
@@ -20,9 +20,10 @@ void KeyJournal::count_copied_bytes(const Entry& entry) {
   replaced_bytes_ += last_leaf_bytes_;
 }
 
-// Saves a copy of the entry for the undo, at most once per request. While inverses_ is empty, every
-// entry that the request has changed is saved already, so no lookup is needed. Otherwise the
-// earlier change may have been recorded as an inverse operation, without a copy.
+// Saves a copy of the entry for the undo, at most once per request.
+//
+// If the request has changed the entry before, that change has saved either a copy or an inverse
+// operation. So if inverses_ is empty, the copy must exist, and the lookup is skipped.
 void KeyJournal::save(const EntryHandle& entry) {
   const bool is_first = !has_changed(*entry);
   if ((!is_first && inverses_.empty()) || saved_.entries.contains(entry->key())) return;
@@ -30,8 +31,8 @@ void KeyJournal::save(const EntryHandle& entry) {
   if (is_first) saved_bytes_ += weight_of(*entry);
 }
 
-// No copy is made here, but the bytes are counted as if it were. held_bytes() decides whether a
-// request runs out of memory, so it must be the same as in releases that do copy the entry.
+// Counts the bytes of a copy of the entry, although it makes no copy. Older releases do copy the
+// entry, and all releases must agree on held_bytes(): it decides if a request runs out of memory.
 void KeyJournal::before_change(const EntryHandle& entry, Inverse inverse) {
   count_copied_bytes(*entry);
   if (saved_.entries.contains(entry->key())) return;
@@ -89,9 +90,9 @@ collection::Garbage& KeyJournal::garbage() {
   return garbage_;
 }
 
-// A saved copy of a collection normally shares all but a few nodes with the live one, so it is
-// quick to destroy here. After a bulk removal, it may be the only owner of many nodes. In that case
-// it goes to `garbage`, to be freed later.
+// Discards the copies that were saved for the undo. That is normally quick, because a copy shares
+// most tree nodes with the live collection. After a bulk removal, a copy may be the only owner of
+// many nodes, so large copies go to `garbage`, to be freed later.
 void KeyJournal::commit(collection::Garbage& garbage) {
   is_open_ = saves_keys_ = false;
   inverses_.clear();

@@ -14,18 +14,17 @@
 
 namespace holdfast::kv {
 
-// Records the old state of the keys that a step (an undoable request) changes in one keyspace; see
-// Journal.
+// Records the old state of the keys that a request changes in one keyspace, so that the request can
+// be undone; see Journal.
 //
-// The journal keeps one copy of each changed entry, however often the step changes it. The copy of
-// a collection shares all elements, so it takes constant time. The copy of a long string shares its
-// bytes. If the step changes them in place, the journal keeps the overwritten bytes as a patch, so
-// that a SETBIT in a script does not copy a bitmap of many megabytes.
+// Normally the journal copies an entry before its first change. That is cheap, because the copy
+// shares a collection's elements or a long string's bytes. Two cases get special treatment:
 //
-// Once a list is shared with a copy, each change must copy a tree leaf and the path to it. To avoid
-// that cost, a push or pop makes no copy, and records its inverse operation. An undo applies the
-// inverses to the current entry. If another kind of change has forced a copy in the meantime, no
-// further inverses are recorded, and the undo applies the earlier ones to that copy.
+// - A long string is changed in place, and the journal saves the overwritten bytes as a Patch. So a
+//   SETBIT in a script does not copy a bitmap of many megabytes.
+// - A push or pop records its Inverse instead of a copy, because changing a shared list would copy
+//   a tree leaf and the path to it. An undo applies the inverses to the current entry. If a later
+//   change does copy the list, recording stops, and an undo applies the inverses to that copy.
 class KeyJournal {
  public:
   // The counters of the keyspace when the request began.
@@ -46,7 +45,7 @@ class KeyJournal {
     std::string bytes;
   };
   using Inverse = std::function<void(Content&)>;
-  // This is not a Table, because a request may change far more keys than a Table is designed for.
+  // Avoids the keyspace's Table, which is designed for far fewer keys than a request may change.
   using Entries = boost::unordered_flat_set<EntryHandle, KeyHash, KeyEqual>;
   // The things that an undo must put back. An entry with revision zero stands for a missing key.
   struct Saved {
@@ -76,15 +75,15 @@ class KeyJournal {
     return is_open_ && entry.revision() > saved_.counters.revision;
   }
 
-  // These functions must be called before the change. They do nothing unless the journal is open.
+  // Call the before_*() functions before a change. They do nothing unless the journal is open.
   void before_insert(std::string_view key) {
     if (saves_keys_) save_missing(key);
   }
   void before_change(const EntryHandle& entry) {
     if (saves_keys_) note_change(entry);
   }
-  // Whether the next change may be recorded as an Inverse. Their number is limited, because a long
-  // script would otherwise use more memory with each push or pop.
+  // Whether the next change may be recorded as an Inverse. The number of inverses is limited,
+  // because a long script would otherwise use more memory with each push or pop.
   bool takes_inverse() const { return saves_keys_ && inverses_.size() < kInversesMax; }
   // Records `inverse` instead of copying the entry.
   // REQUIRES: takes_inverse(), and the change gives the entry a new revision.
@@ -93,8 +92,8 @@ class KeyJournal {
   void before_replace(const Entry& entry) {
     if (saves_keys_) replaced_bytes_ += weight_of(entry);
   }
-  // Accounts for bytes that a change has copied beyond the one tree leaf that before_change()
-  // counts.
+  // before_change() assumes that a change copies one tree leaf. If the change copied more, this
+  // adds the extra bytes.
   void note_copied(std::uint64_t bytes) {
     if (saves_keys_) replaced_bytes_ += bytes;
   }
@@ -114,20 +113,20 @@ class KeyJournal {
     if (is_open_ && revision <= saved_.counters.revision)
       saved_.removals.push_back({slot, revision});
   }
-  // Called before a string is extended, or overwritten in this range. Returns kWithJournal if the
-  // journal has saved the old bytes of the range. The caller may then change the buffer in place,
-  // although the journal shares it. REQUIRES: before_change() was called.
+  // Called before `length` bytes are written at `offset` of a string, which may extend the string.
+  // Returns kWithJournal if the journal has saved the old bytes. The caller may then change the
+  // buffer in place, although the journal shares it. REQUIRES: before_change() was called.
   Sharing before_patch(const Entry& entry, std::size_t offset, std::size_t length) {
     return saves_keys_ ? save_patch(entry, offset, length) : Sharing::kWithNobody;
   }
 
-  // Returns the container for elements that the request removes in bulk. Each call first frees its
-  // contents, so that a long request can't pile them up. That is safe, because the saved entries
-  // hold their own references to the elements that an undo needs.
+  // Returns the container for elements that the request removes in bulk. Each call first empties
+  // the container, so that a long request can't pile up garbage. That is safe, because the saved
+  // entries hold their own references to the elements that an undo needs.
   collection::Garbage& garbage();
 
-  // The first step of an undo. Rebuilds the old value of each key that has inverses, and saves it.
-  // Afterwards saved_entries() has all changed keys.
+  // The first step of an undo. For each key that has inverses, rebuilds the old value and adds that
+  // value to saved_entries(). Afterwards saved_entries() has all changed keys.
   void apply_inverses(KeyTables& keys);
   const Entries& saved_entries() const { return saved_.entries; }
   // Closes the journal. Saved entries that take long to destroy go to `garbage`.
@@ -160,7 +159,7 @@ class KeyJournal {
   std::size_t patch_bytes_ = 0;
   std::uint64_t saved_bytes_ = 0;      // sum of weight_of() over the saved entries
   std::uint64_t replaced_bytes_ = 0;   // at most this many old bytes are held only by the journal
-  std::uint64_t last_leaf_bytes_ = 0;  // the last before_change()'s share of replaced_bytes_
+  std::uint64_t last_leaf_bytes_ = 0;  // what the last before_change() added to replaced_bytes_
   std::uint64_t cleared_bytes_ = 0;
   collection::Garbage garbage_;
 };

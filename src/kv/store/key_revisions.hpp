@@ -25,7 +25,8 @@ class KeyRevisions {
  public:
   const Revisions& get() const { return revisions_; }
   std::uint64_t next() { return revisions_.last = std::max(revisions_.last, floor_) + 1; }
-  // All further revisions are above `floor`. A keyspace that was never changed keeps revision zero.
+  // Makes next() return only revisions above `floor`. Also raises Revisions::last to `floor`,
+  // unless the keyspace was never changed.
   void set_floor(std::uint64_t floor) {
     floor_ = floor;
     if (revisions_.last != 0) revisions_.last = std::max(revisions_.last, floor);
@@ -46,8 +47,8 @@ class KeyRevisions {
     removals_sum_ += digest(revision) - digest(revisions_.removals[slot]);
     revisions_.removals[slot] = revision;
   }
-  // Resets RemovedKeys when feature::kWatchOfMissingKeys comes into force. Until then, snapshots
-  // don't include it, so it may differ between replicas.
+  // Called when feature::kWatchOfMissingKeys comes into force. Before that, snapshots omit
+  // RemovedKeys, so it may differ between replicas. This reset makes it equal everywhere.
   void forget_removed_keys() {
     removed_keys() = {};
     removed_keys().add_unnamed(revisions_.last);

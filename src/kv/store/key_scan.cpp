@@ -8,8 +8,8 @@
 namespace holdfast::kv {
 namespace {
 
-// Sorts the keys from index `begin` on. Keeps the first `count` of them and those that share the
-// hash position of the last one, and removes the others.
+// Sorts the keys from index `begin` on, and keeps only the first `count` of them. Further keys stay
+// too if they have the same hash position as the last kept key.
 void keep_first(std::vector<PositionedKey>& keys, std::size_t begin, std::size_t count) {
   const auto at = [&](std::size_t i) { return keys.begin() + static_cast<std::ptrdiff_t>(i); };
   if (keys.size() - begin > count) {
@@ -25,11 +25,11 @@ void keep_first(std::vector<PositionedKey>& keys, std::size_t begin, std::size_t
 
 enum class ExpiredKeys : bool { kSkip, kInclude };
 
-// Appends `count` keys in the order of their hash positions, beginning at `position`. If more keys
-// have the same position as the last one, they are appended too.
+// Appends `count` keys in the order of their positions (the first bits of their hashes), beginning
+// at `position`. Further keys that tie with the last key are appended too.
 //
-// The SlotTable is read one sub-table (`part`) at a time. Replicas have different sub-tables, but
-// get the same result, because keys with the same position are always in one sub-table.
+// The SlotTable is read one sub-table (`part`) at a time. Each replica may split the table
+// differently. All still get the same result, because keys that tie are always in one sub-table.
 void add_first(const SlotTable& entries, std::uint64_t position, std::size_t count,
                std::uint64_t now_ms, ExpiredKeys expired_keys, std::vector<PositionedKey>& keys) {
   const std::size_t begin = keys.size();
@@ -47,9 +47,10 @@ void add_first(const SlotTable& entries, std::uint64_t position, std::size_t cou
 }
 
 // Counts the work of add_first() from hash position `begin` to `end`, or to the end of the slot.
-// add_first() also visits keys outside that range, because it reads whole sub-tables of the
-// SlotTable. The number of those keys differs between replicas, but the work must not. So a
-// constant is charged for them: kInPart, which is half of a full sub-table.
+//
+// add_first() also visits keys outside that range, because it reads whole sub-tables. Their number
+// differs between replicas, but the counted work must be equal. So these extra keys always count as
+// kInPart keys, which is half of a full sub-table.
 void count_search_in_slot(const Keyspace& keyspace, std::uint16_t slot, std::uint64_t begin,
                           std::optional<std::uint64_t> end) {
   constexpr std::uint64_t kInPart = 400, kPositions = std::uint64_t{1} << kHashPositionBits;

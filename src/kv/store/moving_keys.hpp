@@ -16,8 +16,8 @@ namespace holdfast::kv {
 struct Pair;
 
 // These return the share of Keyspace::size() or memory() that belongs to the given slots. The
-// memory may be overestimated: unless the CacheIndex (of evictable keys) is empty, every key is
-// charged for an entry in it.
+// memory may be overestimated: if any key is in the CacheIndex (of evictable keys), all keys are
+// assumed to have an entry there.
 std::size_t size_of_slots(const Keyspace& keyspace, const SlotSet& slots);
 std::uint64_t memory_of_slot(const Keyspace& keyspace, std::uint16_t slot);
 std::uint64_t memory_of_slots(const Keyspace& keyspace, const SlotSet& slots);
@@ -37,8 +37,8 @@ std::uint64_t mark_of_slots(const Keyspace& keyspace, SlotSpan span);
 // Stores an arriving key with its revision, or appends the next part of a large collection. Returns
 // false if the pair is malformed.
 bool stage_key(Keyspace& keyspace, const Pair& pair);
-// Calls `change` on the entry of pair.key, and sets its expiry and revision from `pair`. Returns
-// false if the key is missing or `change` returns false.
+// Calls `change` on the entry of pair.key, and copies the expiry and revision from `pair` to the
+// entry. Returns false if the key is missing or `change` returns false.
 bool change_staged_key(Keyspace& keyspace, const Pair& pair,
                        absl::FunctionRef<bool(const EntryHandle&)> change);
 void unstage_key(Keyspace& keyspace, std::string_view key);
@@ -46,8 +46,9 @@ void drop_leftovers(Keyspace& keyspace, std::size_t count);
 
 // Raises the revision counters to at least those of the source shard's keyspace.
 void raise_revisions(Keyspace& keyspace, std::uint64_t last, std::uint64_t all_changed);
-// Makes a WATCH of a missing key in the arriving slots fail, by recording a key removal in each
-// slot. The watched key may have been created and removed again while another shard owned the slot.
+// Records a key removal in each arriving slot, so that transactions that WATCH a missing key there
+// fail. They must fail, because the key may have been created and removed again while another shard
+// owned the slot.
 void note_arrival(Keyspace& keyspace, SlotSpan span);
 
 }  // namespace holdfast::kv

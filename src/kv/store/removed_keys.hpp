@@ -10,10 +10,10 @@
 namespace holdfast::kv {
 
 // The most recently removed keys of one keyspace. If a key is missing both at WATCH and at EXEC,
-// this list tells whether it was created and removed in between.
+// this list tells whether the key was created and removed in between.
 //
-// When the list reaches 2 * kKept keys, it is cut to the newest kKept. During an undoable request
-// it may grow longer. Of the dropped keys, only the highest revision is remembered.
+// When the list reaches 2 * kKept keys, it is cut to the newest kKept, though not during an
+// undoable request. All that remains of the dropped keys is the maximum of their revisions.
 class RemovedKeys {
  public:
   static constexpr std::size_t kKept = 4096;

@@ -32,9 +32,8 @@ void StoredKeys::drop_tables(std::unique_ptr<KeyTables> cleared) {
   const KeyTables::Totals& totals = cleared->totals();
   const bool has_snapshot = snapshot_ != nullptr && snapshot_->needs_tables();
   if (has_snapshot) snapshot_->take_tables(std::exchange(cleared->slots(), {}), totals.bytes);
-  // Tables with few keys are destroyed right away, and not queued in dropped_. That queue is
-  // emptied only after the whole log entry, so an entry with thousands of FLUSHALLs would pile up
-  // tables.
+  // Destroy small tables right away instead of queuing them in dropped_. That queue is not emptied
+  // during a log entry, so an entry with thousands of FLUSHALLs would pile up tables there.
   const bool has_little = totals.size < kSlotCount && totals.bytes < kSlotCount * sizeof(Slot);
   if (has_snapshot || !has_little) dropped_.push_back({.keys = std::move(cleared)});
 }
@@ -69,8 +68,8 @@ std::vector<DroppedKeys> StoredKeys::take_dropped() {
 }
 
 // A snapshot stamps its number on each entry that it has written. So a new snapshot needs a number
-// that no entry has yet. The numbers have 16 bits and wrap around: after 65,535 abandoned snapshots
-// in a row, an old stamp could equal the new number. In that case all stamps are reset first.
+// that no entry has yet. But the numbers have only 16 bits. After 65,535 abandoned snapshots in a
+// row, the number of the last complete snapshot comes up again, so all stamps must be reset.
 void StoredKeys::begin_snapshot(std::uint32_t database) {
   end_snapshot();
   if (static_cast<std::uint16_t>(snapshots_begun_ + 1) == last_complete_snapshot_) {

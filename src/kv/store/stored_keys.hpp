@@ -78,8 +78,8 @@ class StoredKeys {
   const CacheIndex& cache_index() const { return cached_; }
   CacheIndex& cache_index() { return cached_; }
 
-  // Collects memory to be freed later, such as a slot move's old copy of a collection. During an
-  // undoable request, use Keyspace::garbage() instead.
+  // Returns the container for memory that is to be freed later, such as a slot move's old copy of a
+  // collection. During a request that may still be undone, use Keyspace::garbage() instead.
   collection::Garbage& garbage() const { return garbage_; }
   std::vector<DroppedKeys> take_dropped();
   void keep_dropped(std::vector<DroppedKeys> dropped) { dropped_ = std::move(dropped); }

@@ -7,7 +7,7 @@
 
 namespace holdfast::kv {
 
-// Whether an entry that is newer than the stream's oldest remaining entry was deleted.
+// Whether a deletion has left a gap somewhere after the stream's oldest remaining entry.
 inline bool has_gap(const collection::Stream& stream) {
   return stream.count() > 0 && stream.max_deleted_id != collection::StreamId() &&
          stream.max_deleted_id >= stream.at(0).id;

@@ -32,12 +32,13 @@ enum class Edits : bool { kAtEnds, kAnywhere };
 // new feature in rules.hpp.
 struct TypeRow {
   Type type;
-  std::string_view name;  // as TYPE replies
+  std::string_view name;  // the reply of the TYPE command
   Makeup makeup;
   Edits edits;
   std::uint64_t overhead_bytes;  // a small key's memory beyond weight_of(), estimated generously
-  std::uint64_t leaf_bytes;      // bytes that one change copies while the value is shared
-  const Feature& feature;        // a reference, so that a row with too few columns won't compile
+  std::uint64_t leaf_bytes;      // bytes that one change copies so that it can be undone
+  // The feature that introduced the type. As a reference, it can't be left out of a row by mistake.
+  const Feature& feature;
 };
 
 // clang-format off

@@ -170,8 +170,8 @@ void Channels::flush(Instant now) {
     next = std::min(next, session.has_ended() ? time : session.next_deadline());
   }
   due_ = sessions_.empty() ? Instant::max() : next + stalled_;
-  // Drop the frames for peers whose release has no channels, because such a peer closes the
-  // connection when it gets an unknown frame.
+  // Drop the frames for peers that run a release without channels. Such a peer would close the
+  // connection because of the unknown frame.
   std::erase_if(frames_, [this](const replica::Outgoing& frame) { return !reaches(frame.to); });
   if (!frames_.empty()) node_.environment.send(std::exchange(frames_, {}));
 }

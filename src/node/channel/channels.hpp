@@ -35,7 +35,8 @@ class Channels {
     append_message(message, bytes);
     node_.outbox.push_back({peer, wire::ChannelFrame{.bytes = Payload(std::move(bytes))}});
   }
-  // Sets the only handler for messages of type M. Their string_views are valid until it returns.
+  // Sets the only handler for messages of type M. The string_views in a message are valid until the
+  // handler returns.
   template <class M>
   void on(std::function<void(NodeId from, M&& message)> handler) {
     add_handler(M::kType, [handle = std::move(handler)](NodeId from, std::string_view fields) {
@@ -49,17 +50,17 @@ class Channels {
   void on_reset(std::function<void(NodeId peer)> listener) {
     listeners_.push_back(std::move(listener));
   }
-  // Ends the session and frees its messages. The listeners are called by the next flush(). Until
-  // then, send() drops messages to this peer, because their senders still count on the old session.
+  // Ends the session and frees its messages. The next flush() runs the on_reset() callbacks. Until
+  // then, send() drops messages to this peer, because its callers don't know of the reset yet.
   void reset(NodeId peer);
 
   // The time since the peer was last heard, without the time in which this process was stalled.
   Duration silence(NodeId peer) const;
-  // How long frames have kept arriving from the peer without acknowledging any pending message. A
-  // long time means that the link fails in one direction, or loses large frames.
+  // How long the peer has kept sending frames but acknowledged none of our pending messages. A long
+  // time means that the link fails in one direction, or loses large frames.
   Duration stuck_for(NodeId peer) const;
   // The bytes that the peer has not acknowledged. Bulk senders must use this for flow control. The
-  // peer may wait with an acknowledgement until 64 KiB have arrived or 200 ms have passed.
+  // peer may delay an acknowledgement until 64 KiB have arrived or 200 ms have passed.
   std::size_t unconfirmed_bytes(NodeId peer) const;
 
   // These functions take the network's PeerEvents. receive() must also get the messages that are
@@ -70,7 +71,8 @@ class Channels {
   void link_reset(NodeId peer);
   void lost(NodeId peer);
 
-  // Reports resets, and sends the frames that are due. Must be called in each turn.
+  // Runs the on_reset() callbacks for sessions that were reset, and sends the frames that are due.
+  // Must be called in each turn.
   void flush(Instant now);
   Instant next_deadline() const { return due_; }
 
@@ -80,11 +82,13 @@ class Channels {
   struct Peer {
     bool has_channels = false;
     Instant heard_at;
-    Instant usable_at;  // when its session last had a connection, or began
+    // When the peer was last seen connected, or when its session began, whichever is later.
+    Instant usable_at;
   };
 
-  // Returns the time on a clock that stops while this process is stalled, so that a stall here
-  // causes no timeouts for peers. All Instants in this class use it, except flushed_at_ and due_.
+  // Returns the time on a clock that stops while this process is stalled, so that our own stall
+  // does not make peers look silent. All Instants in this class are on that clock, except
+  // flushed_at_ and due_.
   Instant running_time() const;
   void add_handler(MessageType type, Handler handler);
   ChannelSession& session_with(NodeId peer);

@@ -11,7 +11,7 @@ enum class MessageType : std::uint8_t {
   kAnswer = 2,
   kShardReport = 3,
 
-  // These are in node/forwarding/messages.hpp.
+  // The structs for the following types are in node/forwarding/messages.hpp.
   kAttach = 16,
   kDetach = 17,
   kDropped = 18,

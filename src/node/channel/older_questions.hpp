@@ -5,8 +5,8 @@
 #include "node/channel/question_messages.hpp"
 #include "wire/messages.hpp"
 
-// Translates questions and answers for members of this cluster that run a release up to 0.4.0,
-// which has no channels. All their questions are QuestionMessage::Kind::kForNode.
+// Releases up to 0.4.0 have no channels. These functions translate questions and answers for
+// cluster members that run such a release. Those members ask only QuestionMessage::Kind::kForNode.
 
 namespace holdfast::node {
 

@@ -23,7 +23,8 @@ struct AnswerMessage {
 
   std::uint64_t number = 0;  // the QuestionMessage::number that this answers
   kv::Reply reply;
-  std::uint64_t catalog_version = 0;  // at the answering node, after it has executed the command
+  // The answering node's catalog version after the command was executed.
+  std::uint64_t catalog_version = 0;
 
   static auto fields(auto& m) { return std::tie(m.number, m.reply, m.catalog_version); }
 };

@@ -9,7 +9,7 @@ namespace holdfast::node {
 class Questions {
  public:
   using Kind = QuestionMessage::Kind;
-  // Gets nullopt if no answer came. The command may then have been executed, or may still be.
+  // Gets nullopt if no answer came. The peer may have executed the command anyway, or do so later.
   using Done = std::function<void(std::optional<AnswerMessage>)>;
   using Respond = std::function<void(kv::Reply)>;
   // `words` is not empty, and is valid during the call. `respond` may be kept and called later.
@@ -17,8 +17,8 @@ class Questions {
 
   Questions(Context& node, Channels& channels);
 
-  // Calls `done` exactly once, and never from within ask(): when the answer arrives, when the peer
-  // is down, or after the timeout `patience`.
+  // Calls `done` exactly once: when the answer arrives, when the peer is down, or after the timeout
+  // `patience`. `done` is never called from within ask().
   void ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done);
   void answer_with(Kind kind, Responder responder) { responders_[kind] = std::move(responder); }
 

@@ -40,7 +40,7 @@ class ChannelSession {
   std::size_t unconfirmed_bytes() const { return out_.unconfirmed_bytes(); }
   // How long this end has been waiting for an acknowledgement.
   Duration stuck_for(Instant now) const { return is_waiting_ ? now - progress_at_ : Duration(); }
-  // Like stuck_for(), but without the time in which the peer was silent.
+  // Like stuck_for(), but counts only the time in which frames from the peer kept arriving.
   Duration ignored_for() const { return ignored_for_; }
 
  private:
@@ -49,12 +49,12 @@ class ChannelSession {
   bool needs_answer() const { return !is_open_ || out_.unconfirmed_bytes() > 0; }
 
   std::uint64_t id_;
-  std::uint64_t peer_id_ = 0;  // a guess until this end is open
+  std::uint64_t peer_id_ = 0;  // until this end is open, the sender of the last received frame
   bool keeps_alive_;
   bool is_open_ = false;
   bool has_ended_ = false;
   bool owes_frame_ = true;
-  bool is_waiting_ = false;  // needs_answer(), as of the last frame
+  bool is_waiting_ = false;  // a frame was sent, and this end still needs an answer
   SendWindow out_;
   ReceiveWindow in_;
   std::uint64_t serial_ = 0;  // the serial number of the last frame sent

@@ -11,7 +11,8 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::size_t kLargeUploadBytes = 16 << 10;
-// A client that must wait with its upload has sent about this much before the node stops reading.
+// The node reads about this much of an upload (a large request) before it can make the client wait.
+// So the input may exceed its limit by this much for each uploading client.
 constexpr std::size_t kFirstUploadBytes = 128 << 10;
 // If an upload takes longer than this, the next waiting client may upload at the same time.
 constexpr Duration kUploadPatience = std::chrono::milliseconds(250);
@@ -81,7 +82,8 @@ void BufferLimit::note_congestion(Instant now) {
   }
 }
 
-// The victim is the client that has not read for the longest time, among those with much output.
+// Returns a slow client to disconnect, once the grace period is over. Among the clients with much
+// unread output, it picks the one that has gone longest without reading.
 std::optional<std::uint64_t> BufferLimit::slow_reader(Instant now) const {
   const auto accounts = accounts_ | std::views::values;
   std::size_t most = 0;
@@ -94,10 +96,10 @@ std::optional<std::uint64_t> BufferLimit::slow_reader(Instant now) const {
     }
   }
   if (slowest == nullptr) return std::nullopt;
-  // Output can grow during a congestion, because other shards still send replies and messages. So
-  // there is no grace period if one of these exceeds about twice the limit:
-  // - the output without that of the client with the most;
-  // - that client's output, if it may consist of shared messages only.
+  // Skip the grace period if the output has grown to about twice the limit. That can happen despite
+  // the congestion, because other shards still send replies and messages. Two amounts are checked:
+  // - The total output minus `most`, which is the largest output of a single client.
+  // - `most` itself, but only if shared messages (common_) could account for all of it.
   const bool has_grown_on = (output_ - std::min(output_, most)) / 2 > limit() ||
                             (most / 2 > limit() + options_.value_bytes_max && *common_ >= most);
   const Instant since = std::min(slowest->usage.sending_since, congested_since_.value_or(now));

@@ -19,10 +19,11 @@ namespace holdfast::node {
 // Keeps the buffers of all clients of a port within maxmemory-clients, if possible without closing
 // a connection.
 //
-// Output: when unread output exceeds its share of the limit, the port is congested, and the node
-// delivers no further replies and messages until the clients have read. That delays all clients, so
-// slow readers are closed after a grace period: kLeastPatience plus a reserve of up to one second.
-// Congestion beyond kLeastPatience drains the reserve. An empty reserve refills in ten seconds.
+// Output: the port is congested while unread output exceeds its share of the limit. The node then
+// delivers no further replies and messages. That delays all clients, so slow readers are closed
+// after a grace period of kLeastPatience + `reserve_`. If a congestion outlasts kLeastPatience, the
+// extra time is subtracted from `reserve_`, so the next grace period is shorter. `reserve_` grows
+// back to kReserve within ten seconds without congestion.
 //
 // Input: when input takes half of the limit, large requests (uploads) are read one at a time.
 // Subscriptions count as input only beyond the allowance set by lend_to_subscriptions().
@@ -61,7 +62,7 @@ class BufferLimit {
   std::size_t bytes() const { return input_ + output_ + kept_output_ + *common_; }
 
   bool is_congested() const { return output() > output_max(); }
-  // Whether the output is so large that take_victim() must run before the event-loop turn ends.
+  // Whether the output is so large that take_victim() must run now, not at the end of the turn.
   bool is_overrun() const { return output() / 2 > limit(); }
   // Returns a client that the caller must close. Call it repeatedly until it returns nullopt.
   std::optional<std::uint64_t> take_victim(Instant now);
@@ -75,8 +76,8 @@ class BufferLimit {
     const std::size_t bytes = options_.client_bytes_max();
     return bytes == 0 ? SIZE_MAX / 2 : bytes;
   }
-  // Excludes shared messages that only closed or NO-EVICT clients hold, because evicting a client
-  // would not free them.
+  // The bytes of unread output that evicting clients could free. So a shared message does not count
+  // if only closed or NO-EVICT clients hold it.
   std::size_t output() const { return output_ + std::min(*common_, common_unread_); }
   std::size_t input() const { return input_ - std::min(subscriptions_, loan_); }
   std::size_t output_max() const { return limit() - std::min(input(), limit() / 4 * 3); }

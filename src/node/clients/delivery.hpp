@@ -20,11 +20,11 @@ class Delivery {
   bool is_behind() const { return !undelivered_.empty(); }
   // The events that the replica must report in its next turn.
   kv::ApplyEvents::Interest interest() const;
-  // Resumes the clients whose wait is over. A client may be waiting because of a command such as
-  // BLPOP, CLIENT PAUSE, a login delay, or the unfinished writes of a closed connection.
+  // Resumes the clients whose wait is over. A client may wait for the end of CLIENT PAUSE or of a
+  // login delay, for the unfinished writes of a closed connection, or in a command such as BLPOP.
   void serve_waiting_clients();
-  // Retries the blocked commands for which this turn's writes will add elements, so that the
-  // retries share a batch with those writes.
+  // Retries a blocked command early if one of this turn's writes will add an element for it. The
+  // retry then goes into the same batch as that write.
   void serve_expected_elements();
   Instant next_deadline() const;
   // This node has found a leader, or has lost it.
@@ -43,7 +43,8 @@ class Delivery {
     std::size_t noticed = 0;
   };
 
-  // These two return false if they stop early, because of congestion or `awaits_shard_`.
+  // These two return false if they stop early: either the clients have too much unread output, or
+  // another shard's messages must be delivered first (`awaits_shard_`).
   bool deliver(Instant now, Results& results);
   bool notify_clients(Instant now, Results& results);
   void close_subscribers();
@@ -58,7 +59,7 @@ class Delivery {
   kv::ApplyEvents::KeyTest wakes_reader_ = [this](std::optional<std::string_view> key) {
     return shared_.waiters.wakes_reader(key, node_.replica.machine());
   };
-  Index users_known_;  // kv::Users::changed_at() at the last Connection::users_changed()
+  Index users_known_;  // the last change to ACL users that the connections were told about
   // If no leader is known by this time, clients that wait in commands such as BLPOP get an error,
   // so that they ask another node.
   Instant waiting_ends_at_ = Instant::max();

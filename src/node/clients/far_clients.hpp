@@ -6,8 +6,9 @@
 
 namespace holdfast::node {
 
-// The clients that are connected to other shards, and whose forwarded requests this node executes;
-// see frontend::is_far_client(). Clients and Delivery pass on the events for these clients here.
+// The clients that are connected to other shards, and whose forwarded requests this node executes.
+// The classes Clients and Delivery use this interface to report events for such clients; see
+// frontend::is_far_client().
 class FarClients {
  public:
   virtual ~FarClients() = default;
@@ -21,7 +22,7 @@ class FarClients {
   virtual void add_interest(kv::ApplyEvents::Interest& interest) const = 0;
   virtual bool is_idle() const = 0;
   // Whether this shard's next Pub/Sub message, or reply to a subscriber, may be delivered. After a
-  // slot has moved here, the messages of its former owner must go first; see MoveOrder.
+  // slot has moved here, the messages from the slot's former owner must go first; see MoveOrder.
   virtual bool may_publish() = 0;
 };
 

@@ -14,10 +14,10 @@ namespace holdfast::node {
 //
 // A connection is "stalled" while it waits for something that may never happen, usually for the
 // client to read its replies. Many clients read nothing until they have sent their whole pipeline.
-// So the node must keep reading during a stall, or both would deadlock.
+// So the node must keep reading during a stall, or node and client would deadlock.
 //
 // A client that reads while it writes causes short stalls too, and may have more to send than the
-// node can hold. So the node reads only kEagerBytes until a stall has lasted for kPatience.
+// node can hold. So the backlog may exceed kEagerBytes only after a stall has lasted for kPatience.
 class InputBacklog {
  public:
   static constexpr std::size_t kEagerBytes = 8 << 20;

@@ -30,8 +30,8 @@ void RoleNews::end_turn(Instant now) {
   }
 }
 
-// Sends a message to the subscribers of kMasterChangedChannel, but not to those of a matching
-// pattern. The text is "*", so that the message names no particular node.
+// Sends a message to the subscribers of kMasterChangedChannel. Clients of PSUBSCRIBE don't get it.
+// The text is "*", so that the message names no particular node.
 void RoleNews::publish(Instant now) {
   const auto& channels =
       clients_.services().shared.subscriptions.topics(frontend::Subscriptions::Kind::kChannel);

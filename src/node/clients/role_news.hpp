@@ -24,8 +24,8 @@ class RoleNews {
 
  private:
   void publish(Instant now);
-  // Closes the library's connections that still take this node for a replica. Returns false if one
-  // of them was left open because it is in use.
+  // Closes the connections of StackExchange.Redis that still take this node for a replica. Returns
+  // false if such a connection was in use, and so was left open.
   bool close_misled();
 
   Clients& clients_;

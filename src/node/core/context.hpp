@@ -42,10 +42,10 @@ struct Context {
   std::uint64_t unix_ms() const { return environment.unix_time_us() / 1000; }
   const raft::Core& raft() const { return replica.core(); }
   std::uint32_t rules() const { return replica.machine().rules(); }
-  // Replaces a wildcard host in `address`, such as 0.0.0.0, with the host at which peers reach
-  // `node`. Returns nullopt if `node` is a peer whose host is unknown. If all members are on one
-  // machine, the wildcard is kept.
-  // A node reports a wildcard if it listens on all interfaces and advertises no address.
+  // Makes an address of `node` usable for clients. A node that listens on all interfaces and
+  // advertises no address reports a wildcard host, such as 0.0.0.0. Unless all members are on one
+  // machine, the wildcard is replaced with the host at which peers reach `node`. Returns nullopt if
+  // `node` is a peer whose host is unknown.
   std::optional<Address> reachable(NodeId node, std::optional<Address> address) const;
   std::optional<Address> client_address(NodeId node) const {
     return reachable(node, peers.client_address(node));
@@ -94,10 +94,10 @@ struct Context {
   replica::Replica replica;
   OwnWrites own_writes{*this};
   PeerReports reports;
-  Payload facts;             // for this node's reports; see HealthCollector
-  std::string shard_health;  // for this node's reports to other shards
+  Payload facts;             // the encoded health::Facts that this node reports to its peers
+  std::string shard_health;  // the encoded health::ShardHealth that it reports to other shards
   std::string lost_files;    // what is gone from the data folder; see storage::DiskRoom::kLost
-  health::SpanFacts spans;   // counts the client requests that span slots; set by SpanWatch
+  health::SpanFacts spans;   // counts the cross-slot requests of clients; set by SpanWatch
   kv::Sending sending;       // the progress of moving slots to other shards; set by MoveMeter
   frontend::Activities activities{.not_loading_at = started, .not_saving_at = started};
   frontend::Link link = frontend::Link::kNoCluster;
@@ -106,13 +106,13 @@ struct Context {
   bool has_work = false;                  // work is pending, so another turn must follow
   bool is_far_behind = false;             // applying the log lags by health::kBehindMsMax or more
   bool accepts_clients = true;            // false once the node begins to shut down
-  // Set while this shard starts, and asks the other shards whether its data is outdated. ShardGate
-  // holds client requests meanwhile.
+  // Set while this starting shard is asking the other shards whether its data is outdated.
+  // ShardGate holds client requests meanwhile.
   bool is_asking_shards = false;
-  std::optional<kv::Reply> shard_refusal;  // the reply to requests while the shard is stopped
+  std::optional<kv::Reply> shard_refusal;  // the error for clients if this shard may not serve
   kv::StopReason shard_stop = kv::StopReason::kNone;  // why ShardJudge has stopped this shard
-  // A shard of another store that expects a different cluster at this node's address, or zero.
-  // ShardJudge sets it as a warning for the operator.
+  // Nonzero if a shard of another store has recently contacted this node, expecting a different
+  // cluster here. The value is that shard's number. ShardJudge sets it to warn the operator.
   ShardId claiming_shard;
   std::optional<Exit> exit;
 };

@@ -14,19 +14,22 @@ namespace holdfast::node {
 
 struct Context;
 
-// The one queue for the writes that a node makes for itself, and for which no client waits. They
-// are applied in the order in which they are submitted.
+// The one queue for the writes that a node makes for itself, and for which no client waits. The
+// writes are applied in the order in which they are submitted.
 //
-// A failed write is not retried, because its content may be outdated by then. Instead, each
-// component that writes registers a Topic, which is polled to write whatever the log still lacks.
+// A failed write is not retried, because its content may be outdated by then. Instead, each writing
+// component registers a Topic with a callback. The callback is polled, and writes whatever the log
+// still lacks.
 class OwnWrites {
  public:
   struct Topic {
     kv::Feature needs;
-    // Should call submit() if the log lacks something. It is polled in each event-loop turn while
-    // this node is up to date, the feature `needs` is enabled, and no write of the topic is in
-    // flight. After it has submitted a write, polling pauses for a second. Leave it empty if the
-    // topic's owner decides by itself when to write.
+    // This callback should call submit() if the log lacks something. Leave the callback empty if
+    // the topic's owner decides by itself when to write.
+    //
+    // The callback is polled in each event-loop turn while this node is up to date, the feature
+    // `needs` is enabled, and no write of the topic is in flight. After the callback has submitted
+    // a write, polling pauses for a second.
     std::function<void()> write_missing = {};
     bool begins_at_once = false;  // also call write_missing in the first turn, unconditionally
   };

@@ -16,9 +16,9 @@ constexpr std::uint64_t kArchiveRecordMs = 10'000;
 
 }  // namespace
 
-// Updates the time up to which the log is archived. Under load, an archiver never has the newest
-// entry, so this can't wait for it to catch up. Instead, awaited_ records the commit index at some
-// time T. When the archiver passes that index, the log counts as archived up to T.
+// Updates the time up to which the log is archived. Under load, an archiver never catches up with
+// the newest entry. So awaited_ sets a fixed goal: the commit index at some time T. When the
+// archiver passes that index, the log counts as archived up to T.
 void BackupWatch::entries_asked(Index first) {
   const raft::Core& core = node_.raft();
   const bool is_current = node_.link == frontend::Link::kUp && node_.replica.is_current();

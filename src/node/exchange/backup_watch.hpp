@@ -32,10 +32,11 @@ class BackupWatch {
   Context& node_;
   std::uint64_t saved_ms_ = 0;
   Mark archived_;
-  // An earlier commit index. Once an archiver has stored it, the log is archived up to its time.
+  // An earlier commit index. Once an archiver has stored the entries up to awaited_.index, the
+  // archive is complete up to awaited_.unix_ms.
   Mark awaited_;
   bool has_read_record_ = false;
-  // The times that were last saved in the data folder.
+  // The values of saved_ms_ and archived_.unix_ms that were last written to the data folder.
   std::uint64_t kept_saved_ms_ = 0;
   std::uint64_t kept_archived_ms_ = 0;
 };

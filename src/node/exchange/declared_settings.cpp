@@ -22,9 +22,10 @@ std::string id_list(const std::set<NodeId>& ids) {
 
 }  // namespace
 
-// Prepares the fallback for a cluster whose rules lack feature::kDeclaredSettings. There, the node
-// writes the settings in to_configure_ as CONFIG SET would. Settings that turn eviction on are left
-// out, because without declarations the node can't know whether the other members agree.
+// Fills to_configure_, which is used only while the cluster's rules lack
+// feature::kDeclaredSettings. The node then writes these settings directly, as CONFIG SET would.
+// Settings that turn eviction on are left out, because the node can't know whether the other
+// members agree.
 DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users)
     : node_(node),
       topic_(node.own_writes.add({.needs = kv::feature::kCaches,
@@ -66,8 +67,8 @@ std::set<NodeId> DeclaredSettings::members() const {
 
 void DeclaredSettings::write_missing() {
   const kv::StateMachine& machine = node_.replica.machine();
-  // Declare in the very first turn, without waiting until the log is applied, so that the
-  // declaration is ordered before all requests of this node's clients.
+  // Submit this node's settings in the very first turn, without waiting until the log is applied.
+  // They then precede all requests of this node's clients.
   if (std::exchange(is_first_turn_, false)) {
     const bool with_password =
         !node_.options.password.empty() && (log_changes_users_ || machine.users().changed_at());
@@ -78,9 +79,9 @@ void DeclaredSettings::write_missing() {
   const kv::Declarations& declared = machine.declarations();
   const bool is_awaited =
       declared.members().contains(node_.options.id) && !declared.has_declared(node_.options.id);
-  // In a sharded cluster, a node's declaration includes its configured password. So becoming
-  // sharded may outdate the declaration. Check it at once, so that the password is recorded before
-  // anyone restarts this node without it.
+  // If the cluster has just become sharded, this node's declaration must now include its configured
+  // password. Check the declaration at once, so that the password is recorded before anyone
+  // restarts this node without a password.
   const bool is_sharded = machine.shards().is_sharded();
   may_be_outdated_ |= std::exchange(was_sharded_, is_sharded) != is_sharded;
   if (!std::exchange(may_be_outdated_, false) && !owes_start_ && !is_awaited) return;
@@ -97,8 +98,8 @@ void DeclaredSettings::declare(bool with_password) {
   std::vector<std::string> words{std::string(kv::kDeclare),
                                  std::to_string(node_.options.id.value()), has_started ? "1" : "0",
                                  id_list(members())};
-  // A starting node does not know the cluster's version of the rules for log entries, and assumes
-  // the newest. If a setting is rejected as too new, the node declares again.
+  // A starting node does not know the cluster's rules version yet, and assumes the newest. If the
+  // cluster then rejects a setting as too new, the node submits another declaration.
   const std::uint32_t rules = node_.replica.is_current() ? node_.rules() : kv::kRules;
   for (const auto& [name, value] : own_lines(node_.options, with_password, rules)) {
     words.insert(words.end(), {name, value});
@@ -139,7 +140,8 @@ void DeclaredSettings::end_turn(Instant now) {
     node_.log(LogLevel::kWarning, "{}. {}", drift.text, drift.advice);
     known_.push_back(drift);
   }
-  // In these cases find_drift() has skipped some checks, so its result must not replace known_.
+  // find_drift() skips some checks until this node has caught up and declared its settings. Such a
+  // partial result must not replace known_.
   if (!is_current || must_declare(node_)) return;
   known_ = std::move(found);
   logs_all_ = false;

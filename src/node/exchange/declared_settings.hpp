@@ -14,7 +14,8 @@ namespace holdfast::node {
 // kv::Declarations then decides which values apply.
 //
 // This class also warns the operator if this node's values differ from those in effect. After a
-// start or reload it reports every difference, and later only new differences that are problems.
+// start or reload, every difference is reported. Later, a new difference is reported only if it has
+// health::Drift::is_problem set.
 class DeclaredSettings {
  public:
   // `log_changes_users` says that the log found at startup may contain changes to ACL users.
@@ -35,7 +36,8 @@ class DeclaredSettings {
   kv::Declarations::Lines lines_;  // this node's cluster-wide settings, without the password
   bool is_first_turn_ = true;
   bool owes_start_;  // the settings that the node started with are not declared yet
-  // The settings to write as by CONFIG SET, while the cluster lacks kv::feature::kDeclaredSettings.
+  // While the cluster lacks kv::feature::kDeclaredSettings, the node writes its settings to the log
+  // as CONFIG SET would. These are the names of the settings that it has yet to write.
   std::set<std::string> to_configure_;
   // Tells write_missing() to compare this node's settings with its recorded declaration. The flag
   // avoids making that comparison in every turn.

@@ -23,7 +23,7 @@ std::string shown_value(std::string_view value) {
   return fmt::format("'{}{}'", value.substr(0, kShownMax), value.size() > kShownMax ? "..." : "");
 }
 
-// Returns why the configured `value` is not in effect, or nullopt if it will be in a moment.
+// Returns why the configured `value` is not in effect, or nullopt if it is about to take effect.
 std::optional<std::string> obstacle(const Context& node, std::string_view setting,
                                     std::string_view value) {
   if (kv::ClusterSettings::is_too_new(setting, node.rules()))
@@ -133,7 +133,7 @@ std::optional<Drift> member_drift(const Options& options, const raft::Membership
   if (!options.join.empty() && membership.members.size() == 1) {
     return Drift{"join is set, but the node is the only member of its cluster", advice};
   }
-  // Skip the comparison with --auto-join, where membership changes are expected.
+  // If --auto-join is set, membership changes are expected, so don't compare the members.
   if (options.cluster.empty() || options.auto_join) return std::nullopt;
   std::vector<NodeId> members;
   std::vector<NodeId> moved;

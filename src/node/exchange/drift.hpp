@@ -10,17 +10,17 @@
 
 namespace holdfast::node {
 
-// find_drift() compares the configured members with the Raft membership once the node is up to
-// date. A node without a leader never gets there, so it compares them this long after its start.
-// The delay gives it time to read its own log.
+// find_drift() waits for the node to be up to date before it checks the configured members. A node
+// without a leader is never up to date, so the wait ends this long after the node's start. That
+// leaves the node time to read the Raft membership from its own log.
 inline constexpr Duration kTimeToFindLeader = std::chrono::seconds(5);
 
-// Returns the node's values for cluster-wide settings, as written to the log. Settings that are too
-// new for `rules` are omitted.
+// Returns the node's configured values for cluster-wide settings, in the form that goes into the
+// Raft log. Settings that are too new for `rules` are omitted.
 kv::Declarations::Lines own_lines(const Options& options, bool with_password,
                                   std::uint32_t rules = kv::kRules);
-// Whether this node must write own_lines() to the log, because the replicated state lacks them.
-// Nothing has to be declared until some member has a cluster-wide setting.
+// Whether this node must declare its settings, that is, write own_lines() to the log. False if the
+// replicated state has these lines already, or if no member configures any cluster-wide setting.
 bool must_declare(const Context& node);
 bool declares_password(const Context& node);
 

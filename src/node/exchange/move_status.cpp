@@ -23,8 +23,9 @@ struct MemberRoom {
   kv::Room room;
   std::uint64_t data_bytes = 0;
 
-  // Lowers `room` to the peer's if that is less. The peer's report is slightly old, so it is first
-  // corrected by the change in data size since then, which is the same on all members.
+  // Lowers `room` to the peer's free capacity, if that is less. The peer's report is slightly old.
+  // All members hold the same data, so the peer's data has since changed from `peer.data_bytes` to
+  // `data_bytes`. The reported capacity is first corrected by that difference.
   void narrow_to(MemberRoom peer) {
     if (peer.room.is_limited() && peer.room.bytes > 0)
       peer.room.bytes = bytes_beyond(peer.room.bytes + peer.data_bytes, data_bytes);
@@ -32,8 +33,8 @@ struct MemberRoom {
   }
 };
 
-// Returns how many more bytes of data the disk can take. The node's own files count as available
-// space, so that the result does not jump with each snapshot.
+// Returns how many more bytes of data the disk can take. `space` includes what the node's own files
+// occupy now, so that the result does not jump whenever a snapshot is written or deleted.
 std::uint64_t room_on_disk(const Context& node) {
   const health::Host host = node.environment.host();
   if (host.disk.size_bytes == 0) return UINT64_MAX;
@@ -45,8 +46,8 @@ std::uint64_t room_on_disk(const Context& node) {
                   bytes_beyond(host.disk.free_bytes, spare));
 }
 
-// Returns the memory that maxmemory-policy could free. This excludes hidden keys (those of slots
-// that are still arriving or have left), because they are never evicted.
+// Returns the memory that maxmemory-policy could free. Hidden keys don't count, because they are
+// never evicted. A key is hidden if its slot is still moving to this shard, or has moved away.
 std::uint64_t evictable_memory(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   if (node.options.maxmemory == 0 || !machine.eviction().settings().has_policy()) return 0;
@@ -54,9 +55,9 @@ std::uint64_t evictable_memory(const Context& node) {
                   bytes_beyond(machine.memory(), kv::hidden_memory(machine.keyspace(0))));
 }
 
-// Returns two values for this node's free capacity: the first if no keys are evicted, the second if
-// they may be. A tenth of each memory limit is reserved for clients' writes. See replica::DataLimit
-// for what the limits apply to.
+// Returns this node's free capacity twice: first without eviction, then with all evictable keys
+// counted as free. A tenth of each memory limit is reserved for clients' writes. With an eviction
+// policy, `maxmemory` limits the size of the data instead of the heap, as in replica::DataLimit.
 std::array<MemberRoom, 2> own_rooms(const Context& node) {
   using Limit = kv::Room::Limit;
   const kv::StateMachine& machine = node.replica.machine();

@@ -3,8 +3,8 @@
 #include "kv/shards/moves.hpp"
 #include "node/core/context.hpp"
 
-// The members of a shard report to each other how much free capacity ("room") they have for moved
-// keys, and the leader reports its progress in sending. So any member can answer for the shard.
+// Lets any member report its shard's status in slot moves. For this, the members tell each other
+// their free capacity for incoming keys, and the leader adds its progress in sending keys.
 namespace holdfast::node {
 
 Payload own_move_report(const Context& node);  // for wire::Report::moves

@@ -24,7 +24,8 @@ Duration cut_off_after(const Options& options) {
 void PeerMonitor::introduced(const wire::Hello& hello) {
   node_.reports[hello.from] = {.heard_at = node_.now()};
   has_new_peer_ = true;
-  // Treat the hello as a first report: this node needs the peer's wall clock if it is elected soon.
+  // Treat the hello as a first report. If this node is elected soon, it will need the peer's
+  // wall-clock time.
   receive(hello.from, wire::report_in(hello, node_.as_older_peer(hello.from)));
 }
 
@@ -126,8 +127,8 @@ void PeerMonitor::give_hints() {
   node_.replica.set_peer_hints(std::move(hints));
 }
 
-// Whether this node leads, or has a link to the leader that works in both directions. Heartbeats
-// alone don't prove that: a follower whose own messages are lost still gets them, but no entries.
+// Whether this node leads, or has a link to the leader that works in both directions. Receiving
+// heartbeats is no proof: a follower whose replies are lost gets heartbeats, but no entries.
 bool PeerMonitor::has_leader() const {
   const NodeId leader = node_.raft().leader();
   if (!leader || leader == node_.options.id) return static_cast<bool>(leader);

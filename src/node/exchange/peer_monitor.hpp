@@ -12,7 +12,7 @@ class PeerMonitor {
  public:
   explicit PeerMonitor(Context& node) : node_(node), unlinked_since_(node.started) {}
 
-  // Forgets the peer's earlier reports when it opens a connection, because it may have restarted.
+  // Called when a peer connects. Forgets its earlier reports, because the peer may have restarted.
   void introduced(const wire::Hello& hello);
   void heard(NodeId peer, Instant now);
   // Stores the report's fields in Context::reports, and passes the report to the replica.

@@ -8,9 +8,8 @@
 
 namespace holdfast::node {
 
-// Lets a client's command run at other nodes of any shard, for example CLIENT LIST; see
-// frontend::AskPeers. The client gets its reply when all of them have answered, are down, or have
-// taken too long.
+// Runs a client's command, such as CLIENT LIST, at other nodes of any shard (frontend::AskPeers).
+// The client gets its reply once each of those nodes has answered, is down, or has timed out.
 class PeerQuestions {
  public:
   // `settings` and `services` are used to answer the questions that other nodes ask.

@@ -7,9 +7,9 @@
 namespace holdfast::node {
 
 // Creates the ACL user `rescue` from the setting rescue-password, so that whoever can change this
-// node's settings can log in. The user is written only at startup and when the password changes.
-// Otherwise nodes with different passwords would keep overwriting each other's, and a deleted user
-// would come back at once.
+// node's settings can log in. The user is written only at startup and when the setting changes. If
+// nodes enforced the setting all the time, they would keep overwriting each other's passwords, and
+// the user could not be deleted.
 class RescueUser {
  public:
   explicit RescueUser(Context& node);

@@ -32,8 +32,8 @@ class SubscriberLog {
   Context& node_;
   frontend::Subscriptions& own_;
   OwnWrites::TopicId topic_;
-  // Limits the rate of writes. Each write in end_turn() advances this time by kLastingPace, and the
-  // next write waits while this time is too far in the future.
+  // Limits the rate of writes. Each write in end_turn() adds kLastingPace to paced_until_. The next
+  // write waits while paced_until_ is more than kBurstWrites * kLastingPace ahead of now.
   Instant paced_until_;
 };
 

@@ -7,7 +7,8 @@ namespace holdfast::node {
 
 namespace {
 
-// While only this node has blocked clients, changes are not urgent, and are batched for this long.
+// If no other node has blocked clients, reports about this node's blocked clients are not urgent,
+// and are batched for this long.
 constexpr Duration kQuietTime = std::chrono::milliseconds(10);
 
 // This bit in a record's type byte means that the record announces elements about to be pushed.
@@ -80,8 +81,8 @@ void WaiterExchange::end_turn(Instant now) {
     if (is_gone) waiters_.forget_remote(peer);
     return is_gone;
   });
-  // Report at once when a client blocks on a new key, because peers announce their pushes only for
-  // keys on which they know that a client is blocked.
+  // Report at once when a client blocks on a new key. Until the peers know of that client, they
+  // don't announce their pushes to the key.
   const bool is_urgent = waiters_.has_new_key() || (waiters_.has_news() && waiters_.has_remote());
   if (now < quiet_until_ && !is_urgent) return;
   const auto changed = waiters_.take_news();
@@ -89,7 +90,8 @@ void WaiterExchange::end_turn(Instant now) {
   if (!changed.empty()) quiet_until_ = now + kQuietTime;
   std::vector<replica::Outgoing> messages;
   for (const raft::Member& member : node_.raft().membership().members) {
-    // A peer that can't hear this node forgets our queue positions, so it needs them all again.
+    // A peer that can't hear this node forgets this node's blocked clients. So once the link works
+    // again, send the peer the full list instead of the changes.
     const wire::ServingState* serving = node_.serving_state_of(member.id);
     if (serving == nullptr || !serving->hears_receiver || !node_.is_up(member.id)) {
       informed_.erase(member.id);

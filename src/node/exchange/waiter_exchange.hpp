@@ -20,9 +20,9 @@ class WaiterExchange {
 
   void receive(NodeId from, const wire::Waiters& message);
   void write_submitted(const kv::Call& call) { waiters_.expect(call); }
-  // Sends this node's announcements, and hands the received announcements to frontend::Waiters.
-  // Does nothing while this node still has writes to forward or propose. An announcement triggers a
-  // blocked client's pop, which could otherwise reach the log before the announced push.
+  // Sends this node's announcements, and hands the received announcements to frontend::Waiters. An
+  // announcement triggers a blocked client's pop, which must not reach the log before the announced
+  // push. So this function does nothing while this node still has writes to forward or propose.
   void pass_on_announcements();
   // Messages to the peer may have been lost, so it will be sent all queue positions again.
   void link_reset(NodeId peer) { informed_.erase(peer); }

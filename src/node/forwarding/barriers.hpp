@@ -11,8 +11,9 @@ namespace holdfast::node {
 
 // A barrier is a linearizable read. When it completes, all earlier writes of the shard are applied.
 //
-// The read's client id is `stream` + kBarrierClient. If another node asks for the barrier, `stream`
-// is the id of its Downstream. If this node asks, `stream` is frontend::kFirstFarClient.
+// read_for_barrier() submits this read under the made-up client id `stream` + kBarrierClient.
+// `stream` says who has asked for the barrier: it is the id of another node's Downstream, or
+// frontend::kFirstFarClient for this node.
 inline constexpr std::uint64_t kBarrierClient = Downstream::kClientsMax - 1;
 void read_for_barrier(Context& node, std::uint64_t stream, std::uint64_t barrier);
 

@@ -8,8 +8,8 @@ void Downstream::add(forwarded::Result result) {
   unsent_bytes_ += bytes;
 }
 
-// Queues a pub/sub message unless the peer already has it. That can happen after the peer has
-// switched to this node from a host that had applied more of the log.
+// Queues a pub/sub message unless the peer already has it. The peer may have got the message from
+// its previous host, if that host had applied more of the log than this node.
 void Downstream::add_if_new(forwarded::Published message) {
   if (message.at <= told_.at) return;
   told_.at = message.at;

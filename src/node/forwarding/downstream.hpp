@@ -8,9 +8,9 @@
 
 namespace holdfast::node {
 
-// The sending end of the stream of results to a node of another shard that forwards requests here.
+// A stream that sends results to one peer: a node of another shard that forwards requests here.
 //
-// On this node, each client of that peer has the id (stream id + the client's number at the peer).
+// On this node, the id of a peer's client is the stream's id plus the client's number at the peer.
 // A new stream gets a new id, so late results for an ended stream match no client and are dropped.
 class Downstream {
  public:
@@ -25,7 +25,7 @@ class Downstream {
   void add_if_new(forwarded::Published message);
   void note_barrier(std::uint64_t number) { barrier_ = std::max(barrier_, number); }
   // Called once all pub/sub messages up to `at` were added. Queues a forwarded::Progress if:
-  //  - note_barrier() has got a new number, which the peer is waiting for, or
+  //  - a new barrier has completed (note_barrier()), for which the peer is waiting, or
   //  - the periodic report `is_due`, and `at` has advanced.
   void note_progress(forwarded::Position at, bool is_due);
 
@@ -53,7 +53,7 @@ using Downstreams = std::map<std::uint64_t, Downstream>;  // by id
 // Does nothing if the client's stream has ended.
 void send_to(Downstreams& streams, std::uint64_t client, forwarded::Result result);
 
-// Returns the ids of one stream's clients among the keys of a map.
+// Returns the clients in `by_client`, a map keyed by client id, that belong to `stream`.
 std::vector<std::uint64_t> clients_of(std::uint64_t stream, const auto& by_client) {
   std::vector<std::uint64_t> clients;
   for (auto at = by_client.lower_bound(stream);

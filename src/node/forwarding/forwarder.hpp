@@ -82,8 +82,9 @@ class Forwarder final : public frontend::Router {
   std::map<ShardId, std::set<std::uint64_t>> unready_;
   Instant look_at_;
   bool has_news_ = false;  // owners_ has changed, so all clients must be woken
-  // A write has succeeded at another shard, while this node's own shard may still execute an
-  // earlier write that got UNKNOWN.
+  // Whether reads at this node's own shard must go through the log. Set after this sequence:
+  // 1. A write at the own shard gets UNKNOWN, and may still be executed.
+  // 2. A later write (the probe) succeeds at another shard.
   bool has_probed_ = false;
 };
 

@@ -39,11 +39,10 @@ void withhold_forbidden_read(const kv::Users& users, replica::Completion& comple
   }
 }
 
-// Handles a forwarded request while this node's rules lack kv::feature::kForwarding, and thus have
-// no epochs (see kv::Forwarders). Returns the reply, or nullopt if the caller should execute it.
+// Handles a forwarded request under old rules, which lack the epochs of kv::Forwarders:
 // - A request to open an epoch gets the placeholder kUnloggedEpoch.
-// - A request with that placeholder, or with no epoch, is executed.
-// - A request with a real epoch is refused, to be retried: this node has yet to apply newer rules.
+// - For a request with that placeholder or no epoch, returns nullopt, and the caller executes it.
+// - A real epoch means that this node has yet to apply newer rules. The sender is told to retry.
 std::optional<kv::Reply> answer_without_epochs(const kv::Call& call, std::string_view routing) {
   if (call.words[0] == kv::kOpenForwarding)
     return kv::Reply::array({kv::Reply::integer(kv::kUnloggedEpoch), kv::Reply::integer(0)});

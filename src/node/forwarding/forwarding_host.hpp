@@ -7,8 +7,8 @@
 
 namespace holdfast::node {
 
-// Serves the nodes of other shards that forward their clients' requests to this one. It begins and
-// ends their streams, and keeps their unsent results within a limit.
+// Executes the requests that nodes of other shards forward to this node. Each of those nodes gets a
+// stream of results. This class opens and closes the streams, and limits their unsent bytes.
 class ForwardingHost final : public FarClients {
  public:
   ForwardingHost(Context& node, Channels& channels, Clients& clients, frontend::SharedState& shared,
@@ -53,14 +53,14 @@ class ForwardingHost final : public FarClients {
   ShardResults& results_;
   Downstreams streams_;
   std::map<NodeId, std::uint64_t> ids_;  // the id of each peer's stream
-  std::uint64_t attached_ = 0;           // the number of Attach messages since startup
+  std::uint64_t attached_ = 0;           // counts Attach messages, to give each stream a new id
   HostedListeners listeners_;
   HostedRequests requests_{streams_, listeners_, clients_.settings(), clients_.services()};
   HostedWaits waits_{node_, streams_, listeners_, clients_.services()};
   frontend::ConnectionContext counted_{
       clients_.settings(), clients_.services(), {}};  // a stand-in connection for count()
-  // The slot map as of the last begin_results(), and as of the last end_results(). Changes of
-  // either are sent to the peers as forwarded::NewSlots.
+  // A new slot map is announced to the peers twice (forwarded::NewSlots). `begun_` is the last map
+  // that begin_results() has announced, and `passed_` the last that end_results() has announced.
   kv::SlotMap begun_, passed_;
   Instant progress_due_;
   std::vector<std::string_view> words_;  // a scratch buffer

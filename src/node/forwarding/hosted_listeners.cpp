@@ -19,7 +19,8 @@ void add_keys_of(const kv::Call& call, kv::KeyNames& keys) {
   }
 }
 
-// Returns the client's number if it belongs to the stream, and else zero.
+// A far client's id is the id of its stream plus a number. Returns that number, or zero if the
+// client does not belong to `stream`.
 std::uint64_t number_in(std::uint64_t stream, std::uint64_t client) {
   return Downstream::id_of(client) == stream ? Downstream::number_of(client) : 0;
 }
@@ -33,10 +34,11 @@ HostedListeners::HostedListeners(Context& node, Downstreams& streams,
   if (machine.shards().is_sharded()) backlog_.begin_after(machine.applied_index());
 }
 
-// Registers the subscriptions of a new stream, and replays the messages that the peer has missed
-// since its previous stream. If it had no previous stream, there is no telling whether a stored
-// message was published before or after the subscription. A matching message is then reported as
-// missed, which disconnects the subscribers.
+// Registers the subscriptions of a new stream, and replays from the backlog the messages that the
+// peer has missed since its previous stream.
+//
+// On a peer's first stream, a matching message in the backlog may be older or newer than the
+// subscription. So a gap is reported instead of the message, which disconnects the subscribers.
 void HostedListeners::attach(std::uint64_t stream, const forwarded::Attach& attach) {
   Downstream& downstream = streams_.at(stream);
   for (const auto& subscription : attach.subscriptions) change(stream, subscription);

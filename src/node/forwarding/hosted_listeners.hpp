@@ -29,7 +29,7 @@ class HostedListeners {
   void note(const replica::Notice::Changed& change);
   void note_snapshot() { backlog_.begin_after(node_.replica.machine().applied_index()); }
   // Returns the position up to which all pub/sub messages have been passed to the streams.
-  // REQUIRES: note() was called for all notices of the applied entries.
+  // REQUIRES: every replica::Notice of the entries applied so far was passed to note().
   forwarded::Position position() const;
   void end_turn(Instant now);
 

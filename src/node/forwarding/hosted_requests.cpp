@@ -56,9 +56,9 @@ bool HostedRequests::try_submit(Client& client, replica::RequestKey key,
     const bool is_long_read = !how.may_write && client.log_work.keeps_out(machine, call);
     if (client.under_way > 0 && (is_long_read || client.has_long_read || client.log_work.is_full()))
       return false;
-    // A long read is executed outside the log, where it delays no writers. But a read that fails
-    // the routing check, for example because the client's earlier write was refused, still goes
-    // through the log. It is refused when its entry is applied.
+    // Execute a long read outside the log, where it delays no writers. The exception is a read that
+    // check() refuses, for example because the client's earlier write was refused. Such a read goes
+    // through the log, and gets its refusal when its entry is applied.
     is_read = client.has_long_read =
         is_long_read && !machine.shards().forwarders.check(
                             kv::Routing::decode(call.routing).value_or(kv::Routing()));

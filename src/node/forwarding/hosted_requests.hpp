@@ -36,12 +36,12 @@ class HostedRequests {
   struct Held {
     std::uint64_t id = 0;
     frontend::FarRequest how;
-    std::string command;  // encoded, including its kv::Routing
+    std::string command;  // the encoded command, including its kv::Routing
   };
   struct Client {
     std::size_t under_way = 0;
     frontend::LogWork log_work;
-    bool has_long_read = false;    // a slow read is in flight that was kept out of the log
+    bool has_long_read = false;    // a slow read is in flight, and bypasses the log
     bool only_reads = true;        // all requests so far are reads that bypass the log
     std::size_t shared_bytes = 0;  // the total size of the large values in the replies
     std::list<Held> held;

@@ -134,7 +134,7 @@ void HostedWaits::found_nothing(std::uint64_t client, Wait& wait, kv::Reply repl
 }
 
 // Handles a blocked client whose key has new data. XREAD is executed here at once, because the next
-// log entry may delete that data. For other commands, the client's node is asked to retry them.
+// log entry may delete that data. For any other command, the client's node is asked to retry.
 void HostedWaits::wake(std::uint64_t client) {
   Wait& wait = waits_.at(client);
   if (wait.request != 0) return;
@@ -150,8 +150,9 @@ void HostedWaits::await_try(std::uint64_t client, Wait& wait) {
   called_.emplace(*wait.due, client);
 }
 
-// Dequeues a blocked client, and tells its node to queue it again. Skips a client whose command is
-// being executed right now, because that command's reply will report a moved slot or the like.
+// Dequeues a blocked client, and tells the client's node to start the wait again. Does nothing if
+// that node still awaits the answer to an attempt (`answer_id`). The answer will then report any
+// obstacle, such as a moved slot.
 void HostedWaits::send_back(std::uint64_t client) {
   const auto found = waits_.find(client);
   if (found == waits_.end() || found->second.answer_id != 0) return;

@@ -41,15 +41,15 @@ class HostedWaits {
     std::string command;       // the last attempt, encoded with its kv::Routing
     frontend::FarRequest how;
     std::uint64_t request = 0;  // the request in flight at the replica; zero if there is none
-    // The id for the forwarded::Answer to `request`. It is zero if no Answer is expected, because
-    // this node has itself submitted the request for a woken XREAD.
+    // The id for the forwarded::Answer to `request`, or zero if no Answer is owed. For example,
+    // none is owed when this node retries a woken XREAD on its own.
     std::uint64_t answer_id = 0;
-    bool is_reader = false;  // the command removes nothing, like XREAD
-    bool is_looking = false;
-    // While is_looking, a read-only EXISTS is in flight in place of the command. If may_try is set,
-    // the command itself follows, unless it would find nothing.
+    bool is_reader = false;   // the command removes nothing, like XREAD
+    bool is_looking = false;  // a read-only EXISTS is in flight in place of the command
+    // Whether the command itself is submitted after the EXISTS, provided that it may find
+    // something.
     bool may_try = false;
-    bool is_ended = false;            // the client's node cancelled while a write was in flight
+    bool is_ended = false;            // the wait was cancelled while a write was in flight
     std::optional<Instant> due = {};  // the deadline for the woken client's next attempt
   };
 

@@ -19,7 +19,8 @@ class MessageBacklog {
   // Empties the backlog, and marks the messages up to the log entry `index` as unavailable.
   void begin_after(Index index);
   const forwarded::Published& add(Instant now, const replica::Notice::Published& message);
-  // Drops messages that are too old or exceed `bytes_max`. The size limit spares the newest one.
+  // Drops the messages that are too old. Also drops the oldest messages while the total size
+  // exceeds `bytes_max` and more than one message is left.
   void trim(Instant now, std::size_t bytes_max);
 
   bool has_all_after(forwarded::Position position) const { return position >= forgotten_; }

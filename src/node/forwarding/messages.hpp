@@ -81,8 +81,8 @@ struct Barrier {
   static auto fields(auto& m) { return std::tie(m.number); }
 };
 
-// Flow control: tells the host that the clients have consumed `bytes` of results, which allows it
-// to send the same amount again.
+// Flow control: tells the host that the clients have consumed `bytes` of results. The host may then
+// send that many more bytes.
 struct ResultsTaken {
   static constexpr MessageType kType = MessageType::kResultsTaken;
   std::uint64_t bytes = 0;
@@ -111,8 +111,8 @@ struct Woken {
   static auto fields(auto& m) { return std::tie(m.client, m.number, m.wake_up); }
 };
 
-// Published carries a pub/sub message, and Changed an invalidation for CLIENT TRACKING. Their
-// fields are explained in replica::Notice.
+// `Published` carries a pub/sub message. `Changed` carries an invalidation for CLIENT TRACKING.
+// They mirror the structs of the same names in replica::Notice, which explain the fields.
 struct Published {
   Position at = {};
   std::string channel = {};
@@ -159,8 +159,8 @@ inline constexpr std::size_t kWindowBytes = 1 << 20;
 struct Results {
   static constexpr MessageType kType = MessageType::kResults;
   std::uint64_t stream = 0;
-  std::uint64_t refusals = 0;  // how many logged requests the shard has refused; see kv::Routing
-  std::uint64_t epoch = 0;     // the receiver's forwarded writes are executed only in this epoch
+  std::uint64_t refusals = 0;  // the shard's total of requests refused in its log
+  std::uint64_t epoch = 0;     // the shard refuses the receiver's writes from any other epoch
   std::vector<Result> all = {};
   static auto fields(auto& m) { return std::tie(m.stream, m.refusals, m.epoch, m.all); }
 };

@@ -7,9 +7,11 @@
 namespace holdfast::node {
 namespace {
 
-// Whether the pub/sub messages of shard `owner` must wait for older ones from shard `other`.
-// `slots` is the current slot map, and `passed` is the map that `other` had at its last delivered
-// result. They must wait if one of `owner`'s slots:
+// Whether shard `other` may still have pub/sub messages for slots that have since moved to `owner`.
+// The newer messages of `owner` must then wait.
+//
+// `slots` is the current slot map. `passed` is the map that `other` had at its last delivered
+// result. Returns true if one of `owner`'s slots:
 // - belonged to `other` in `passed`, or
 // - has moved at least twice since `passed`, so that `other` may have owned it in between.
 bool may_precede(ShardId other, const kv::SlotMap& passed, ShardId owner,

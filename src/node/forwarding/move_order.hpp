@@ -8,24 +8,29 @@
 
 namespace holdfast::node {
 
-// Keeps a slot's pub/sub messages in order when the slot moves. Each shard sends its messages to
-// this node in a separate stream, so the new owner's could overtake the former owner's. They
-// therefore wait until this node has delivered all that the former owner published before the move.
+// Keeps a slot's pub/sub messages in order when the slot moves from shard A to shard B. Each shard
+// sends its messages to this node in a separate stream, so B's messages could overtake A's. B's
+// messages therefore wait until this node has delivered everything that A published before the
+// move.
 class MoveOrder {
  public:
   enum class Verdict : std::uint8_t { kDeliver, kWait, kMissed };
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
   // Registers a shard whose messages may have to be awaited. Call this even before the shard has a
-  // stream, because a slot could move there and away again in the meantime. If the shard has never
-  // had a stream and this node has no subscribers, its messages up to `slots` count as delivered.
+  // stream, because a slot could move there and away again in the meantime.
+  //
+  // If the shard has never had a stream and this node has no subscribers, nobody can miss a
+  // message. The shard's messages from before the slot map `slots` then count as delivered.
   void expect(ShardId shard, const kv::SlotMap& slots, bool has_subscribers);
-  // Notes that this node has delivered all that the shard published before its map became `slots`.
+  // Notes that the shard's stream has reached the slot map `slots`: every message that the shard
+  // published under an earlier map has been delivered.
   void note_passed(ShardId shard, const kv::SlotMap& slots);
   // Notes that the shard's stream has ended. After kPatience, messages no longer wait for this
   // shard. A later note_passed() cancels that deadline.
   void note_lost(Instant now, ShardId shard) { shards_[shard].lost_at = now; }
-  // Removes a shard. Returns kMissed if messages from before one of its moves may be undelivered.
+  // Removes a shard. Returns kMissed if the shard may have given a slot away, and its last messages
+  // for that slot may not have been delivered.
   Verdict forget(ShardId shard, const kv::SlotMap& slots);
   // Decides whether a message from `shard` may be delivered now. The message was published under
   // the map `slots` or an earlier one. kMissed means that the wait for a former owner has timed
@@ -36,7 +41,7 @@ class MoveOrder {
   struct Shard {
     std::optional<kv::SlotMap> passed;
     bool has_had_stream = false;
-    kv::SlotMap cleared;  // messages under this map need not wait
+    kv::SlotMap cleared;  // the last slot map for which judge() let this shard's messages through
     std::optional<Instant> waits_since;
     Instant lost_at = Instant::max();
   };

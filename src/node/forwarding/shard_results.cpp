@@ -38,13 +38,12 @@ void ShardResults::deliver(Instant now, ShardId shard, Queue& results) {
   broadcast();
 }
 
-// Whether a result must be held back. There are two reasons:
-// - The clients have too much unread output.
-// - A slot has moved, and the pub/sub messages from its former owner must be delivered first.
-// The second reason holds back only messages, and replies to subscribers.
+// Whether a result must be held back:
+// - While clients have too much unread output, all results but cache invalidations wait.
+// - After a slot has moved, messages and replies to subscribers wait for the old owner's messages.
 //
-// If a transaction both changes subscriptions and publishes, its messages never wait. Otherwise the
-// client's next command could come between the transaction and its messages.
+// The exception is a message from a transaction that also changed its client's subscriptions. Such
+// a message never waits, because it must be delivered before that client's next command runs.
 bool ShardResults::must_wait(ShardId shard, const forwarded::Result& result) {
   if (const auto* message = std::get_if<forwarded::Published>(&result)) {
     if (clients_.changes_subscriptions(message->client)) return false;

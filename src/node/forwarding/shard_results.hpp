@@ -19,9 +19,9 @@ class ShardResults {
   void deliver(Instant now, ShardId shard, Queue& results);
   void begin_turn() { was_congested_ = false; }
   bool can_go_on() const { return was_congested_ && !clients_.is_congested(); }
-  // Pass true while clients are about to subscribe, so that they count as subscribers already. A
-  // node without subscribers does not keep messages in order across slot moves, so a new subscriber
-  // could get one message and miss a later one.
+  // Pass true while clients are about to subscribe. Normally, messages are kept in order across
+  // slot moves only if the node has subscribers. This call starts the ordering early. Otherwise a
+  // new subscriber could get one message and miss a later one.
   void expect_subscribers(bool are_coming) { expects_subscribers_ = are_coming; }
   void expect(ShardId shard, const kv::SlotMap& slots) {
     move_order_.expect(shard, slots, has_subscribers());
@@ -29,13 +29,13 @@ class ShardResults {
   void forget(ShardId shard, const kv::SlotMap& slots) {
     if (move_order_.forget(shard, slots) == MoveOrder::Verdict::kMissed) close_subscribers(shard);
   }
-  // Whether a message from `shard` may be delivered now, or must wait for the messages of a slot's
-  // former owner. `slots` is the slot map that `shard` had when it published the message.
+  // Whether a message from `shard` may be delivered now. False while messages from a moved slot's
+  // former owner must come first. `slots` is the slot map of `shard` at the time of publishing.
   bool may_publish(ShardId shard, const kv::SlotMap& slots);
 
   // Notes that this node's own shard has completed the read for barrier `number` (see Barriers).
-  // The clients that wait for this barrier must first get the other results of this turn, so it
-  // passes only in end_own_results().
+  // The barrier does not pass until end_own_results(), because the waiting clients must first get
+  // the other results of this turn.
   void note_own_barrier(std::uint64_t number) { own_barrier_ = std::max(own_barrier_, number); }
   void end_own_results(const kv::SlotMap& slots);
 
@@ -58,7 +58,8 @@ class ShardResults {
   std::vector<replica::Notice::Changed> changes_;
   std::uint64_t own_barrier_ = 0;
   bool expects_subscribers_ = false;
-  bool was_congested_ = false;  // congested clients have left results undelivered in this turn
+  // In this turn, delivery has stopped early because the clients had too much unread output.
+  bool was_congested_ = false;
 };
 
 }  // namespace holdfast::node

@@ -85,7 +85,7 @@ NodeId Upstream::choose_host(Instant now, const ShardLinks& links, bool is_wante
   return !host_ && contact && now >= due_ && channels_.reaches(contact) ? contact : NodeId();
 }
 
-// Whether to end the stream to host_, for example because it is silent or another node now leads.
+// Whether to end the stream, for example because the host is silent or another node now leads.
 // Silence is measured on the channel and not by ShardReports, because a node that is busy with a
 // long command sends no reports, but still sends keep-alives.
 bool Upstream::must_leave(Instant now, const ShardLinks& links, NodeId contact, bool is_wanted) {

@@ -13,10 +13,11 @@ class Upstream {
   Upstream(Context& node, Channels& channels, ShardId shard)
       : node_(node), channels_(channels), shard_(shard) {}
 
-  // Whether forward() may be called now. frontend::Router describes the four functions after this.
+  // Whether forward() may be called now.
   bool is_ready(bool is_stale_read) const {
     return state_ == State::kOpen && (is_stale_read || requests_.may_send());
   }
+  // The next four functions implement their namesakes in frontend::Router for this shard.
   bool is_in_doubt() const { return !requests_.has_epoch(); }
   std::uint64_t refusals() const { return refusals_; }
   void forward(replica::RequestKey key, const frontend::FarRequest& request, kv::Routing routing);
@@ -55,7 +56,9 @@ class Upstream {
   NodeId host_;
   std::uint64_t stream_ = 0;
   State state_ = State::kClosed;
-  Instant due_;  // the earliest time for the next attach, or the deadline of kLeaving
+  // Without a host, this is the earliest time for the next attach. In kLeaving, it is the time by
+  // which the host must know the new leader.
+  Instant due_;
   forwarded::Position received_;
   std::uint64_t refusals_ = 0;
   ShardResults::Queue results_;   // not yet delivered to the clients

@@ -14,7 +14,8 @@ std::uint64_t UpstreamRequests::take_opening(Instant now) {
 
 std::uint64_t UpstreamRequests::add(Instant now, replica::RequestKey key, bool may_write,
                                     std::optional<kv::Routing::Source>& source) {
-  // Opening an epoch resolves all writes in doubt, so a new write can't overtake any of them.
+  // A new write must not overtake a write in `in_doubt_`. It can't, because a write needs an open
+  // epoch, and opening an epoch empties `in_doubt_`.
   CHECK(!has_epoch() || in_doubt_.empty());
   Sent sent{.key = key, .at = now, .may_write = may_write};
   if (source) {

@@ -23,12 +23,13 @@ class UpstreamRequests {
   explicit UpstreamRequests(Results& results) : results_(results) {}
 
   bool has_epoch() const { return epoch_ != 0; }
-  // Whether requests may be sent, which normally needs an open epoch. Opening one is a write, and
-  // fails if the shard's disk is full. So that reads still work then, requests are sent without an
-  // epoch, provided that no earlier write has an unknown outcome.
+  // Whether requests may be sent, which normally needs an open epoch. A shard with a full disk
+  // can't open an epoch, because that is a write. To keep reads working, requests then go without
+  // an epoch, unless an earlier write has an unknown outcome.
   bool may_send() const { return has_epoch() || (is_disk_full_ && !has_doubt_); }
   bool is_idle() const { return sent_.empty(); }
-  // Returns the id for a kv::kOpenForwarding that must be sent now, or zero.
+  // If a new epoch must be requested now (kv::kOpenForwarding), returns the id for that request.
+  // Otherwise returns zero.
   std::uint64_t take_opening(Instant now);
   // Registers a request and returns its id. Fills in the epoch and sequence number of `source`.
   std::uint64_t add(Instant now, replica::RequestKey key, bool may_write,
@@ -40,7 +41,7 @@ class UpstreamRequests {
     if (at_shard > epoch_) epoch_ = 0;
   }
   void stream_ended();
-  // Answers with UNKNOWN the writes in doubt that were sent at or before `sent_until`.
+  // Gives up on the in-doubt writes that were sent at or before `sent_until`. They get UNKNOWN.
   void give_up(Instant sent_until);
   // Drops the epoch, and answers all writes in doubt with UNKNOWN. Call it when the shard has lost
   // log entries, and with them its record of this node's writes. That happens if a new cluster

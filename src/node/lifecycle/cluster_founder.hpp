@@ -17,8 +17,8 @@ class ClusterFounder {
 
   // To be called in each event-loop turn.
   void maybe_begin_cluster();
-  // The time from which the nodes that are connected now suffice to found the cluster. It is
-  // Instant::max() if more nodes must connect first.
+  // When this node will stop waiting for more nodes to connect, so that the cluster can be founded.
+  // Returns Instant::max() if no such timer is running.
   Instant next_deadline() const { return due_; }
 
  private:

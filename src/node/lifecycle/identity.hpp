@@ -7,7 +7,7 @@ namespace holdfast::node {
 
 // How a node joins its cluster again; see Node::rejoin().
 struct Rejoin {
-  std::vector<Address> members;  // their client addresses, for --join
+  std::vector<Address> members;  // the members' client addresses, for --join
   bool sets_data_aside = false;  // the data folder must be set aside first
   // If not zero, the node was removed, and must be added again with the data folder that has this
   // id. The folder has all of the node's votes and entries, so it can stay as it is.
@@ -29,16 +29,16 @@ class Identity {
   // These two implement the handshake with a peer; see PeerEvents.
   wire::Hello hello_to(NodeId peer) const;
   std::optional<std::string> objection_to(const wire::Hello& hello, const wire::Hello* connected);
-  // Ends the node if a hello has proved that it can't take part in the cluster.
+  // Ends this node if a peer's hello has proved that this node can't take part in the cluster.
   void end_if_excluded();
   // Ends the node, and returns true, if its version is too old or its data is lost or damaged.
   bool end_if_unfit();
   // To be called when `peer` asks for a vote. If the peer was removed from the cluster and has
-  // found no leader to tell it so, this node tells it.
+  // found no leader for a while, this node informs the peer of the removal.
   void maybe_tell_removal(NodeId peer);
-  // Stops this node after its removal from the cluster, unless --auto-join makes it join again.
-  // `hello`, if given, is from a member whose connection was refused. It supplies one more address
-  // at which to join.
+  // Stops this node after its removal from the cluster. With --auto-join, a node that has not
+  // served since its start joins again instead. `hello`, if given, is the hello that revealed the
+  // removal. Its sender is one more member through which to join.
   void end_as_removed(const wire::Hello* hello = nullptr);
   const std::optional<Rejoin>& rejoin() const { return rejoin_; }
 
@@ -57,10 +57,12 @@ class Identity {
   Shutdown& shutdown_;
   const std::uint64_t directory_;
   const bool has_data_set_aside_;
-  // The hello that proved that this node can't stay in its cluster. Either the sender knows this
-  // node with a different data folder, or it belongs to another cluster that this node must join.
+  // The hello that proved that this node can't stay in its cluster, for one of these reasons:
+  // - The sender expects this node to have another data folder, or not to be a member.
+  // - This node's disk was rolled back to before the sender was added.
+  // - The sender belongs to another cluster, which this node must join.
   std::optional<wire::Hello> excluded_by_;
-  bool is_outdated_ = false;  // a member uses rules for log entries that are too new for this node
+  bool is_outdated_ = false;  // a member uses newer rules than this node knows
   std::optional<Rejoin> rejoin_;
   std::map<NodeId, Instant> asking_since_;  // the non-members that ask for votes
   bool is_told_to_join_ = false;            // the operator was told to use --join

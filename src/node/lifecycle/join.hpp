@@ -13,9 +13,9 @@ namespace holdfast::node {
 
 using JoinError = client::LeaderCall::Error;
 
-// Finds the leader, and fails if it belongs to another shard than --shard. All shards use the same
-// node ids, so joining the wrong one could displace a member there. Afterwards, `call` talks only
-// to the cluster that it has found.
+// Finds the leader, and fails unless it belongs to the shard given by --shard. All shards use the
+// same node ids, so joining the wrong shard could displace a member there. Afterwards, `call` talks
+// only to the leader's cluster.
 [[nodiscard]] std::expected<Address, JoinError> find_own_leader(client::LeaderCall& call,
                                                                 const Options& options);
 
@@ -36,8 +36,8 @@ class Joiner final : public ClusterToJoin {
  public:
   using Log = std::function<void(LogLevel, const std::string&)>;
 
-  // If `access` holds an error, joining fails with that error. `has_met_member` says that a member
-  // has told this node to join again, so that find() need not look for the cluster.
+  // If `access` holds an error, joining fails with that error. Pass `has_met_member` if a member
+  // has told this node to join again. find() then need not look for the cluster.
   // REQUIRES: `environment` and `options` outlive this object.
   Joiner(client::Environment& environment, const Options& options,
          std::expected<client::Access, std::string> access, Log log, bool has_met_member)
@@ -50,7 +50,7 @@ class Joiner final : public ClusterToJoin {
   std::expected<void, std::string> find() override;
   std::expected<raft::HardState, std::string> add(const Address& peer_address,
                                                   std::uint64_t directory) override;
-  // Whether a call has failed because no leader answered in time, so that a later one may succeed.
+  // Whether a call has failed because no leader answered in time. A retry may then succeed.
   bool has_timed_out() const { return has_timed_out_; }
 
  private:

@@ -22,13 +22,15 @@ class Shutdown {
   Shutdown(Context& node, Clients& clients) : node_(node), clients_(clients) {}
 
   // Begins the shutdown, and logs `reason`. With --stop-keeps-quorum, the node first waits until
-  // the quorum no longer needs it. A call during that wait skips the rest of it, and a call during
-  // the shutdown ends the node at once.
+  // the quorum no longer needs it. Calling stop() again ends that wait. Calling stop() after the
+  // shutdown has begun ends the node at once.
   void stop(const std::string& reason);
-  // Whether the node waits for --stop-keeps-quorum, and a call of stop_if_spare() is due.
+  // Whether it is time to call stop_if_spare(). This happens only while --stop-keeps-quorum delays
+  // the shutdown.
   bool needs_view() const { return is_waiting() && node_.now() >= wait_->check_at; }
   void stop_if_spare(const health::View& view);
-  // Begins the shutdown at the end of the turn, because a connection is still executing SHUTDOWN.
+  // For the command SHUTDOWN. The shutdown begins only at the end of the turn, because the calling
+  // connection is still executing that command.
   void request() { is_requested_ = true; }
   // Shuts down a node that was removed from the cluster. The node answers the requests that it has
   // read, but neither transfers leadership nor asks clients to reconnect.

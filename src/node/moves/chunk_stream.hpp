@@ -9,8 +9,8 @@
 namespace holdfast::node {
 
 // Sends the numbered chunks of one step of a move (a batch of slots) to the target shard's log, in
-// order. Several are in flight at once. After a loss or a change of the target's leader, the
-// unacknowledged chunks are sent again.
+// order. Several chunks are in flight at once. If a chunk is lost or the target's leader changes,
+// the unacknowledged chunks are sent again.
 class ChunkStream {
  public:
   // Is called for each acknowledged chunk of keys, with its size, send time and the target's reply.
@@ -48,8 +48,8 @@ class ChunkStream {
   std::deque<std::vector<std::string>> unconfirmed_;
   std::uint64_t first_ = 0;  // the number of the first chunk in unconfirmed_
   std::uint64_t next_ = 0;   // the number of the next chunk to send
-  // Counts retries, so that an error from an earlier attempt causes no further retry. Callbacks
-  // hold a weak_ptr to it, to detect that this object is gone.
+  // The number of the current attempt. An error from an earlier attempt causes no further retry.
+  // Callbacks hold a weak_ptr to this counter, to detect that the ChunkStream has been destroyed.
   std::shared_ptr<std::uint64_t> attempt_ = std::make_shared<std::uint64_t>(0);
   Instant paused_until_;
   Instant progress_at_;

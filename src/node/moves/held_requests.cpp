@@ -23,9 +23,9 @@ HeldRequests::HeldRequests(Context& node, Clients& clients)
       clients_(clients),
       topic_(node.own_writes.add({.needs = kv::feature::kShards})) {}
 
-// Holds a new write, and returns true, if it could otherwise overtake a held request for its slot
-// or from its client. A script or transaction without declared keys is always held, because it may
-// use any slot.
+// Holds a new write if it could overtake a held request with the same slot or the same client. A
+// script or transaction without declared keys is always held, because it may use any slot. Returns
+// whether the write is held.
 bool HeldRequests::take_while_resuming(replica::RequestKey key, const kv::Call& call) {
   kv::SlotGuard guard(state());
   guard.admits(call);

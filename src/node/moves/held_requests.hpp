@@ -7,9 +7,9 @@
 
 namespace holdfast::node {
 
-// Keeps the requests that the state machine has refused because their slot is changing its shard,
-// so that no client sees that refusal. When the slot has settled, each gets MOVED or is submitted
-// again.
+// Hides slot moves from clients. The state machine refuses a request while the request's slot is
+// changing owners, and this class holds such requests. Once the owner is settled, each request gets
+// MOVED or is submitted again.
 //
 // A later write must not overtake a refused one:
 //   1. After the first refusal, the state machine refuses all of this node's logged requests for

@@ -38,7 +38,7 @@ std::optional<ChunkReceipt> ChunkReceipt::of(const kv::Reply& reply) {
 }
 
 // Queues the incoming chunks of keys (kv::StageMove) for the check of free space. The final
-// message, kv::SealMove, needs no space, but uses the same queue so that it can't overtake them.
+// message, kv::SealMove, needs no space, but is queued too, so that it can't overtake a chunk.
 MoveGate::MoveGate(Context& node, ShardCalls& calls)
     : node_(node), topic_(node.own_writes.add({.needs = kv::feature::kShards})) {
   for (const std::string_view name : {kv::StageMove::kName, kv::SealMove::kName}) {

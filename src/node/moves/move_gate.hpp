@@ -15,9 +15,9 @@ struct ChunkReceipt {
   static std::optional<ChunkReceipt> of(const kv::Reply& reply);  // release 0.4.0 sends none
 };
 
-// Admits the chunks of an incoming move to this shard's log while all its nodes have the memory and
-// disk space for them. Near a limit, chunks are admitted one at a time, because a chunk's memory
-// use is known only after it is applied.
+// Decides when the chunks of an incoming slot move may enter this shard's log. A chunk is admitted
+// only if all nodes of the shard have the memory and disk space for it. Near a limit, chunks are
+// admitted one at a time, because a chunk's memory use is known only after it is applied.
 class MoveGate {
  public:
   // The error for a chunk that does not fit begins with "ERR " and this text.

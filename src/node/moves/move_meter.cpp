@@ -19,9 +19,9 @@ void MoveMeter::begin_step(SlotSpan span) {
   node_.sending.is_stopped = false;
 }
 
-// Counts a chunk that the target has acknowledged. The first chunk of a copy attempt also clears
-// the reported problem, but only for kCopiesExcused attempts in a row. Otherwise a move that keeps
-// failing and starting over would look healthy.
+// Counts a chunk that the target has acknowledged. An attempt's first chunk suggests that the move
+// works again, so the last reported problem is cleared. After kCopiesExcused attempts without
+// success the problem stays, so that a move that keeps starting over does not look healthy.
 void MoveMeter::chunk_confirmed(std::size_t bytes) {
   constexpr std::size_t kCopiesExcused = 2;
   if (step_sent_bytes_ == 0 && ++copies_ <= kCopiesExcused) note_trouble({});

@@ -107,8 +107,8 @@ void Mover::begin_copy(Term term, Index id, SlotSpan span, ShardId to) {
 }
 
 // Sends the next chunk of keys, if the throttling allows it. The plan's rate limit applies only to
-// the first pass over the keys. Later rounds resend changed keys, and would never finish if they
-// were slower than the clients' writes.
+// the first round, which copies all keys. Later rounds resend the changed keys, and must outpace
+// the clients' writes, or the move would never finish.
 void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
   const std::size_t under_way = step_->stream.under_way();
   const bool is_behind = step_->copier.is_behind();
@@ -126,8 +126,10 @@ void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
 }
 
 // Handles the target's acknowledgement of a chunk, and tells pace_ how long the chunk kept the
-// shards busy. That cost is this node's reading time plus twice the target's time (`took`). The
-// doubling allows for sending and receiving. The rest of the round trip counts as network latency.
+// shards busy. That cost is the sum of:
+// - this node's time for reading the keys;
+// - the target's time for committing and applying them, doubled to cover sending and receiving.
+// The rest of the round trip counts as network latency.
 void Mover::chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& reply) {
   const Duration round_trip = std::max(node_.now() - sent_at, Duration(1));
   bytes_per_second_ = std::max<std::uint64_t>(
@@ -143,8 +145,11 @@ void Mover::chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& re
 }
 
 // Ends a round of copying. If few changed keys are left to send, it freezes the slots, which pauses
-// their writes. Otherwise it begins another round for those keys. As long as each round at least
-// halves the backlog, rounds stay throttled and don't count towards kMoveRoundsMax.
+// their writes. Otherwise it begins another round for those keys.
+//
+// At first, rounds are slowed down in favour of clients (`gives_way`), and don't count towards
+// kMoveRoundsMax. That ends once a round fails to halve the backlog, or the backlog fits into
+// pause_bytes().
 void Mover::end_round(const kv::Outgoing& outgoing) {
   const kv::SlotCopier::Backlog backlog = step_->copier.backlog(machine().keyspace(0));
   const bool is_late = 2 * step_->rounds > kMoveRoundsMax;
@@ -162,9 +167,9 @@ void Mover::end_round(const kv::Outgoing& outgoing) {
   node_.has_work = true;
 }
 
-// Returns how many bytes may be left to send when writes to the slots are paused. This is what can
-// be sent in a quarter of the allowed pause. The rest of the pause is left for the five commits
-// that hand the slots over.
+// Returns the largest backlog with which the slots may be frozen, which pauses their writes. This
+// many bytes can be sent in a quarter of the allowed pause. The rest of the pause is left for the
+// five commits that hand the slots over.
 std::uint64_t Mover::pause_bytes() const {
   constexpr std::uint64_t kBytesPerSecondMin = 10 << 20;
   return std::max(bytes_per_second_, kBytesPerSecondMin) / 1000 * moves().plan.pause_ms / 4;
@@ -195,8 +200,8 @@ void Mover::hand_over(Instant now, const kv::Outgoing& outgoing) {
   write(kv::move_words(kv::ReleaseMove{outgoing.step, *sealed_ms, outgoing.span, outgoing.to}));
 }
 
-// Finishes the move of these slots once the target serves them. That is the case when the target
-// reports the slots' new epoch, because it adopts that epoch in the entry that activates them.
+// Finishes the move of these slots once the target serves them. The target activates the slots and
+// adopts their new epoch in a single log entry, so it is enough to see that epoch in its report.
 void Mover::end_if_active(const kv::Outgoing& outgoing) {
   const ShardReport* target = links_.report_of(links_.contact_of(outgoing.to));
   const std::uint16_t slot = outgoing.span.first;

@@ -62,7 +62,8 @@ class Mover {
   MoveMeter meter_{node_};
   StepChooser chooser_{node_, links_, meter_};
   MovePace pace_;
-  std::uint64_t client_requests_ = 0;  // served by source and target together, as of the last chunk
+  // How many client requests source and target together had served when the last chunk was staged.
+  std::uint64_t client_requests_ = 0;
   std::uint64_t bytes_per_second_ = 0;  // the highest rate of a single chunk
 };
 

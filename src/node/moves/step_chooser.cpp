@@ -71,8 +71,8 @@ std::expected<SlotSpan, StepChooser::Obstacle> StepChooser::choose(Instant now, 
   if (status.is_sweeping || status.outgoing_step) return std::unexpected(Obstacle{""});
   target.full_since = full_since;
   const bool is_lasting = now - full_since >= kFullTargetPatience;
-  // The target's reports now show that it is full, so they will also show when it has space again.
-  // Reset the refusals, so that the move then resumes without waiting for kRefusedStepPause.
+  // kRefusedStepPause is for a lack of space that the target's reports don't show. Here they do
+  // show it. So forget the refusals, and resume as soon as a report shows free space.
   if (is_lasting) target.refusals = 0;
   return std::unexpected(
       Obstacle{fmt::format("shard {} has no room for slot {} with {}: {} leaves {}", to.value(),

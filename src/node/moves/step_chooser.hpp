@@ -22,8 +22,9 @@ class StepChooser {
   bool is_plan_done() const { return done_with_ == shards().slots; }
 
   void step_moved(ShardId to) { targets_.erase(to); }
-  // Notes that the target has refused a chunk for lack of space. From the second refusal on, the
-  // next attempt waits for kRefusedStepPause, or until the target's catalog changes.
+  // Notes that the target shard has refused a chunk for lack of space. From the second refusal on,
+  // the next attempt waits for kRefusedStepPause. A new catalog version at the target ends the
+  // wait, because the new settings may allow more data.
   void step_refused(ShardId to, std::string reason);
   // Makes later steps smaller than `span`. Returns false if they are down to one slot already.
   bool narrow(SlotSpan span);
@@ -53,7 +54,7 @@ class StepChooser {
   MoveMeter& meter_;
   std::map<ShardId, Target> targets_;
   std::optional<kv::SlotMap> done_with_;  // the slot map under which nothing was left to move
-  std::size_t slots_max_ = kSlotsMax;     // the maximum of non-empty slots in one step
+  std::size_t slots_max_ = kSlotsMax;     // a step has at most this many non-empty slots
 };
 
 }  // namespace holdfast::node

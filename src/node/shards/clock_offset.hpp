@@ -7,8 +7,8 @@
 
 namespace holdfast::node {
 
-// How far a peer's wall clock is ahead of this node's. A report that was delayed makes the peer
-// seem behind, so the highest sample of the last two to four seconds counts.
+// How far a peer's wall clock is ahead of this node's. A delayed report gives a sample that is too
+// low, so the estimate is the highest sample of the last two to four seconds.
 class ClockOffset {
  public:
   void add(Instant now, std::int64_t ahead_ms) {

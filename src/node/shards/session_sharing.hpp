@@ -14,7 +14,8 @@ namespace holdfast::node {
 // none is handing slots over.
 //
 // After a failed attempt, the session is replaced by one with a new id. Sending the same id again
-// would be unsafe: a late duplicate could reopen the session at a shard without its saved replies.
+// would be unsafe: a late duplicate could reopen the session at some shard, and the reopened
+// session would lack the replies that were saved before.
 class SessionSharing {
  public:
   using Done = std::function<void(kv::Reply)>;
@@ -22,8 +23,8 @@ class SessionSharing {
   SessionSharing(Context& node, const ShardLinks& links, ShardCalls& calls);
 
   std::uint64_t own_slots() const { return state().slots.digest_of(state().own); }
-  // Starts passing session `id` on. `slots` is the value of own_slots() from before the session was
-  // opened here. A later end_turn() calls `done` with the reply for the client.
+  // Starts sending session `id` to the other shards. `slots` is what own_slots() returned before
+  // the session was opened here. A later end_turn() calls `done` with the reply for the client.
   void share(std::int64_t id, std::uint64_t slots, Done done);
   void end_turn(Instant now);
   Instant next_deadline() const;

@@ -11,8 +11,8 @@ namespace holdfast::node {
 
 namespace {
 
-// The longest time for which a starting shard holds requests while it catches up with the other
-// shards. It then serves even if it could not store their newer catalog, e.g. on a full disk.
+// A starting shard holds requests until it has caught up with the other shards, but at most this
+// long. It may be unable to catch up, e.g. if its disk is too full to store their newer catalog.
 constexpr Duration kTimeToFollowShards = std::chrono::seconds(8);
 constexpr Duration kGatePollTime = std::chrono::milliseconds(50);
 
@@ -113,8 +113,8 @@ bool ShardGate::may_open(Instant now) {
   const raft::Core& core = node_.raft();
   const bool leads = core.is_leader() && core.log().term_at(core.commit_index()) == core.term();
   if (!leads || judge_.has_doubt()) return false;
-  // This shard knows no other shards to ask. If it is shard 1, it may have lost its data, so give
-  // the other shards of its former store time to connect.
+  // This shard's state lists no other shards to ask. But a shard 1 that has lost its data would
+  // also have forgotten them. So shard 1 waits a while, in case other shards connect to it.
   if (!state().is_listed() || state().catalog_version == 0) {
     return node_.options.shard > 1 || node_.options.peer_listen.is_loopback() ||
            now >= node_.started + kTimeForMembersToConnect;
@@ -136,7 +136,8 @@ bool ShardGate::have_all_answered() const {
   });
 }
 
-// Whether the ShardKeeper has yet to copy a catalog, or to learn that slots have left this shard.
+// Whether another shard reports something that this shard's state lacks: a newer catalog, or a new
+// owner for some of this shard's slots. The ShardKeeper brings the state up to date.
 bool ShardGate::lacks_news() const {
   return std::ranges::any_of(state().groups | std::views::keys, [this](ShardId shard) {
     const ShardReport* report = links_.report_of(links_.contact_of(shard));

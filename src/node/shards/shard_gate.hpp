@@ -8,11 +8,12 @@
 
 namespace holdfast::node {
 
-// Holds the requests of this node's clients while its shard starts. The shard first asks the other
-// shards whether its data is outdated, and whether another cluster has replaced it. If so, it must
-// stop serving (see ShardJudge), and the requests are refused. Sets Context::is_asking_shards.
+// Holds the requests of this node's clients while the shard starts, and sets
+// Context::is_asking_shards meanwhile.
 //
-// Only the leader makes that check. Every other node serves as soon as any member does.
+// The leader asks the other shards whether this shard has outdated data or has been replaced. In
+// either case the shard stops serving (see ShardJudge), and the requests are refused. A follower
+// releases its requests as soon as another member reports that it serves.
 class ShardGate {
  public:
   using Submit = std::function<void(replica::RequestKey, const frontend::Request&)>;
@@ -55,8 +56,10 @@ class ShardGate {
   ShardJudge judge_{node_, links_};
   Submit submit_;
   bool must_ask_;
-  std::optional<Instant> first_asked_;  // when this process first caught up with a leader
-  std::optional<Instant> asked_;        // like first_asked_, but reset when the gate closes
+  // The timeouts for asking the other shards start when this node has caught up with its leader.
+  // first_asked_ is set only once, while asked_ is reset whenever the gate closes again.
+  std::optional<Instant> first_asked_;
+  std::optional<Instant> asked_;
   std::deque<Held> held_;
   std::vector<replica::Completion> answers_;
 };

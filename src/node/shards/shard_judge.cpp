@@ -11,9 +11,9 @@ namespace holdfast::node {
 
 namespace {
 
-// A shard of another store may connect, and say that it expects a different cluster at this
-// address. Such a "claim" is remembered for this long. A running shard repeats its claim at each
-// reconnect, within 1.5 seconds.
+// How long a claim is remembered. In a "claim", a shard of another store says that it expects a
+// different cluster at this node's address. While that shard runs, it reconnects and repeats its
+// claim within 1.5 seconds.
 constexpr Duration kClaimLifetime = std::chrono::milliseconds(2500);
 
 std::string_view explain_stop(kv::StopReason reason) {
@@ -46,8 +46,8 @@ ShardJudge::ShardJudge(Context& node, const ShardLinks& links)
                                       node_.own_writes.submit(topic_, suspicion_->command());
                                   }})) {}
 
-// Decides whether this shard must stop serving. It waits until the log is replayed, because a
-// partly replayed state may say that the shard is stopped although it has resumed since.
+// Decides whether this shard must stop serving. Does nothing until the log is replayed, because a
+// partly replayed state may show a stop that a later entry has ended.
 void ShardJudge::end_turn() {
   const bool has_replayed = node_.replica.is_ready() || node_.replica.is_current();
   if (!has_replayed || node_.replica.is_receiving_snapshot()) return;
@@ -57,9 +57,9 @@ void ShardJudge::end_turn() {
                           node_.now() < claim_->heard_at + stretched(kClaimLifetime);
   node_.claiming_shard = is_claimed ? claim_->shard : ShardId();
   if (std::exchange(judged_, basis) != basis || suspicion_) suspicion_ = find_suspicion();
-  // kPutBack means that another shard knows of commits that this node lacks. That may just mean
-  // that this node is a deposed leader, so the suspicion must first be confirmed through the log.
-  // The other reasons stop the shard at once.
+  // Every reason but kPutBack stops the shard at once. kPutBack means that another shard knows of
+  // commits that this node lacks. This node may merely be a deposed leader, so it writes the
+  // suspicion to the log, and the state machine decides.
   const bool is_proven = suspicion_ && suspicion_->reason != kv::StopReason::kPutBack;
   set_stop(is_proven ? suspicion_->reason : state().recovery.stop);
 }
@@ -87,8 +87,9 @@ bool ShardJudge::is_in_catalog(ShardId shard, std::uint64_t cluster) const {
   return known != nullptr && known->cluster == cluster;
 }
 
-// Whether this is a single cluster restored from a backup. Such a cluster has the keys of all
-// former shards, so it need not stop if one of those shards contacts it.
+// Whether this cluster was restored from a backup as a store without shards. It then has the keys
+// of all former shards. So it keeps serving even if a former shard still runs, and expects a
+// different cluster at this address.
 bool ShardJudge::was_restored_as_whole() const {
   return !state().has_several() &&
          (replica::is_restored_cluster(node_.raft().membership().cluster) ||
@@ -110,9 +111,9 @@ std::optional<kv::Suspicion> ShardJudge::find_suspicion() {
   return std::nullopt;
 }
 
-// Decides whether to stop when shard `witness` says that a different cluster has this shard's
-// number. The witness may belong to an unrelated store, because addresses get reused. So if this
-// cluster is in the store's list of shards (the catalog), the witness must be there too.
+// Decides whether to stop when the shard `witness` says that this shard is served by a different
+// cluster. The witness may belong to an unrelated store, because addresses get reused. So a cluster
+// that is listed in its catalog believes only witnesses that the same catalog lists.
 kv::Suspicion ShardJudge::weigh_other_cluster(ShardId witness,
                                               const Testimonies::Heard& heard) const {
   if (state().is_listed()) {

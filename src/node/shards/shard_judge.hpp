@@ -47,8 +47,8 @@ class ShardJudge {
   // The inputs of the last check, kept to notice when a new check is needed: Testimonies::count(),
   // and this node's term if it was the leader.
   std::pair<std::uint64_t, Term> judged_;
-  // Set when a shard of another store says that it expects a different cluster at this node's
-  // address. Only the latest such claim is kept.
+  // The latest claim, by a shard of another store, that this node's address belongs to a different
+  // cluster.
   std::optional<Claim> claim_;
 };
 

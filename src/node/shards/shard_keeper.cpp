@@ -16,9 +16,9 @@ namespace {
 constexpr Duration kKeeperPause = std::chrono::milliseconds(250);
 constexpr Duration kKeeperPatience = std::chrono::seconds(3);
 
-// Whether the source shard may have lost its record of this incoming move, because an operator has
-// accepted a data loss there after the last chunk arrived. `generation` is the time of that
-// acceptance. The 1000 ms allow for the difference between the shards' clocks.
+// Whether the source shard may have forgotten this incoming move in a data loss. `generation` is
+// the time at which an operator last accepted a data loss at the source. `heard_ms` is when the
+// move's last chunk arrived here. The 1000 ms allow for the difference between the shards' clocks.
 bool has_forgotten(const ShardReport& source, const kv::Incoming& step) {
   return step.heard_ms + 1000 < source.standing.generation;
 }
@@ -49,7 +49,8 @@ void ShardKeeper::end_turn(Instant now) {
                     (report->standing.leads && note_members(shard, report->group))));
     if (is_in_step_) return;
   }
-  // Delete no keys while the shard is stopped, or is still checking whether it must stop.
+  // The next two calls delete keys. Skip them while this shard's state may be outdated: during the
+  // startup check (ShardGate), and after the shard has stopped serving.
   is_in_step_ = state().catalog_version > 0 && is_serving() && (drop_aborted_step() || sweep());
 }
 
@@ -57,9 +58,9 @@ Instant ShardKeeper::next_deadline() const {
   return has_news_ && paused_until_ > node_.now() ? paused_until_ : Instant::max();
 }
 
-// Drops the keys received for an incoming move if the source's report shows that it was aborted.
-// REQUIRES: learn_slots() has found no new slot in that report. Without that check, a completed
-// move would look like an aborted one.
+// Drops the keys received for an incoming move if the source shard has aborted the move.
+// REQUIRES: learn_slots() has found no new slot in the source's report. This function only checks
+// that the move is over, so it would otherwise mistake a completed move for an aborted one.
 bool ShardKeeper::drop_aborted_step() {
   const auto& step = state().moves.incoming;
   if (!step) return false;
@@ -74,9 +75,11 @@ bool ShardKeeper::drop_aborted_step() {
   return true;
 }
 
-// Writes another shard's commit position to this shard's log, so that a data loss there can be
-// detected even after all shards restart. Small advances are skipped: each such entry advances this
-// shard's own position, so idle shards would otherwise log each other's positions for ever.
+// Records another shard's commit position in this shard's log. So a data loss at the other shard
+// can be detected even after all shards restart.
+//
+// Small advances are not recorded. Otherwise idle shards would record each other's positions for
+// ever, because each record advances the position of the shard that writes it.
 bool ShardKeeper::note_mark(ShardId shard) {
   constexpr std::uint64_t kEntriesMin = 2 * kShardsMax;
   const kv::CommitMark noted = state().recovery.mark_of(shard);
@@ -102,11 +105,13 @@ bool ShardKeeper::sweep() {
 }
 
 bool ShardKeeper::copy_catalog(NodeId peer, const ShardReport& report) {
-  // Don't copy from a home shard that is still in its startup check (see ShardGate). If its disks
-  // were reset to an older state, its catalog may have a high version but outdated users.
+  // Don't copy from a home shard that is still checking whether its disks were rolled back (see
+  // ShardGate). After a rollback, its ACL users may be outdated even if its catalog version is
+  // higher than ours.
   if (shard_of(peer) == kHomeShard && report.standing.is_asking) return false;
-  // Copy the same catalog version again if the settings differ from the home shard's. A copy made
-  // during an upgrade omits the settings that were too new for either shard's rules.
+  // Copy the catalog again, even at the same version, if this shard's settings differ from the home
+  // shard's. That happens after an upgrade: the first copy omitted the settings that were too new
+  // for either shard's rules.
   const bool lacks_settings = shard_of(peer) == kHomeShard &&
                               kv::has(node_.rules(), kv::feature::kStoreScope) &&
                               report.standing.rules == node_.rules() &&

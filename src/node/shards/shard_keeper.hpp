@@ -4,12 +4,13 @@
 
 namespace holdfast::node {
 
-// Runs on a shard's leader, and updates the shard through its log from the other shards' reports:
-// - It copies a newer catalog, slot owners and loaded scripts from any shard that has them.
-// - At the home shard, it records changes of the other shards' members.
-// - It activates incoming slots once their source has given them up.
-// - It drops the keys of incoming slots if their source has aborted the move.
-// Copying works even while the home shard is down.
+// Keeps a shard up to date with the other shards' reports. It runs on the leader, and makes these
+// changes through the shard's log:
+// - It copies a newer catalog, slot owners and loaded scripts. Any shard can supply them, so this
+//   works even while the home shard is down.
+// - At the home shard, it records membership changes of the other shards.
+// - It activates incoming slots once the source shard has given them up.
+// - It drops the keys of incoming slots if the source shard has aborted the move.
 //
 // It makes one idempotent update (a "step") at a time, so a new leader need not know what its
 // predecessor has begun.
@@ -43,8 +44,9 @@ class ShardKeeper {
   bool is_in_step_ = false;
   std::map<ShardId, Instant> marks_due_;
   Instant paused_until_;  // the backoff after a failed update
-  // For each shard, the digests of (its loaded scripts, ours) at the last comparison that found
-  // nothing to copy. The shard is not asked again until one of the digests changes.
+  // For each other shard, two digests of loaded scripts: that shard's and this shard's. They date
+  // from the last comparison that found nothing to copy. The next comparison waits until one of the
+  // digests changes.
   std::map<ShardId, std::pair<std::uint64_t, std::uint64_t>> scripts_compared_;
 };
 

@@ -197,7 +197,7 @@ std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
 }
 
 void ShardLinks::connect() {
-  // Forget the members that a shard has reported, and use those in the catalog, in two cases:
+  // Forget the member list that a shard has reported, and use the catalog's list, in two cases:
   // - The catalog no longer lists the cluster that sent the report.
   // - The shard is unreachable, and its catalog entry has changed (as by `holdfast shard add`).
   std::erase_if(groups_, [this](const auto& reported) {

@@ -16,16 +16,17 @@ struct ShardReportMessage {
   static auto fields(auto& m) { return std::tie(m.encoded); }
 };
 
-// Keeps this node's connections to the nodes of the other shards, and what it knows of these nodes.
-// The connections use the peer port, with its secret or certificates. A peer is accepted only if
-// its cluster id is the one that the catalog lists for its shard. That keeps out the nodes of other
-// stores, and a shard that has lost its data and started afresh.
+// Keeps this node's connections to far nodes, and its knowledge of those nodes. The connections use
+// the peer port, and authenticate by the cluster secret or certificates.
+//
+// A peer is accepted only if its cluster id matches the catalog's entry for its shard. That keeps
+// out the nodes of other stores, and a shard that has lost its data and started afresh.
 class ShardLinks {
  public:
   ShardLinks(Context& node, Channels& channels, std::uint64_t process)
       : node_(node), channels_(channels), process_(process) {}
 
-  // These four handle the PeerEvents of a far node: the handshake, and the loss of the connection.
+  // The next four functions handle the handshake with a peer, and the loss of its connection.
   // REQUIRES: the peer belongs to another shard.
   wire::Hello hello_to(NodeId peer) const;
   std::optional<std::string> objection_to(const wire::Hello& hello);
@@ -41,7 +42,7 @@ class ShardLinks {
   void end_turn(Instant now);
   Instant next_deadline() const { return report_due_; }
 
-  // The peer's last report. Null if it is not connected, or has been silent for long.
+  // The peer's last report. Null if the peer is not connected, or has been silent for too long.
   const ShardReport* report_of(NodeId peer) const;
   // Returns the peers that have a report_of(): those in `shard`, or by default in all other shards.
   std::vector<NodeId> nodes_up(ShardId shard = {}) const;
@@ -72,7 +73,8 @@ class ShardLinks {
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
   ShardReport::Standing standing() const;
   ShardReport own_report() const;
-  std::vector<kv::ShardNode> own_members(bool voters) const;  // false returns the learners
+  // Returns this shard's voters, or its learners if `voters` is false.
+  std::vector<kv::ShardNode> own_members(bool voters) const;
   std::set<NodeId> unready_members() const;
   bool has_news() const;
   bool agrees(const ShardReport& report) const;

@@ -22,7 +22,7 @@ struct ShardReport {
     std::uint64_t catalog_version = 0;
     std::uint64_t script_flushes = 0;
     std::uint64_t loaded_scripts = 0;  // a digest of the loaded scripts
-    std::uint32_t rules = 0;           // the version of the rules for log entries in force
+    std::uint32_t rules = 0;           // the rules version that the shard currently uses
     // The newest version of the rules that all members know. Release 0.5.0 does not send it.
     std::uint32_t rules_known = 0;
     bool is_ready = true;  // the sender has replayed its log
@@ -54,7 +54,7 @@ struct ShardReport {
   Testimony testimony = {};                  // what the sender knows about the receiver's shard
 
   std::string encoded() const;
-  // Ignores bytes at the end, which a later version may add. Returns nullopt if it is malformed.
+  // Returns nullopt if `bytes` is malformed. Ignores trailing bytes, which a later version may add.
   static std::optional<ShardReport> decode(std::string_view bytes);
 };
 

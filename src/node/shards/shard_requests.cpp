@@ -53,7 +53,7 @@ bool ShardRequests::take_write(replica::RequestKey key, const kv::Call& call) {
   if (reach != kv::Reach::kCatalog && reach != kv::Reach::kScripts && !is_shared_session &&
       !asks_all)
     return false;
-  // The deadline also cleans up after a client that disconnects, whose request never completes.
+  // If the client disconnects, no completion arrives. The deadline then removes the entry in open_.
   const Instant deadline = node_.now() + node_.work_time_max();
   const bool has_argument = reach != kv::Reach::kCatalog && call.args.size() > 2;
   Open open{reach, std::string(has_argument ? call.args[2] : ""), deadline};

@@ -14,9 +14,9 @@ namespace holdfast::node {
 // waits until all shards have the new catalog, and is UNKNOWN if that takes too long.
 //
 // SCRIPT LOAD and SESSION OPEN are executed at this shard, and then passed on to the others. They
-// succeed even if a shard is down. That shard copies the script later, but never learns of the
-// session. Because this shard may have missed a session in that way, SESSION INFO and CLOSE ask the
-// other shards too.
+// succeed even if some shard is down. A shard that was down copies the script later, but never
+// learns of the session. So any shard may lack a session, and SESSION INFO and CLOSE ask all
+// shards.
 class ShardRequests {
  public:
   ShardRequests(Context& node, Clients& clients, const ShardLinks& links, ShardCalls& calls)
@@ -26,9 +26,10 @@ class ShardRequests {
         calls_(calls),
         sharing_(node, links, calls) {}
 
-  // Returns true if the write was sent to shard 1. Otherwise the caller submits it to this shard.
+  // Returns true if the write was sent to the home shard. If not, the caller must submit it here.
   bool take_write(replica::RequestKey key, const kv::Call& call);
-  // Takes over the completions that must wait for other shards, and clears them in `completions`.
+  // Moves the completions that must wait for other shards out of `completions`, and leaves cleared
+  // elements in their place.
   void take_completions(std::span<replica::Completion> completions);
   void end_turn(Instant now);
   Instant next_deadline() const;
@@ -37,7 +38,7 @@ class ShardRequests {
   using Key = std::pair<std::uint64_t, std::uint64_t>;  // the client and its request
   struct Open {
     kv::Reach reach;
-    std::string argument;  // the script, or the session that is closed
+    std::string argument;  // the source of SCRIPT LOAD, or the id of SESSION CLOSE
     Instant deadline;
     std::optional<replica::Completion> completion = {};
     std::uint64_t catalog_version = 0;    // the reply waits until all shards have this version

@@ -5,9 +5,9 @@ namespace holdfast::node {
 void SpanWatch::note(const kv::Call& call) {
   const bool is_served = call.has(kv::flag::kSplits) && !call.once &&
                          node_.replica.machine().splits_cross_slot_commands();
-  // Updating last_at_ keeps the counts for another day. A request that a sharded store would serve,
-  // such as MGET, must not prolong the warning about other requests. So it updates last_at_ only if
-  // all counted requests are splittable.
+  // The counts in seen_, and the warning about them, expire a day after last_at_. A request that a
+  // sharded store would split and serve, such as MGET, must not prolong a warning about other
+  // requests. So it updates last_at_ only if no other kind of request has been counted.
   if (seen_.note(call) && (!is_served || seen_.count() == seen_.splittable_count()))
     last_at_ = node_.now();
 }

@@ -7,9 +7,9 @@
 namespace holdfast::node {
 namespace {
 
-// A node that meets an incompatible peer exits if it is still joining the store. Once it has
-// joined, it only refuses the peer. It has joined when all shards have reported, or at the latest
-// this long after it has caught up.
+// A node counts as joined to its store once all shards have reported to it, or at the latest this
+// long after catching up with its log. Before that, meeting an incompatible peer makes the node
+// exit. Afterwards, the node only refuses the peer.
 constexpr Duration kTimeToJoinStore = std::chrono::seconds(10);
 
 constexpr std::string_view kWaysFromRelays =
@@ -23,8 +23,9 @@ StoreRules::StoreRules(Context& node, const ShardLinks& links)
       links_(links),
       may_replay_shards_(node.options.shard_listen && node.raft().log().last_index()) {}
 
-// Returns the newest rules that every node of the store knows. A restored shard that has not joined
-// a store yet ignores the other shards, because it may have to raise its rules before it can join.
+// Returns the newest rules that the nodes of all shards know, or zero if that is still unclear. As
+// an exception, a restored shard that has not joined a store yet considers only its own nodes,
+// because joining may require newer rules.
 std::uint32_t StoreRules::known() const {
   if (may_replay_shards_ && !node_.replica.is_current()) return 0;
   std::uint32_t known = node_.peers.known_rules();
@@ -48,7 +49,7 @@ bool StoreRules::have_all(kv::Feature feature) const {
   return kv::has(node_.rules(), feature) && std::ranges::all_of(state().groups, has_it);
 }
 
-// Ignores a node that is replaying its log, because it may report an outdated version of the rules.
+// Ignores a report from a node that is replaying its log, because its rules may be outdated.
 void StoreRules::note_report(const ShardReport& report) {
   if (!report.standing.is_ready) return;
   std::uint32_t& rules = in_force_[report.group.cluster];
@@ -60,8 +61,8 @@ bool StoreRules::would_relay(std::uint32_t rules_of_older_peer) const {
          (current_since_ && !have_all(kv::feature::kForwarding));
 }
 
-// Refuses a peer that forwards requests by the protocol of release 0.4.0. Members of this node's
-// own shard are exempt until this node is up to date, because it needs them to catch up.
+// Refuses a peer that forwards requests by the protocol of release 0.4.0. While this node is
+// catching up, it accepts the members of its own shard anyway, because it needs their log.
 std::optional<std::string> StoreRules::objection_to(const wire::Hello& hello) {
   const bool is_judged = state().has_several() && (shard_of(hello.from) || current_since_);
   if (hello.never_relays || !is_judged || !would_relay(hello.rules)) return std::nullopt;

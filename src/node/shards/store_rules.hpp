@@ -9,12 +9,13 @@
 namespace holdfast::node {
 
 // Makes all shards upgrade the version of the rules for log entries together; see kv::kRules. A
-// leader raises its shard's version only when all members of all shards know a newer one.
+// leader raises its shard's version only when all members of all shards know a newer version.
 //
-// It also keeps out peers that "relay", which means that they forward requests by an older,
-// incompatible protocol. Release 0.4.0 always relays, and 0.5.0 relays while some shard has the
-// rules of 0.4.0. If this node meets such a peer while starting, it exits, so as not to disturb the
-// running store. Once this node has joined the store, it refuses the peer instead.
+// This class also keeps out peers that forward requests by an older, incompatible protocol, called
+// "relaying". Release 0.4.0 always relays, and 0.5.0 relays while some shard has the rules of
+// 0.4.0. When this node meets a relaying peer:
+// - If this node is still starting, it exits, so as not to disturb the running store.
+// - If this node has already joined the store, it refuses the peer.
 class StoreRules {
  public:
   StoreRules(Context& node, const ShardLinks& links);
@@ -22,7 +23,7 @@ class StoreRules {
   // The highest version of the rules that this shard may enable. The result can be below the
   // version in force, for example zero if another shard's report is missing.
   std::uint32_t known() const;
-  // Returns false if some shard is known not to have enabled the feature.
+  // Whether all shards have enabled the feature. A shard with an unknown version counts as enabled.
   bool have_all(kv::Feature feature) const;
 
   // Returns a reason to refuse the peer, or nullopt. REQUIRES: `hello` has passed all other checks.

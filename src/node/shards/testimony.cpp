@@ -23,8 +23,8 @@ Testimony Testimony::decode(std::string_view bytes) {
   return in.ok() ? testimony : Testimony();
 }
 
-// Whether the two marks can't come from the same log. That is so if:
-// - they name different leader processes for the same term, or
+// Each mark identifies a committed entry. Returns true if both entries can't be in the same log:
+// - the marks name different leader processes for the same term, or
 // - the mark with the later term does not have the higher index, or
 // - this node's log (`terms`) has another term at `heard.index`.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
@@ -54,8 +54,8 @@ kv::CommitMark Testimonies::mark_of(const kv::ShardState& state, ShardId shard) 
   return newest;
 }
 
-// Returns what this node knows about the peer's shard. The result is empty if this node's own shard
-// is no longer part of the store, because its knowledge must not make another shard stop.
+// Returns what this node knows about the peer's shard. Such a testimony can make that shard stop
+// serving. So the result is empty if this node's own shard is no longer part of the store.
 Testimony Testimonies::about(const kv::ShardState& state, NodeId peer) const {
   const auto listed = state.groups.find(shard_of(peer));
   if (listed == state.groups.end() || !state.groups.contains(state.own) ||

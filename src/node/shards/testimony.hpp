@@ -10,9 +10,9 @@
 
 namespace holdfast::node {
 
-// The facts that a node knows about a peer's shard, from which the peer can tell whether it has
-// lost data or its place in the store. They are sent in each report and hello, even to a peer that
-// is refused. They come from committed state, but may be outdated.
+// What a node tells a peer about the peer's own shard. It lets the peer detect that its shard has
+// lost data or was replaced. A Testimony is sent in each report and hello, even to a peer whose
+// connection is refused. It comes from committed state, but may be outdated.
 struct Testimony {
   std::uint64_t catalog_version = 0;  // zero: the sender knows nothing
   std::uint64_t cluster = 0;          // the receiver's cluster id, per the sender's catalog
@@ -23,24 +23,24 @@ struct Testimony {
   static Testimony decode(std::string_view bytes);  // returns an empty Testimony if malformed
 };
 
-// Whether the commit positions `own` and `heard` must come from Raft logs that have diverged.
-// `terms` are the latest terms of the log that contains `own`.
+// Whether the commit positions `own` and `heard` prove that two Raft logs have diverged. `terms`
+// are the latest terms of the log that contains `own`.
 // REQUIRES: the two positions have the same cluster and generation.
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard);
 
-// Remembers the other shards' commit positions (marks), and what their nodes say about this shard.
+// Remembers the commit positions (marks) of the other shards, and each far node's latest Testimony.
 class Testimonies {
  public:
   struct Heard {
     std::uint64_t witness = 0;  // the sender's cluster
     Testimony testimony;
-    std::uint64_t number = 0;  // the count() when it was heard
+    std::uint64_t number = 0;  // the value of count() just after this testimony arrived
   };
 
   void note_mark(const kv::ShardState& state, ShardId shard, const kv::CommitMark& mark);
-  // Returns the newest known commit position of the cluster that the catalog lists as `shard`,
-  // whether it was reported to this process or is in the replicated state.
+  // Returns the newest known commit position of `shard`, from note_mark() or from `state`. Ignores
+  // positions of any cluster other than the one that the catalog lists for `shard`.
   kv::CommitMark mark_of(const kv::ShardState& state, ShardId shard) const;
   Testimony about(const kv::ShardState& state, NodeId peer) const;
 

@@ -5,8 +5,8 @@
 
 namespace holdfast::server {
 
-// Calls a function on a thread of its own for each SIGHUP. The signal has no handler, so it
-// interrupts no system call of another thread.
+// A thread that waits for SIGHUP, and calls a function each time. No signal handler is installed,
+// so SIGHUP interrupts no system call of another thread.
 class HangupThread {
  public:
   // Blocks SIGHUP, so that it stays pending until a HangupThread exists. Call this before any

@@ -55,7 +55,7 @@ class History {
   std::deque<Event> events_;
   Instant at_;  // the time of the newest sample
   std::uint64_t unix_ms_ = 0;
-  std::optional<health::View> view_;  // during add(), the view of the previous sample
+  std::optional<health::View> view_;  // the last sample's view, which add() compares with the next
   std::uint64_t snapshots_ = 0;
   std::uint64_t led_term_ = 0;  // the term of the last "election" event
   std::optional<Instant> majority_lost_at_;

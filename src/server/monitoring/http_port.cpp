@@ -30,7 +30,7 @@ constexpr Duration kReadyBusyMax = std::chrono::seconds(10);
 constexpr const char* kStarting = "this node is reading its data, or joining its cluster";
 
 // Whether the Host header is an IP address or localhost. With any other Host, a plaintext request
-// can't log in without a password. This guards against DNS rebinding, where a web page points its
+// always needs a password to log in. This guards against DNS rebinding, where a web page points its
 // own host name at 127.0.0.1 to pass as a local client.
 bool is_direct(const std::string& host_header) {
   const auto address = Address::parse(host_header);

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kVisitsMax = 128;  // advance() stops after this many keys or hash slots
 constexpr std::size_t kPrefixBytesMax = 100;
 constexpr std::size_t kTalliesMax = 512;
-constexpr std::size_t kPartTalliesMax = 32;  // for each prefix
+constexpr std::size_t kPartTalliesMax = 32;  // maximum sub-prefixes ("a:b:") per prefix ("a:")
 constexpr std::size_t kGroupsExaminedMax = 100;
 constexpr std::size_t kRowsMax = 10;
 constexpr std::size_t kSubrowsMax = 5;
@@ -128,9 +128,9 @@ void KeySurvey::visit(Database& database, const kv::Entry& entry) {
   }
 }
 
-// Adds a key to the tally of its prefix. Only the first kTalliesMax prefixes get a tally, and none
-// is evicted, so each tally is exact. Keys come in random order, so a frequent prefix is very
-// likely among those first ones.
+// Adds a key to the tally of its prefix. Only the first kTalliesMax distinct prefixes get a tally.
+// No tally is ever evicted, so each is exact. A frequent prefix is very likely to get a tally,
+// because the keys come in random order.
 void KeySurvey::count_prefix(Database& database, std::string_view key, const Amount& amount) {
   const std::string_view prefix = prefix_of(key, 0);
   auto found = database.prefixes.find(prefix);

@@ -68,8 +68,8 @@ struct KeyReport {
 // memory is bounded, and visiting a key does not count as an access for eviction.
 class KeySurvey {
  public:
-  // REQUIRES: the user may run SCAN. The survey then reveals no new key names, because SCAN lists
-  // all names regardless of the user's key patterns.
+  // REQUIRES: the user may run SCAN. SCAN lists all key names regardless of ACL key patterns, so
+  // the survey reveals no name that is hidden from the user.
   KeySurvey(const kv::StateMachine& machine, kv::User user, Instant now);
 
   bool is_done() const;
@@ -121,7 +121,7 @@ class KeySurvey {
   std::uint64_t keys_visited_ = 0;
   bool is_restricted_ = false;
   std::size_t prefix_count_ = 0;  // in all databases
-  Amount untallied_;              // keys whose prefix came after kTalliesMax was reached
+  Amount untallied_;              // keys whose prefix has no tally because of kTalliesMax
   Ranking largest_;
   Ranking lists_;
   Ranking streams_;

@@ -4,8 +4,7 @@
 
 namespace holdfast::server {
 
-// Makes spdlog's default logger follow --log-level and --log-format, and name the node in each
-// line.
+// Applies --log-level and --log-format to spdlog's default logger. Each line will name the node.
 void apply_log_settings(const node::Options& options);
 // Like apply_log_settings(), for changed settings only. May be called while other threads log.
 void follow_log_settings(const node::Options& options, const node::Options& before);

@@ -11,8 +11,8 @@ namespace holdfast::server {
 namespace {
 
 constexpr Duration kSamplePause = std::chrono::milliseconds(25);
-// Without requests, a sample is still taken this often, for the history and so that a node that
-// hangs is noticed.
+// Even without HTTP requests, a sample is taken this often. These samples fill the status history,
+// and reveal a node that hangs.
 constexpr Duration kIdleSamplePause = std::chrono::seconds(1);
 // The maximum wait for a sample. It is below the default timeout of a Kubernetes probe, one second.
 constexpr Duration kSampleWaitMax = std::chrono::milliseconds(500);

@@ -17,7 +17,7 @@ namespace holdfast::server {
 // All functions must be called in the event loop `io`.
 class Sampler {
  public:
-  // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.
+  // REQUIRES: `io` and `mailbox` outlive the Sampler. No node runs when the Sampler is destroyed.
   Sampler(asio::io_context& io, Mailbox& mailbox);
 
   // Calls `then` once newest() is a sample taken after this call. If the node is starting or busy,
@@ -25,8 +25,8 @@ class Sampler {
   void refresh(std::function<void()> then);
   // Null while the node starts.
   const health::Sample* newest() const;
-  // How long the node's thread has left a request unanswered. Always zero while the node is
-  // starting.
+  // How long the Sampler has been waiting for a sample from the node's thread. Zero if it is not
+  // waiting, or while the node is starting.
   Duration busy_for() const;
   const History& history() const { return history_; }
 

@@ -153,8 +153,8 @@ std::string Sensors::backup_record() const {
   return backup_record_;
 }
 
-// Saves the record of the latest backups to its file, if it has changed. The file is not synced,
-// and a failure is ignored, because the other members have the record too.
+// If the record of the latest backups has changed, saves it to a file. The file is not synced, and
+// a failure is ignored, because the other members have the record too.
 void Sensors::write_backup_record() {
   std::unique_lock lock(mutex_);
   if (std::exchange(is_record_written_, true)) return;

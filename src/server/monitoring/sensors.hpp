@@ -17,8 +17,8 @@ class SyncTimes {
  public:
   void begin(Instant now) { running_since_ = now; }
   void end(Instant now);
-  // Fills in the sync fields of `host`. The median covers up to 63 syncs from the last minute. It
-  // needs at least three, so that one long sync does not mark the disk as slow.
+  // Fills in the sync fields of `host`. The median sync time is taken from up to 63 syncs of the
+  // last minute. At least three syncs are needed, so that one long sync can't mark the disk slow.
   void describe(Instant now, health::Host& host) const;
 
  private:

@@ -15,7 +15,8 @@ namespace holdfast::server {
 // many users ask.
 class Surveyor {
  public:
-  // REQUIRES: `io` and `mailbox` outlive this object, and no node runs when it is destroyed.
+  // REQUIRES: `io` and `mailbox` outlive this object, and the node stops before this object is
+  // destroyed.
   Surveyor(asio::io_context& io, Mailbox& mailbox) : io_(io), mailbox_(mailbox) {}
 
   // Reports the user's last finished survey, or the running one if none has finished. Users with

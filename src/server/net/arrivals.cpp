@@ -13,11 +13,11 @@ Arrivals::Watch::Watch(Arrivals& arrivals, int socket, Of kind, std::function<vo
 }
 
 // Buffers the input, and delivers it as soon as a small batch is full. If all input were delivered
-// at the end of the turn, processing it would escape the turn's time limit.
+// at the end of the turn, the turn's time limit would not cover its processing.
 //
-// Delivery is put off while the event loop has posted handlers. Such a handler may add a connection
-// that another thread has accepted. If that connection is closed already, the node must learn of
-// the close before it gets this input.
+// Delivery waits while the event loop has posted handlers, because input must not overtake an
+// earlier close of any connection. A posted handler may add a connection that another thread has
+// accepted, and that the client has closed already.
 void Arrivals::add(Receiver& receiver, std::string_view bytes) {
   constexpr std::size_t kPortionInputs = 32, kPortionBytes = 16 << 10;
   inputs_.push_back({&receiver, bytes_.size(), bytes.size()});

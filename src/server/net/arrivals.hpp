@@ -9,10 +9,12 @@
 
 namespace holdfast::server {
 
-// Ensures that the node learns of a closed connection before any request that arrived after the
-// close. epoll's event order is not enough: a close may be queued behind unread input, or happen
-// between epoll_wait() and a read. So input is buffered, then the kernel is polled for closes, and
-// only then is the input delivered. Several reads share one such poll.
+// Ensures that if client A disconnects before client B sends a request, the node learns of the
+// close first. epoll's event order is not enough: a close may be queued behind unread input, or
+// happen between epoll_wait() and a read. So input takes three steps:
+// 1. The bytes of one or more reads are buffered.
+// 2. The kernel is polled for closed connections, which are reported.
+// 3. The buffered bytes are delivered.
 //
 // REQUIRES: all calls come from the node's event loop.
 class Arrivals {
@@ -39,7 +41,7 @@ class Arrivals {
 
   explicit Arrivals(const EventLoop& loop) : loop_(loop) {}
 
-  // Calls the functions of all watches whose events have happened by now.
+  // Polls the kernel, and calls `report` of each Watch that has a closed or new connection.
   void report_closes() { closes_.report_new(); }
   // Buffers bytes that were just read. REQUIRES: the receiver lives until the next deliver().
   void add(Receiver& receiver, std::string_view bytes);

@@ -55,7 +55,8 @@ BusyResponder::BusyResponder(asio::any_io_executor loop, tcp::acceptor* plain, h
   if (copy >= 0) {
     acceptor_.assign(plain->local_endpoint().protocol(), copy);
     acceptor_.non_blocking(true);
-    // Without this option, accept() would wait for the next connection after an aborted one.
+    // Without this option, Asio's accept() blocks after an aborted connection until the next one
+    // arrives, even in non-blocking mode.
     acceptor_.set_option(asio::socket_base::enable_connection_aborted(true));
   }
   thread_ = std::jthread([this](const std::stop_token& stop) { watch(stop); });

@@ -42,8 +42,8 @@ asio::any_io_executor EventLoop::executor() {
   return Executor(*this);
 }
 
-// Handles the socket events, and then the posted handlers. Posting a handler also raises an epoll
-// event, but that may be queued behind the events of many sockets. So this checks `has_handlers_`.
+// Handles the socket events, and then the posted handlers. Handlers are detected by `has_handlers_`
+// and not by their wake-up event, which epoll may queue behind the events of many sockets.
 std::size_t EventLoop::run_until(Instant deadline) {
   const std::size_t sockets = poller_.report(has_handlers_ ? Instant() : deadline);
   if (!has_handlers_) return sockets;

@@ -15,7 +15,7 @@ constexpr Duration kGatheringTime = std::chrono::milliseconds(1);
 }  // namespace
 
 // A small machine gets no I/O threads, because the node's thread and the log thread need a
-// processor each. More than four would not help, because four saturate the node's thread.
+// processor each. The maximum is four I/O threads, which already keep the node's thread fully busy.
 std::size_t default_io_threads(std::size_t processors) {
   return processors < 4 ? 0 : std::min<std::size_t>(processors / 2, 4);
 }
@@ -45,8 +45,8 @@ class IoThreads::Stream final : public node::ClientStream {
   void leave_lane() { --lane_.sockets; }
   void start(std::unique_ptr<ClientSession::Events> client) { client_ = std::move(client); }
 
-  // Makes the I/O thread read to the end of the stream and report it. Returns false if the node
-  // already knows that the stream has ended.
+  // Makes the I/O thread read all remaining input, and then report the end of the stream. Returns
+  // false if the node already knows that the stream has ended.
   bool await_end() {
     if (!is_open_ || has_ended_) return false;
     if (!std::exchange(is_end_ordered_, true)) order(Kind::kReadToEnd);
@@ -196,7 +196,8 @@ void IoThreads::deliver_closes() {
       deliver(std::exchange(reports_[at], {.id = 0, .kind = {}}));
     if (awaits_end(closing_.front())) break;
   }
-  std::ranges::for_each(closing_, awaits_end);  // lets the I/O threads read the others to EOF now
+  // Make the I/O threads start reading the remaining connections in `closing_` to EOF.
+  std::ranges::for_each(closing_, awaits_end);
 }
 
 void IoThreads::collect() {

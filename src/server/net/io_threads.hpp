@@ -55,8 +55,8 @@ class IoThreads {
   boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Stream>> streams_;
   std::vector<IoThread::Report> reports_;
   std::size_t delivered_ = 0;  // the number of leading `reports_` already delivered
-  // The number of leading `reports_` that may be delivered. The others must wait for the next poll
-  // for closed connections, so that they can't overtake an earlier close.
+  // The number of leading `reports_` that may be delivered. A report is cleared by checking for
+  // closed connections after it has arrived. That way it can't overtake an earlier close.
   std::size_t cleared_ = 0;
   std::deque<std::uint64_t> closing_;  // streams whose end has not been delivered yet, in order
   bool is_busy_ = false;               // there were reports in this event-loop turn

@@ -11,12 +11,12 @@ namespace {
 // check_idleness(), which come about once a second.
 constexpr std::uint64_t kBusyLogBytes = 1 << 20;
 constexpr int kChecksUntilIdle = 10;
-// Removing the spare files slows a disk down, so the nodes should not all do it at once. Node N
-// waits this many idleness checks longer than node N-1, which is enough to free about a gigabyte.
+// Removing spare files slows a disk down, so the nodes should not all do it at once. Node N waits
+// this many more idleness checks than node N-1. In that time, a node can free about a gigabyte.
 constexpr int kChecksBetweenNodes = 5;
 constexpr std::uint64_t kNodesStaggered = 7;
-// When the log is compacted, this many of the spare files that are still unused are kept. The log
-// drops only whole files, so even under a steady load a few can be left over, and be needed later.
+// A log compaction keeps this many unused spare files, and marks the rest for removal. The log
+// drops only whole files, so even a steady load can leave a few spares that it needs later.
 constexpr std::size_t kSparesCarriedOver = 2;
 
 int checks_until_idle(NodeId node) {
@@ -97,8 +97,9 @@ void SpareFiles::check_space() {
     clear();
     return;
   }
-  // The spare files may take as much space as is free above the minimum. Removing half of the
-  // excess is enough: with 10 files and free space for 4, removing 3 leaves 7 and space for 7.
+  // The spare files may take at most as much space as is free beyond free_bytes_min_. Each removal
+  // also frees space, so removing half of the excess is enough. For example, with 10 files and free
+  // space for 4, removing 3 leaves 7 files and free space for 7.
   const std::size_t allowed = std::min(paths_.size(), (free - free_bytes_min_) / file_bytes_);
   surplus_ = std::max(surplus_, (paths_.size() - allowed + 1) / 2);
 }

@@ -18,8 +18,10 @@ inline constexpr std::string_view kSpareSuffix = ".spare.tmp";
 // existing blocks, because no metadata changes. A recycled file already has such blocks, whereas a
 // new file must first be filled with zeros.
 //
-// Spare files are marked as surplus in three cases: they take more space than the disk has left,
-// the log is idle, or they were not used between two compactions. shrink() removes surplus files.
+// shrink() removes the spare files that are marked as surplus. Files are marked in three cases:
+// - Their total size exceeds the disk's free space above `free_bytes_min`.
+// - The log is idle.
+// - They were not used between two compactions.
 class SpareFiles {
  public:
   // Only files of exactly `file_bytes` bytes are recycled, and zero turns recycling off. All spare
@@ -31,7 +33,7 @@ class SpareFiles {
   // Renames the segment `path` to a spare file if it can be reused, and otherwise deletes it.
   // Either change is durable on success.
   [[nodiscard]] IoResult<void> retire(const std::string& path);
-  // Like write_temporary(), but overwrites the start of a spare file and leaves the rest as it was.
+  // Writes `bytes` over the start of a spare file, and syncs the file. The rest keeps its old data.
   // Returns the file's path, which the caller now owns, or nothing if there is no spare file.
   [[nodiscard]] IoResult<std::optional<std::string>> reuse(std::string_view bytes);
   std::uint64_t file_bytes() const { return file_bytes_; }

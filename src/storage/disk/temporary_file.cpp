@@ -22,7 +22,7 @@ IoResult<std::unique_ptr<File>> write_new_file(Disk& disk, const std::string& pa
 IoResult<std::unique_ptr<File>> write_temporary(Disk& disk, const std::string& temporary,
                                                 std::string_view bytes, std::uint64_t file_bytes) {
   auto file = write_new_file(disk, temporary, bytes, file_bytes);
-  // Remove a partly written file to free its space. If that fails too, the next start removes it.
+  // Remove a partly written file to free its space. If the removal fails, the next start retries.
   if (!file) std::ignore = disk.remove(temporary);
   return file;
 }

@@ -6,15 +6,15 @@
 
 #include "storage/snapshot/snapshot_file.hpp"
 
-// Decodes the snapshot headers of the first release, and the memberships in them. That release's
-// log has memberships in the same encoding, so storage/legacy_formats.hpp builds on this file. A
-// decoder returns nothing for malformed input.
+// Decodes the snapshot headers of the first release, and the memberships in them.
+// storage/legacy_formats.hpp also uses this file, for the memberships in old log entries. A decoder
+// returns nullopt for malformed input.
 namespace holdfast::storage::legacy {
 
 inline constexpr std::uint32_t kOldSnapshotVersion = 1;
 
-// Returns the id for a node's data folder, which had none in the first release. It depends only on
-// the arguments, so all nodes compute the same id for each member without communicating.
+// Returns an id for a node's data folder, because folders had no ids in the first release. The id
+// depends only on the arguments, so all nodes compute the same one without communicating.
 std::uint64_t directory_of(std::uint64_t cluster, NodeId node);
 
 // Adds the cluster id and the directory ids to a membership of the first release, and validates it.

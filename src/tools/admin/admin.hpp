@@ -55,8 +55,8 @@ struct Diagnosis {
 // as a client would.
 Diagnosis diagnose(Environment& environment, const Endpoints& endpoints,
                    const std::string& sentinel_password);
-// Returns the settings, statistics and states of the members that answer, for a bug report. The
-// text has no keys, values or secrets.
+// Returns the settings, statistics and state of each reachable member, for a bug report. The text
+// has no keys, values or secrets.
 std::string describe_members(Environment& environment, const Endpoints& endpoints,
                              const health::View& view);
 

@@ -144,8 +144,8 @@ int change_members(Environment& environment, Cluster& cluster, const MemberChang
 
 int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_t target,
                         Duration timeout) {
-  // How long to wait for a new leader. The old leader abandons a failed transfer after an election
-  // timeout, and then either keeps leading or is soon replaced.
+  // How long to wait for a new leader. A short wait is enough, because the old leader abandons a
+  // failed transfer after an election timeout.
   constexpr auto kPatience = 3s;
   const Instant deadline = environment.now() + timeout;
   const std::uint64_t old_leader =

@@ -342,9 +342,9 @@ std::vector<Address> addresses_to_ask(const health::ShardHealth& shard,
   return given;
 }
 
-// On entry, `shard` is the health that a shard has reported to the other shards. If the doctor has
-// reached that shard, `found` replaces the report. If not, the shard may still be serving, so the
-// report is kept and the doctor's findings are added to it.
+// Merges the doctor's findings (`found`) into `shard`, the health that a shard has reported to the
+// other shards. If the doctor has reached the shard, the findings replace the report. Otherwise
+// they are added to the report, because the shard may still be serving.
 void take_checkup(Checkup& found, health::ShardHealth& shard) {
   found.judgement.shard = shard.shard;
   if (!found.view.members.empty()) {

@@ -130,8 +130,8 @@ void Newcomer::check_versions(Cluster& store) {
                   relaying));
 }
 
-// Polls the field `answered` of SHARD STATUS. Release 0.4.0 lacks the field, so a missing field
-// counts as an answer.
+// Waits until the new cluster has had an answer from the shard `other`, according to SHARD STATUS.
+// Release 0.4.0 lacks the field `answered`, so an answer is assumed there.
 void Newcomer::await_answer_of(ShardId other) {
   shards_.await([&]() -> std::string {
     const client::ShardMap map = look();

@@ -28,8 +28,8 @@ class Newcomer {
   client::ShardMap look();
   resp::Value demand(const Words& words);
 
-  // Throws if this cluster already belongs to a store whose shard 1 is not `home`, or if `holdfast
-  // shard replace` has put another cluster in its place.
+  // Throws if this cluster already belongs to a store with another home shard than `home`. Also
+  // throws if this cluster was replaced with `holdfast shard replace`.
   void check_loyalty(const ListedShard& home) const;
   // Throws if this cluster and `store` run releases that can't work together as shards.
   void check_versions(Cluster& store);

@@ -63,8 +63,8 @@ void check_same_backup(Environment& environment, const ShardedStore& shards,
   throw Failure(text + ". Restore all shards from the same one, or join them with --force");
 }
 
-// Throws if clients have recently sent requests with keys in several slots that a store with shards
-// would refuse. Asking one node is enough, because each has the statistics of all members.
+// Throws if clients have recently sent cross-slot requests that would be refused once the store has
+// several shards. Asking one node is enough, because each node has the statistics of all members.
 void check_requests(Cluster& store, const ListedShard& home) {
   std::vector<Address> addresses = store.group().addresses();
   std::ranges::copy(home.client_addresses(), std::back_inserter(addresses));
@@ -84,8 +84,8 @@ void check_requests(Cluster& store, const ListedShard& home) {
 }
 
 // Transfers the new shard's leadership to a node chosen by the shard's number. Each new cluster
-// elects its first node, so shards that share machines would otherwise all have their leaders on
-// the same one. A failure is ignored, because any leader works.
+// elects its first node, so all shards' leaders could otherwise end up on the same machine. A
+// failed transfer is ignored, because any leader works.
 void spread_leader(Cluster& cluster, const ListedShard& shard) {
   const Fields& node = shard.nodes[(shard.id.value() - 1) % shard.nodes.size()];
   if (node.number("id") == shard.fields.number("leader")) return;
@@ -112,15 +112,14 @@ void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home
   }
   const Words meeting = meeting_with(shard);
   added.demand(meeting_with(home));
-  // Check that the new cluster can reach shard 1. Skip this for a cluster that the store already
-  // lists: its addresses of shard 1 may be outdated, and then it gets no answer until shard 1
-  // connects to it.
+  // Check that the new cluster can reach shard 1. Skip this if the store already lists the cluster.
+  // Such a cluster may have outdated addresses for shard 1, and must wait for shard 1 to connect.
   if (known == nullptr || known->cluster == 0) added.await_answer_of(kHomeShard);
   try {
     shards.demand(kHomeShard, meeting);
   } catch (const Failure& failure) {
-    // SHARD MEET may have failed because the shard was removed while it was down, which
-    // was_removed() can't show. In that case SHARD READMIT succeeds.
+    // A shard that was down during its removal does not know of it, so was_removed() is false.
+    // SHARD MEET fails for such a shard, but SHARD READMIT succeeds.
     const bool may_be_removed = known == nullptr && added.map().find(kHomeShard) != nullptr;
     if (failure.kind != Failure::Kind::kFailed || !can_readmit || !may_be_removed ||
         number_in(shards.demand(kHomeShard, readmission)) != 1U)

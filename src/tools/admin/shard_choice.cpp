@@ -30,9 +30,9 @@ ShardId ask_for_shard(Environment& environment, const Endpoints& node,
   }
 }
 
-// Groups the endpoints by shard, with key zero for those whose shard is unknown. Each is looked up
-// in `map` first, which works even if its node is down. An endpoint that `map` lacks, such as a
-// learner or an alias of an address, is asked directly.
+// Groups the endpoints by shard. Endpoints of an unknown shard go under ShardId zero. An endpoint
+// is first looked up in `map`, which works even if its node is down. If `map` lacks the endpoint (a
+// learner, or an alias of an address), the node itself is asked.
 EndpointsByShard sort_endpoints(Environment& environment, Cluster& entry, ShardId first,
                                 const client::ShardMap& map) {
   EndpointsByShard sorted;
@@ -75,8 +75,8 @@ std::set<ShardId> choose_shards(ShardChoice choice, ShardId first,
   for (const ShardId shard : endpoints | std::views::keys) shards.insert(shard);
   const bool has_unknown = shards.erase(ShardId()) > 0;
   const bool takes_each = choice.of_several == ShardChoice::OfSeveral::kEach;
-  // An endpoint's shard is unknown if, for example, its node is down and `map` lists that node
-  // under another address. So as not to miss that shard, choose every shard with a node down.
+  // An endpoint's shard can be unknown because its node is down and `map` lists the node under
+  // another address. Any shard with a node down could be the endpoint's, so choose all of them.
   const auto is_down = [](const Fields& node) { return node.number("connected") == 0; };
   if (has_unknown && takes_each && !choice.prefers_endpoints) {
     for (const client::ShardMap::Shard& shard : map.shards) {

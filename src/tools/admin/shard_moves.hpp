@@ -34,7 +34,7 @@ void give_share(Environment& environment, Cluster& store, ShardId shard,
 void await_share(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options);
 // Moves all slots off the shard, and returns when it owns none and none are planned for it.
-// REQUIRES: `shard` is not shard 1.
+// REQUIRES: `shard` is not the home shard (shard 1).
 void drain_shard(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options);
 

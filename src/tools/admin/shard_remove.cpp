@@ -9,8 +9,8 @@
 namespace holdfast::tools {
 namespace {
 
-// Whether `shard` must acknowledge the removal of a shard. A shard that is down and owns no slots
-// need not, because it has no slot that it could still send to the leaving shard.
+// Whether a shard removal needs the acknowledgement of `shard`. A non-home shard is exempt if it is
+// down and owns no slots, because it can't send a slot to the leaving shard.
 bool takes_part_in_removal(const ListedShard& shard) {
   return shard.id == kHomeShard || !shard.slots.empty() || is_serving(shard);
 }
@@ -29,8 +29,10 @@ std::string obstacle_to_removal(const client::ShardMap& map, ShardId leaving) {
 
 }  // namespace
 
-// Moves all slots off the shard, and then removes it. In between, waits until all slot owners know
-// the current plan of moves, so that none of them can still send it a slot under an older plan.
+// Removes a shard in three steps:
+// 1. Moves all slots off `shard`.
+// 2. Waits until all slot owners know the current plan of moves, so that none sends `shard` a slot.
+// 3. Removes `shard` from the store.
 int remove_shard(Environment& environment, Cluster& store, ShardId shard,
                  const MoveOptions& options) {
   if (shard == kHomeShard)

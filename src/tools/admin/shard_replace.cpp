@@ -182,8 +182,8 @@ class Replacing {
     });
   }
 
-  // Waits until the shards in `others` have connected to the new shard, and then lets it serve. It
-  // must first learn from them which slots they own; see node::ShardGate.
+  // Lets the new shard serve, once the shards in `others` have connected to it. The new shard needs
+  // these connections to learn which slots the other shards own; see node::ShardGate.
   void resume_when_connected(const std::vector<ShardId>& others) {
     shards_.await([&]() -> std::string {
       for (const ListedShard& shard : added_.look().shards) {
@@ -203,8 +203,8 @@ class Replacing {
         matters);
   }
 
-  // Tells the new shard to serve the slots whose data is lost. Then waits until the change has
-  // propagated, so that `holdfast shard status` at another shard no longer fails on these slots.
+  // Tells the new shard to serve the slots whose data is lost. Then waits until the store no longer
+  // reports these slots as lost. Otherwise a `holdfast shard status` right afterwards could fail.
   void accept_lost_slots() {
     added_.demand({"SHARD", "ACCEPT"});
     shards_.await([this]() -> std::string {
@@ -268,8 +268,8 @@ bool is_last_shard(Environment& environment, const ShardedStore& shards, Cluster
 }
 
 // Waits until no shard of the old store tries to connect to shard 1. Shard 1 must not serve alone
-// while an old shard still runs. If the catalog does not list such a shard, only its connection
-// attempts reveal it.
+// while an old shard still runs. Connection attempts are checked because shard 1's catalog may not
+// list every old shard.
 void await_silence_of_old_shards(const ShardedStore& shards, Cluster& store) {
   shards.await([&]() -> std::string {
     const auto view = health::decode_view(text_in(shards.demand(store, {"RAFT", "HEALTH", "RAW"})));

@@ -11,7 +11,7 @@ namespace {
 
 using ShardAmounts = std::map<ShardId, std::uint64_t>;
 
-// poorest() and richest() break ties so that the shard with the lower number ends up with more.
+// On a tie, poorest() picks the lowest shard number, and richest() the highest.
 ShardAmounts::value_type& poorest(ShardAmounts& all) {
   return *std::ranges::min_element(all, {}, &ShardAmounts::value_type::second);
 }
@@ -19,8 +19,8 @@ ShardAmounts::value_type& richest(ShardAmounts& all) {
   return *std::ranges::max_element(all.rbegin(), all.rend(), {}, &ShardAmounts::value_type::second);
 }
 
-// Returns the number of slots of each shard except `without`. Slots that belong to `without` or to
-// no shard are counted for the shards with the fewest.
+// Returns how many slots each shard would own if the shard `without` were gone. Each slot that then
+// has no owner goes to the shard with the fewest slots.
 ShardAmounts slot_counts(const client::ShardMap& map, ShardId without = {}) {
   ShardAmounts counts;
   std::size_t spare = kSlotCount;
@@ -33,8 +33,9 @@ ShardAmounts slot_counts(const client::ShardMap& map, ShardId without = {}) {
   return counts;
 }
 
-// Distributes the slots so that each shard has `missing[shard]` of them in total. A shard that must
-// shrink prefers to keep its `pinned` slots, and then its lowest-numbered ones.
+// Distributes the slots. On entry, `missing` holds the number of slots that each shard must end up
+// with. A shard that must shrink prefers to keep its `pinned` slots, and then its lowest-numbered
+// ones.
 Shares shares_of_sizes(const client::ShardMap& map, ShardAmounts missing, const SlotSet& pinned) {
   Shares shares;
   SlotSet spare{SlotSpan()};
@@ -90,8 +91,8 @@ class MemoryBalance {
     return loads;
   }
 
-  // Returns the bytes that each shard should hold, which is the average. A shard whose unmovable
-  // slots (`fixed_`) already exceed the average can't get down to it, so the average is taken again
+  // Returns the bytes that each shard should hold, normally the average. A shard can't reach the
+  // average if its unmovable slots (`fixed_`) alone are larger. The average is then recomputed
   // without that shard and those slots.
   std::uint64_t find_level() const {
     ShardAmounts loads = loads_of(fixed_);

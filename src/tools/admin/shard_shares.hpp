@@ -5,7 +5,7 @@
 #include "client/shard_map.hpp"
 
 // Decides which shard is to have which slots. The parameter `pinned` lists slots that have failed
-// to move before. A shard that must give slots away picks these last.
+// to move before. A shard gives away its other slots before any pinned one.
 namespace holdfast::tools {
 
 using Shares = std::map<ShardId, SlotSet>;
@@ -13,7 +13,7 @@ using Shares = std::map<ShardId, SlotSet>;
 // The memory of a store's keys.
 struct StoreBytes {
   std::vector<std::uint64_t> of_slot = std::vector<std::uint64_t>(kSlotCount);
-  std::uint64_t whole_databases = 0;  // bytes in databases other than 0, which stay on shard 1
+  std::uint64_t whole_databases = 0;  // bytes in databases other than 0, all on the home shard
 
   std::uint64_t of(const SlotSet& slots) const;
   std::uint64_t of_shard(ShardId shard, const SlotSet& slots) const {

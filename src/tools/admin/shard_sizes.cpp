@@ -71,8 +71,8 @@ SlotSet ShardSizes::slots_after(ShardId shard, const Shares& shares) const {
 }
 
 // Returns the free memory that shard `to` needs to receive its new slots. With `may_evict`,
-// evictable keys don't count, because the shard can evict those that have arrived to make space for
-// more. Even then, the largest slot must fit as a whole.
+// evictable keys don't count, because the shard can evict earlier slots' keys to make space for
+// later slots. Even then, the largest slot must fit as a whole.
 std::uint64_t ShardSizes::room_needed(ShardId to, const Shares& shares, bool may_evict) const {
   std::uint64_t lasting = 0, largest = 0;
   for (const auto& [from, told] : told_) {

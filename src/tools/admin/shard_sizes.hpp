@@ -8,8 +8,8 @@ namespace holdfast::tools {
 // The memory used by each slot and available at each shard, for checking a plan before it starts.
 class ShardSizes {
  public:
-  // Asks each shard for its sizes. If a shard does not report them, its SHARD MOVES row in `moves`
-  // is used, and its slots are assumed to be equally large.
+  // Asks each shard for SHARD SIZES. If that fails, falls back to the shard's row in `moves` (the
+  // reply to SHARD MOVES), and assumes that the shard's slots are equally large.
   ShardSizes(Environment& environment, Cluster& entry, client::ShardMap map,
              const std::vector<Fields>& moves);
 

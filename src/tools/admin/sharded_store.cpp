@@ -34,10 +34,11 @@ client::ShardMap ShardedStore::look(Cluster& cluster) const {
   return ShardMap::of(cluster.demand({"SHARD", "STATUS"}, attempts()));
 }
 
-// SCRIPT EXISTS is a linearizable read, so it makes the node catch up first.
+// Returns an up-to-date map of the shards. The SCRIPT EXISTS only serves to make the node catch up,
+// because it is a linearizable read.
 //
-// During a restore, the node catches up too, but replies with an error. That error is ignored,
-// because `holdfast shard replace` must be able to replace a shard that is lost during a restore.
+// During a restore, the node catches up too, but replies with an error. That error is ignored, so
+// that `holdfast shard replace` can replace a shard that is lost during a restore.
 client::ShardMap ShardedStore::look_at_present(std::vector<Fields>* moves) const {
   return entry_.run(attempts(), [moves](Cluster::Node& node) {
     const resp::Value read = node.link.call({"SCRIPT", "EXISTS", "none"});
@@ -71,8 +72,8 @@ client::ShardMap ShardedStore::look_from_member(bool allows_unlisted) const {
   return map;
 }
 
-// First waits until the node knows its shard: a starting node does not answer SCRIPT EXISTS before
-// then. An error reply is ignored, because a shard that was not added yet refuses the command.
+// The SCRIPT EXISTS only serves to wait: a starting node answers it once the node knows its shard.
+// An error reply is ignored, because a shard that was not added yet refuses the command.
 client::ShardMap ShardedStore::look_when_connected(Cluster& cluster) const {
   cluster.run(attempts(), [](Cluster::Node& node) {
     return node.link.call({"SCRIPT", "EXISTS", "none"});

@@ -32,15 +32,16 @@ class ShardedStore {
 
   ShardMap look() const { return look(entry_); }
   ShardMap look(Cluster& cluster) const;
-  // Like look(), but first waits until the node has applied all earlier changes. If `moves` is not
-  // null, it receives the rows of SHARD MOVES.
+  // Fetches the shard map, once the node has applied all changes acknowledged before this call. The
+  // rows of SHARD MOVES are stored in `moves`, unless that is null.
   ShardMap look_at_present(std::vector<Fields>* moves = nullptr) const;
-  // Like look(), but gives newly started nodes a few seconds to learn each other's shard ports.
+  // Fetches the shard map, but gives newly started nodes a few seconds to learn each other's shard
+  // ports.
   ShardMap look_when_connected(Cluster& cluster) const;
 
   // Like look_at_present(), but throws unless the contacted cluster is a current shard of its
-  // store. `allows_unlisted` also accepts a shard 1 that was restored from a backup. The old store
-  // does not list that cluster, but `shard add` can build a new store on it.
+  // store. With `allows_unlisted`, the cluster may also be a home shard (shard 1) restored from a
+  // backup. No store lists such a cluster yet, but `shard add` can build a new store on it.
   ShardMap look_from_member(bool allows_unlisted = false) const;
 
   // Sends an idempotent command to any node of the shard.

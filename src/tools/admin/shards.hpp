@@ -31,8 +31,8 @@ int add_shard(Environment& environment, Cluster& store, const Addition& addition
               const MoveOptions& options);
 
 struct Replacement {
-  // The nodes of the cluster that takes the lost shard's place. It may be restored from a backup,
-  // be empty, or run on old data folders.
+  // The nodes of the cluster that takes the lost shard's place. That cluster may be restored from a
+  // backup, be empty, or run on old data folders.
   std::vector<Address> addresses;
   bool accepts_loss = false;
   bool is_forced = false;  // proceed even if other shards are down too

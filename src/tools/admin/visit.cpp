@@ -170,8 +170,8 @@ class MemberVisit {
     }
   }
 
-  // Checks that the master that the sentinel names is a running member. Does not connect to that
-  // address, because try_data_port() does so for each member.
+  // Asks the sentinel for the master's address, and checks that a running member has this address.
+  // There is no need to connect to it, because try_data_port() connects to each member.
   void ask_for_master(Link& link, const Endpoints& given) {
     const auto name = member_.facts->settings.find("sentinel-name");
     if (name == member_.facts->settings.end()) return;
@@ -202,7 +202,7 @@ class MemberVisit {
 
 Findings visit_member(MemberVisit visit, const Endpoints& endpoints, const health::View& view,
                       const Member& member, const std::string& sentinel_password) {
-  // Skip an address that several members advertise, because another check reports it.
+  // Skip an address that several members advertise, because another check reports that mistake.
   const bool is_shared = std::ranges::any_of(view.members, [&](const Member& other) {
     return other.is_up && other.id != member.id && other.address == member.address;
   });

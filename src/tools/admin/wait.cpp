@@ -105,7 +105,7 @@ class Readiness {
     }
   }
 
-  // Returns why the member is not ready, or an empty string if it is.
+  // Returns why the member is not ready. The result is empty for a ready member.
   std::string trouble_of(const Fields& member, std::uint64_t wanted) {
     const std::uint64_t id = member.number("id");
     if (member.number("connected") == 0) return "is down, or the leader can't reach it";
@@ -125,8 +125,9 @@ class Readiness {
 
   Cluster& cluster_;
   std::string label_;
-  std::map<std::uint64_t, Fields> answers_;              // by node
-  std::map<std::uint64_t, std::string> index_troubles_;  // by node; see trouble_of_indexes()
+  std::map<std::uint64_t, Fields> answers_;  // by node
+  // For each node id, a description of the node's running index rebuild, or an empty string.
+  std::map<std::uint64_t, std::string> index_troubles_;
   std::string last_error_;
   std::uint64_t term_ = 0;  // the leader's term at the previous poll
   std::uint64_t committed_ = 0;

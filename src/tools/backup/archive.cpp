@@ -28,14 +28,15 @@ Archive::Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms, std
   correct_ends(now_ms);
 }
 
-// Finds the archive's files. Returns false if a running archiver has removed one meanwhile. Because
-// of such an archiver, the order matters:
+// Finds the archive's files. Returns false if a running archiver has removed a file meanwhile.
+//
+// The archiver may add and remove files at any time, so the order matters:
 //  1. Read the head file, which says where the archive ends.
 //  2. List the directory. Every file that the head refers to was created by now.
 //  3. Open the log files.
 //  4. Open the base backups.
-// The archiver removes a base backup before its log. So if step 4 finds a base backup, step 3 has
-// found its log.
+// The archiver removes a base backup before the log files that follow it. So if step 4 finds a base
+// backup, step 3 has found those log files.
 bool Archive::load() {
   head_ = {};
   head_damage_.reset();
@@ -111,9 +112,9 @@ std::shared_ptr<storage::File> Archive::open(const std::string& path) const {
   throw bucket::Removed(path);
 }
 
-// Each gap-free run of entries has a recorded end time, which may have come from a wrong clock. If
-// that time is in the future or after the next run begins, this replaces it with the time of the
-// run's last entry.
+// Corrects end times that came from a wrong clock. The archive records an end time for each
+// gap-free run of entries. An end time is wrong if it is in the future, or after the start of the
+// next run. It is then replaced with the time of the run's last entry.
 void Archive::correct_ends(std::uint64_t now_ms) {
   const auto is_after = [](std::uint64_t ms, std::uint64_t other_ms) {
     return ms > other_ms && ms - other_ms > kClockErrorMaxMs;

@@ -35,16 +35,17 @@ struct ArchiveSpan {
 };
 
 // Reads an archive as it was when this object was constructed, without a lock or write permission.
-// The files are held open, so `backup --follow` may keep running and remove them. Objects in a
-// bucket can't be held open, so reading a removed one throws bucket::Removed. Errors are thrown as
-// Failure.
+// Errors are thrown as Failure.
+//
+// `backup --follow` may remove files meanwhile. On a disk that is harmless, because this class
+// holds the files open. In a bucket, reading a removed object throws bucket::Removed.
 class Archive {
  public:
   // Returns false to end the reading.
   using EntryVisitor = std::function<bool(const ArchivedEntry&)>;
   using DamageVisitor = std::function<void(const Damage&)>;
 
-  // If the archive's recorded end time is far after `now_ms`, it is ignored: release 0.3.0 took it
+  // A recorded end time that is far after `now_ms` is ignored, because release 0.3.0 took end times
   // from the nodes' wall clocks, which may be wrong. `archives` is the number of archives that
   // share this process's limit on open files.
   Archive(storage::Disk& disk, std::string dir, std::uint64_t now_ms = UINT64_MAX,
@@ -59,8 +60,8 @@ class Archive {
   Index first_entry() const { return logs_.empty() ? Index() : logs_.front().file.first; }
   Index last_known() const { return head_damage_ ? Index() : head_.last; }
   const std::vector<BaseFile>& bases() const { return bases_; }
-  // The headers of the log files that follow a gap. The entries from before the archive was started
-  // count as a gap too; in that header, `previous` is zero.
+  // The header of each log file that follows a gap. If the archive does not begin at the start of
+  // the Raft log, that counts as a gap too, with `previous` set to zero.
   const std::vector<ArchiveLogHeader>& gaps() const { return gaps_; }
 
   std::shared_ptr<storage::File> open(const std::string& path) const;
@@ -92,9 +93,8 @@ class Archive {
     std::shared_ptr<storage::File> file = nullptr;
   };
   std::string describe_gaps() const;
-  // Returns false if a file has been removed meanwhile.
+  // Returns false if one of the archive's files was removed during the call.
   bool load();
-  // Returns null if the file does not exist.
   std::shared_ptr<storage::File> open_if_present(const std::string& path) const;
   bool load_logs(std::vector<LogFile> files, std::optional<std::string> newest);
   // `opened` is null if the file is known to follow the previous log file without a gap.
@@ -116,8 +116,8 @@ class Archive {
   mutable BlockPlace last_read_;
 };
 
-// Describes the gap before a log file, in a sentence without a full stop. REQUIRES:
-// header.follows_gap().
+// Describes the gap before a log file, in a sentence without a full stop.
+// REQUIRES: header.follows_gap().
 std::string describe_gap(const ArchiveLogHeader& header);
 
 }  // namespace holdfast::tools

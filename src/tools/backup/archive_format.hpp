@@ -18,9 +18,9 @@ namespace holdfast::tools {
 inline constexpr std::uint32_t kArchiveVersion = 1;
 inline constexpr std::uint32_t kHeadWithLogVersion = 2;
 
-// The contents of the head file, named `archive`, which says where the archive ends. It is replaced
-// after new entries are durable. So readers ignore entries after `last` as a write in progress, and
-// report missing entries up to `last` as damage.
+// The contents of the head file, named `archive`, which says where the archive ends. The file is
+// replaced only after new entries are durable. So entries after `last` are a write in progress,
+// which readers ignore. A missing entry up to `last` is reported as damage.
 struct ArchiveHead {
   std::uint64_t cluster = 0;  // zero until a node has answered
   Index last = {};
@@ -118,7 +118,7 @@ struct ArchiveFiles {
 ArchiveFiles list_archive(storage::Disk& disk, const std::string& dir);
 // Whether `path` is a readable directory that contains files of an archive.
 bool is_archive(storage::Disk& disk, const std::string& path);
-// This overload takes a path from the user, which may be a bucket URL.
+// The same check for a path from the user, which may also be a bucket URL.
 bool is_archive(Environment& environment, const std::string& path);
 
 }  // namespace holdfast::tools

@@ -3,8 +3,9 @@
 // committed by replacing that object, on the condition that its ETag is unchanged. If two archivers
 // race, the write of the slower one fails.
 //
-// All other objects hold only entries that were already committed in this way, and are named after
-// their indexes. So even an archiver that has lost the race can't write wrong data.
+// All other objects hold only entries that were already committed in this way. Each object is named
+// after the indexes of its entries, so one name always stands for the same entries. Even an
+// archiver that has lost the race therefore can't write wrong data.
 
 #include <fmt/format.h>
 
@@ -19,12 +20,12 @@
 namespace holdfast::tools {
 namespace {
 
-// The newest log file is part of the object `archive`, so each commit uploads all of it again. It
-// moves to an object of its own once it has kLogObjectBytes, or once these repeated uploads add up
-// to kResentBytesMax.
+// The newest log file is part of the object `archive`, so each commit uploads the whole file again.
+// The file becomes a separate object once its size reaches kLogObjectBytes, or once the repeated
+// uploads add up to kResentBytesMax.
 constexpr std::uint64_t kLogObjectBytes = 1 << 20;
 constexpr std::uint64_t kResentBytesMax = 4 << 20;
-// Maximum objects removed in one write_head(), so that removals don't delay new entries.
+// One write_head() removes at most this many objects, so that removals don't delay new entries.
 constexpr int kRemovalsPerHead = 16;
 // A running archiver rewrites the object `archive` at least this often, so watching the object for
 // this long reveals whether another archiver is running.
@@ -115,9 +116,9 @@ class BucketStore final : public ArchiveStore {
     return Failure("another `holdfast backup --follow` writes to " + dir_);
   }
 
-  // Throws if the server does not enforce conditional writes. It is tested with writes whose
-  // conditions are false. They send `bytes`, the object's current content, so they do no harm if
-  // they succeed.
+  // Throws if the server does not enforce conditional writes. The test sends writes whose
+  // conditions are false. `bytes` is the object's current content, so a write that wrongly succeeds
+  // does no harm.
   void check_conditions(const std::string& bytes) {
     for (const bucket::Headers& unmet :
          {bucket::if_version(R"("00000000000000000000000000000000")"), bucket::if_absent()}) {
@@ -151,7 +152,7 @@ class BucketStore final : public ArchiveStore {
   std::string found_;  // the head that await_other_writer() read, kept for resume()
   std::string log_;    // the newest log file
   std::uint64_t resent_bytes_ = 0;
-  std::map<std::string, std::uint64_t> sizes_;  // by name; these objects never change
+  std::map<std::string, std::uint64_t> sizes_;  // caches the sizes of immutable objects, by name
   std::deque<std::string> unneeded_;
   bool was_removal_refused_ = false;
 };

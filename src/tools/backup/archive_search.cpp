@@ -161,8 +161,8 @@ class SearchCursor {
  public:
   SearchCursor(const ShardLog& log, LogSearch search, Moment from, Moment until)
       : log_(log), search_(std::move(search)), from_(from), until_(until) {
-    // Start reading at the last base backup before `from`. The search must know all loaded scripts,
-    // including those that were loaded between that backup and `from`.
+    // Start reading at the last base backup before `from`. Entries before `from` are not printed,
+    // but they may load scripts that the search must know.
     for (const BaseFile& base : log.archive.bases()) {
       if (!from.is_reached_by(base.index, base.time_ms)) next_ = base.index.next();
     }

@@ -36,8 +36,8 @@ class ArchiveStore {
   virtual void remove(std::vector<std::string> paths) = 0;
 };
 
-// These open an archive's location, creating it if necessary. They throw if it has unrelated files
-// or another writer. For a folder, draft_base() may be called from any task.
+// These functions open `dir` for an archive, and create it if necessary. They throw if `dir` has
+// unrelated files or another writer. A store in a folder allows draft_base() from any task.
 std::unique_ptr<ArchiveStore> store_in_folder(storage::Disk& disk, const std::string& dir);
 std::unique_ptr<ArchiveStore> store_in_bucket(Environment& environment, const std::string& dir);
 

@@ -10,20 +10,21 @@ namespace holdfast::tools {
 
 namespace {
 
-// A new base backup is due after a quarter of the time in --keep. Old data can be removed only up
-// to a base backup, so the archive then exceeds --keep by at most a quarter. To keep restores fast,
-// one is also due after a day, or when much log has been written since the last one.
+// A new base backup is due after a quarter of the period --keep. Old data can be removed only up to
+// a base backup, so the archive spans at most 1.25 times that period. To keep restores fast, a base
+// backup is also due after a day, or when the log has grown a lot.
 constexpr std::uint64_t kBasesInKeep = 4;
 constexpr std::uint64_t kBaseAgeMinMs = 1000;
 constexpr std::uint64_t kBaseAgeMaxMs = 24 * 3600 * 1000;
 constexpr std::uint64_t kLogBytesPerBaseMin = 256 << 20;
 constexpr std::uint64_t kLogBytesPerBaseByte = 4;
-// A base backup is also due when the log since the last one takes a quarter of --max-size.
+// A base backup is also due when the log has grown by a quarter of --max-size.
 constexpr std::uint64_t kBasesInLimit = 4;
-// The minimum amount of log between two base backups on a nearly full disk. There, a base backup is
-// made early, while it still fits. The operator can then free the log before it by lowering --keep.
+// On a nearly full disk, a base backup is made early, while there is still space for it. That lets
+// the operator free the older log by lowering --keep. Even then, at least this much log lies
+// between two base backups.
 constexpr std::uint64_t kLogBytesOnFullDiskMin = 1 << 20;
-// A new leader's cluster time may be a second behind the previous leader's. This allows twice that.
+// The cluster time may go back by a second when the leader changes. Tolerate twice as much.
 constexpr std::uint64_t kTimeGoesBackMaxMs = 2000;
 
 std::uint64_t in_ms(Duration time) {
@@ -75,8 +76,8 @@ void ArchiveWriter::open_existing() {
   }
 }
 
-// Lists the archive's files. In a bucket, the newest log file is stored inside the object
-// `archive`, so that object is listed as a log file.
+// Lists the archive's files. In a bucket, the newest log file is embedded in the head object (named
+// `archive`), so the head object is listed as a log file.
 ArchiveFiles ArchiveWriter::list_files() const {
   ArchiveFiles files = list_archive(store_->disk(), dir_);
   std::erase_if(files.bases, [this](const BaseFile& base) { return base.index > head_.last; });
@@ -116,8 +117,8 @@ void ArchiveWriter::append(std::string_view entries, std::uint64_t complete_ms) 
     log_bytes_since_base_ += bytes.size();
     spare_bytes_ -= std::min<std::uint64_t>(spare_bytes_, bytes.size());
   }
-  // head_.complete_ms normally only grows. But if it is well ahead of the time that the cluster has
-  // just reported, directly or in a new entry, it came from a wrong clock and is lowered.
+  // head_.complete_ms normally only grows. But if it is much later than the time that the cluster
+  // has just reported (`reached_ms`), then head_.complete_ms came from a wrong clock, so lower it.
   const std::uint64_t reached_ms = std::max(head_.last_ms, complete_ms);
   const bool is_disproved = (complete_ms != 0 || head_.last_ms != before.last_ms) &&
                             head_.complete_ms > reached_ms + kTimeGoesBackMaxMs;
@@ -186,8 +187,9 @@ ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std
   return SizeState::kEnough;
 }
 
-// For --keep, the current time is the earlier of the local time and the cluster time. So files do
-// not expire while the cluster is down, or when one of the two clocks jumps ahead.
+// Removes the files beyond --keep or --max-size. Their age is measured by the local clock or the
+// cluster time, whichever is earlier. So files do not expire while the cluster is down, or when one
+// of the two clocks jumps ahead.
 ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms) {
   const ArchiveFiles files = list_files();
   spare_bytes_ = head_.bytes_max;
@@ -200,7 +202,8 @@ ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_
     ++needed;
   }
   const SizeState size_state = head_.bytes_max == 0 ? SizeState::kEnough : fit_limit(files, needed);
-  std::vector<std::string> unneeded;  // a base backup is removed before its log
+  // Base backups are removed first, so that none is left without the log files that follow it.
+  std::vector<std::string> unneeded;
   unneeded.reserve(needed);
   for (std::size_t i = 0; i < needed; ++i) unneeded.push_back(files.bases[i].path);
   const Index first = files.bases[needed].index.next();

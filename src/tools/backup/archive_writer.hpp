@@ -29,8 +29,10 @@ class ArchiveWriter {
   };
 
   // Creates the archive if necessary. If `keep` or `bytes_max` is omitted, the value stored in the
-  // archive applies. Changed limits apply at once, but are stored only by the next append(). So
-  // even on a full disk, an archive can be opened with lower limits, and prune() can free space.
+  // archive applies.
+  //
+  // Changed limits apply at once, but are not written until the next append(). So lowering the
+  // limits works even on a full disk, and prune() can then free space.
   ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string dir, std::optional<Duration> keep,
                 std::optional<std::uint64_t> bytes_max = {});
   // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
@@ -44,8 +46,8 @@ class ArchiveWriter {
   // before `first`. REQUIRES: there is no log yet, or first > head().last + 1.
   ArchiveLogHeader skip_to(Index first, std::uint64_t cluster, std::uint64_t generation = 0,
                            std::uint64_t skipped_checksum = 0);
-  // Adds the entries that follow head().last, as RAFT ENTRIES returns them; there may be none.
-  // `complete_ms`, unless zero, is the cluster time as of which the archive is then up to date.
+  // Adds the entries that follow head().last, in the format of RAFT ENTRIES; there may be none. A
+  // non-zero `complete_ms` says that the archive now has all entries up to that cluster time.
   void append(std::string_view entries, std::uint64_t complete_ms);
 
   // Whether a base backup exists after the last gap, so that the newest entry can be restored.
@@ -54,7 +56,7 @@ class ArchiveWriter {
   bool has_gap() const { return gap_end_ > Index(1); }
   // Whether a new base backup is due, because the last one is old or much log follows it.
   bool needs_base() const;
-  // Returns an empty draft for add_base(). See ArchiveStore::draft_base().
+  // Creates a temporary file (a draft) for add_base(). Concurrent drafts need different names.
   storage::SnapshotDraft draft_base(std::string_view name = "base") const;
   // REQUIRES: the backup does not reach beyond head().last.
   void add_base(storage::SnapshotDraft& draft, const BackupSummary& backup);

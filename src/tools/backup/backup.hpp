@@ -79,8 +79,8 @@ struct ExportServer {
 
   std::string_view name;
   FieldExpiries fields;
-  // Which of two encodings the server expects for listpack strings of a few special sizes; see
-  // kv::Listpack::is_disputed().
+  // Whether the server expects the length field after a listpack string to be one byte shorter.
+  // This affects only three string sizes; see kv::Listpack::is_disputed().
   bool has_short_lengths;
 };
 inline constexpr std::array<ExportServer, 5> kExportServers{
@@ -96,7 +96,7 @@ struct ExportOptions {
   bool has_endpoints = false;         // whether --endpoints was on the command line
   std::vector<std::string> prefixes;  // if there are none, everything is exported
   std::optional<std::uint32_t> database;
-  std::optional<SlotSet> slots;  // only these slots, for one master of a Redis Cluster
+  std::optional<SlotSet> slots;  // export only these slots, to load into a Redis Cluster master
   bool is_partial = false;       // shards may be missing
   bool is_rdb = false;
   const ExportServer* server = nullptr;  // null: an RDB file must suit all kExportServers

@@ -35,7 +35,7 @@ struct SnapshotReplaced : LinkLost {
 // replies outstanding.
 class SnapshotDownload {
  public:
-  // `link` is a connection to a member of the cluster. If it breaks, a new one is assigned to it.
+  // `link` is a connection to a member of the cluster. A reconnect replaces the caller's `link`.
   SnapshotDownload(Environment& environment, Cluster& cluster, Link& link)
       : environment_(environment),
         cluster_(cluster),

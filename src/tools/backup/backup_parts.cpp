@@ -112,8 +112,8 @@ class DraftSink final : public StoreSink {
   std::optional<PartsWriter> parts_;
 };
 
-// Pauses slot moves until the returned object is destroyed. Unless `is_needed` is set, it does so
-// only if moves are planned.
+// Pauses slot moves until the returned object is destroyed. Does nothing if no moves are planned
+// and `is_needed` is false.
 //
 // A user may lack the permission to pause moves. The backup then goes ahead, but succeeds only if
 // no slot changes its owner meanwhile.

@@ -45,9 +45,9 @@ kv::ShardState shards_in(const BackupSummary& backup);
 // For example "shard 2 of 3". Empty for a backup of a store without shards.
 std::string name_of_shard(const BackupSummary& backup);
 
-// Like fetch_backup(), but for a store with any number of shards. Each shard's backup first goes to
-// a temporary file, if possible in the folder `spool_near`. With `is_partial`, shards that are down
-// are left out.
+// Saves a store with any number of shards to a draft. Each shard's backup first goes to a temporary
+// file, if possible in the folder `spool_near`. With `is_partial`, shards that are down are left
+// out.
 DraftedBackup fetch_store(Environment& environment, Cluster& cluster, const DraftMaker& make_draft,
                           const std::string& spool_near = {}, bool is_partial = false);
 

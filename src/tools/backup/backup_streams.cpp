@@ -39,9 +39,8 @@ bool is_pipe_or_device(const std::string& path) {
   return type == fifo || type == character || type == socket;
 }
 
-// Whether the path is a symlink to an open descriptor. Output must be written through such a link,
-// even if it leads to a regular file, because renaming a finished file to it would replace the
-// link.
+// Whether the path is a symlink to an open descriptor. Such a path must be written directly, even
+// if it leads to a regular file. The usual rename of a temporary file would replace the symlink.
 bool names_a_descriptor(const std::string& path) {
   return path == "/dev/stderr" || path.starts_with("/dev/fd/") ||
          path.starts_with("/proc/self/fd/");
@@ -54,9 +53,9 @@ bool may_repeat(int stream, short event) {
   return errno == EINTR;
 }
 
-// Changes the owner from root to `owner`, for `path` and all files below it. `name` is `path`
-// relative to the open directory `parent`. Symlinks are not followed, because `owner` could have
-// placed one there to gain other files.
+// Transfers `path` and all files below it from root to the user `owner`. `name` is `path` relative
+// to the open directory `parent`. Symlinks are not followed, because that user could have planted a
+// symlink to gain ownership of other files.
 bool give_away(storage::Disk& disk, int parent, const std::string& name, const std::string& path,
                const struct stat& owner) {
   const int flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW;
@@ -185,8 +184,8 @@ BackupOutput::BackupOutput(Environment& environment, const std::string& path)
     upload_ = std::make_unique<bucket::Upload>(bucket::session_of(environment), object);
   } else if (path == "-" || path == "/dev/stdout") {
     name_ = "stdout";
-    // An inherited descriptor never has FD_CLOEXEC. So the flag means that stdout was closed, and
-    // main() has opened /dev/null in its place.
+    // If the program is started with stdout closed, main() opens /dev/null in its place. Detect
+    // that case by FD_CLOEXEC, which an inherited descriptor never has.
     if ((::fcntl(STDOUT_FILENO, F_GETFD) & FD_CLOEXEC) != 0) throw Failure("stdout is closed");
     stream_.emplace(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
   } else if (is_pipe_or_device(path) || names_a_descriptor(path)) {
@@ -221,9 +220,9 @@ void BackupOutput::write(std::string_view bytes) const {
   }
 }
 
-// Completes the upload, or syncs the stream. A stream may be redirected to a file, where only
-// fsync() reveals some write errors. On a pipe or terminal fsync() always fails, so only I/O errors
-// and lack of space are reported.
+// Completes the upload, or syncs the stream. If the stream is redirected to a file, some write
+// errors show up only in fsync(). But on a pipe or terminal, fsync() always fails. So its errors
+// are ignored, except for I/O errors and lack of space.
 void BackupOutput::finish() const {
   if (upload_) {
     if (!upload_->finish()) throw Failure("can't write " + name_);
@@ -286,8 +285,8 @@ void write_for_owner(Environment& environment, const std::string& dir,
   const std::string belongs = fmt::format("{} belongs to user {}", existing, owner.st_uid);
   if (::geteuid() != 0) {
     const std::string advice = advise_sudo(existing, owner);
-    // The directory belongs to another user. That is worth a notice if it is world-writable, or if
-    // we only create a new folder in it. Otherwise it is an error.
+    // `existing` belongs to another user. Go on with a notice if that directory is world-writable,
+    // or if we only create a new folder inside. Otherwise fail.
     if (created.empty() && (owner.st_mode & S_IWOTH) == 0) throw Failure(advice);
     environment.notice(advice + " if that user is to run the node");
     return work();

@@ -76,8 +76,8 @@ UploadedStore upload_store(Environment& environment, Cluster& cluster, const std
   return stored;
 }
 
-// The upload can start only when the snapshot's first bytes arrive, because the object is named
-// after the index and the time that they contain.
+// The object's name contains the snapshot's log index and time. Both are in the snapshot's first
+// bytes, so the upload starts only when those bytes arrive.
 BackupSummary upload_base(Environment& environment, Cluster& cluster, const std::string& dir,
                           const std::function<void(const BackupSummary&)>& approve) {
   std::optional<bucket::Upload> upload;

@@ -11,8 +11,8 @@ namespace holdfast::tools {
 
 namespace {
 
-// The timeout of a linearizable read. It is short, so that the archiver switches away from a
-// partitioned node before the other nodes compact the entries that it still needs.
+// The timeout of a linearizable read. It is short, so that the archiver leaves a partitioned node
+// before the other nodes compact entries that are not archived yet.
 constexpr auto kBarrierTime = std::chrono::seconds(3);
 // How long to wait before accepting a gap. A restarting node may still have the missing entries.
 constexpr auto kWaitBeforeGap = std::chrono::seconds(5);
@@ -115,10 +115,10 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
           check_history(node.link, head);
         }
         Delivery delivery = read(node, head, confirms);
-        // A newly chosen node without new entries may be partitioned. Test it with a linearizable
-        // read: if the read fails, the next node is tried at once. Without this test, the archiver
-        // could alternate between two partitioned nodes forever, and never learn that the other
-        // nodes have compacted the entries that the archive lacks.
+        // If a newly chosen node has no new entries, it may be partitioned. So read again, this
+        // time linearizably. If that fails, the next node is tried at once. Otherwise the archiver
+        // could alternate between two partitioned nodes forever, without noticing that the majority
+        // has compacted the missing entries.
         if (is_new && delivery.entries.empty() && !delivery.skip_to)
           delivery = read(node, head, true);
         checked_ = node.link.address();
@@ -145,9 +145,10 @@ std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head)
   ask_node(node.link, {"DBSIZE"}, kBarrierTime);
   std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
   if (!tells_cluster_time(node)) {
-    // This old node reports wall-clock time, which may be too far ahead. Cap it at our own clock,
-    // and at the last confirmed time plus 110% of the time since, because cluster time runs at most
-    // 10% faster than real time.
+    // This old node reports its wall clock, which may be ahead of the cluster time. Apply two caps:
+    // 1. Our own wall clock.
+    // 2. The last confirmed timestamp plus 110% of the interval since that confirmation.
+    // The second holds because cluster time runs at most 10% faster than real time.
     time_ms = std::min(time_ms, environment_.unix_ms());
     if (confirmed_) {
       const auto passed_ms =

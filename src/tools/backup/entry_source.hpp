@@ -43,8 +43,8 @@ class EntrySource {
     Delivery after_gap = {};
   };
 
-  // Waits until the node is up to date, and returns a cluster time. The node knows all entries that
-  // were committed before that time.
+  // Waits until the node is up to date. Returns a cluster time T such that the node knows all
+  // entries committed before T.
   std::uint64_t confirm(Cluster::Node& node, const ArchiveHead& head);
   Delivery read(Cluster::Node& node, const ArchiveHead& head, bool confirms);
   void note_success(const Link& link, const ArchiveHead& head);

@@ -179,7 +179,7 @@ class BaseFetcher {
   // temporary file, and stays empty if the backup was uploaded directly to a bucket.
   std::optional<BackupSummary> fetched_;
   std::optional<storage::SnapshotDraft> draft_;
-  std::atomic<std::uint64_t> archived_ = 0;  // the last entry of the archive
+  std::atomic<std::uint64_t> archived_ = 0;  // the index of the last archived log entry
   std::unique_ptr<Task> task_;
   Instant not_before_;
   Duration retry_pause_ = kBaseRetryMin;
@@ -260,7 +260,8 @@ class Archiver {
 
   struct Copied {
     bool is_much = false;
-    bool is_confirmed = false;  // all writes acknowledged before copy_entries() are archived
+    // Whether the archive has every write that was acknowledged before the call of copy_entries().
+    bool is_confirmed = false;
   };
 
   enum class Warning : std::uint8_t {

@@ -24,7 +24,8 @@ class IndexDrops {
     Moment first;
     std::uint64_t last_ms = 0;
   };
-  std::map<std::pair<std::uint32_t, std::string>, Drop> unfinished_;  // by database and index
+  // The key is the database number and the name of the search index.
+  std::map<std::pair<std::uint32_t, std::string>, Drop> unfinished_;
 };
 
 }  // namespace holdfast::tools

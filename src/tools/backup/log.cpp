@@ -86,8 +86,8 @@ std::uint64_t search_data_folder(Environment& environment, const TextSink& out,
   refuse_other_than_folder(environment, given.dir,
                            "It has no log; `holdfast verify` and `holdfast export` read it");
   if (given.shard) throw BadValue("--shard needs an archive; a data folder has only one log");
-  // read_range() takes a number far beyond the log's last index for a Unix time. The last index is
-  // not known yet, so pass UINT64_MAX, which makes every plain number an index.
+  // The log's last index is not known yet, so pass UINT64_MAX. Every plain number then counts as an
+  // index, because read_range() interprets only numbers far above the last index as Unix times.
   const LogRange range = read_range(environment, given, Index(UINT64_MAX));
   // Fail with a plain error if there is no log directory. The log reader would call that damage,
   // but more likely the user has given a wrong path.

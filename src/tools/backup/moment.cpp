@@ -46,8 +46,8 @@ std::optional<absl::Duration> parse_time(const std::string& text,
   return std::nullopt;
 }
 
-// Converts to milliseconds, the resolution of entry times. It rounds up, so that an entry at 5 ms
-// still counts as before 5.5 ms.
+// Rounds up to milliseconds, the resolution of log timestamps. For example, "before 5.5 ms" becomes
+// "before 6 ms", which still includes an entry at 5 ms.
 std::int64_t in_whole_ms(absl::Duration time) {
   return absl::ToInt64Milliseconds(absl::Ceil(time, absl::Milliseconds(1)));
 }
@@ -153,8 +153,8 @@ Moment read_moment_option(Environment& environment, std::string_view option,
                           const std::string& text, Index last_entry) {
   try {
     const Moment moment = read_moment(text, environment.unix_ms(), last_entry);
-    // Tell the user how the text was read, if that is not obvious: for a time in another notation,
-    // and for a log index so large that the user may have meant a Unix time.
+    // Tell the user how the text was understood if there may be doubt: a time was not written the
+    // way we print it, or a log index is so large that the user may have meant a Unix time.
     if (moment.index ? moment.index.value() >= kUnixSecondsMin : text != moment.to_string()) {
       environment.notice(fmt::format("{} '{}' is read as {}", option, text, moment.to_string()));
     }

@@ -33,9 +33,9 @@ RdbExport::RdbExport(const ExportOptions& options, std::uint64_t now_ms)
       now_ms_(now_ms) {}
 
 kv::RdbHead RdbExport::load(const kv::Pair& pair) {
-  // A large value is split over several pairs, called pieces. When a stream continues, keep `part_`
-  // and drop only its entries: this piece needs the field names from the first piece, and adds to
-  // the consumer groups.
+  // A large value is split over several pairs, called pieces. For a later piece of a stream, reuse
+  // the stream in `part_`, and drop only its entries. The piece needs the field names from the
+  // first piece, and extends the existing consumer groups.
   if (auto* stream = pair.piece == 0 ? nullptr : kv::find_in<collection::Stream>(part_)) {
     collection::Garbage garbage;
     if (stream->count() > 0) stream->trim(0, stream->count(), garbage);

@@ -12,13 +12,13 @@
 
 namespace holdfast::tools {
 
-// Writes the keys of a backup as an RDB file. The backup is read twice: survey() gets all key-value
-// pairs, and then put() gets them. A large value is split over several pairs, and is normally
-// processed one pair at a time. Only a JSON document, a filter or a stream's consumer groups are
-// held in memory whole.
+// Writes the keys of a backup as an RDB file. The backup is read twice: each record (kv::Pair) goes
+// to survey() in the first pass, and to put() in the second. A large value has several records,
+// which are normally converted one at a time. Only a JSON document, a Bloom filter or a stream's
+// consumer groups are held in memory whole.
 class RdbExport {
  public:
-  // A hash field is left out if it has expired by `now_ms`.
+  // The export leaves out the hash fields that have expired by `now_ms`.
   RdbExport(const ExportOptions& options, std::uint64_t now_ms);
 
   void survey(std::uint32_t database, const kv::Pair& pair);
@@ -31,7 +31,7 @@ class RdbExport {
   bool has_expiring_fields() const { return hash_with_expiries_.has_value(); }
 
  private:
-  // Decodes the pair's share of a collection into `part_`, and returns the RDB header for `part_`.
+  // Decodes the collection elements in `pair` into `part_`, and returns the RDB header for `part_`.
   kv::RdbHead load(const kv::Pair& pair);
   void put_key(std::uint32_t database, const kv::Pair& pair, unsigned type, std::string& out);
 
@@ -39,8 +39,8 @@ class RdbExport {
   bool drops_field_expiries_;
   std::uint64_t now_ms_;
 
-  // The results of survey(). RDB puts a collection's header before its elements, so the header must
-  // be computed in advance if the collection is split over several pairs.
+  // The results of survey(). A backup splits a large collection into several kv::Pair records. RDB
+  // puts the collection's header before its elements, so the header must be computed in advance.
   std::map<std::pair<std::uint32_t, std::string>, kv::RdbHead> heads_;
   std::optional<std::string> hash_with_expiries_;
   std::optional<std::string> disputed_stream_;

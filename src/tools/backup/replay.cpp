@@ -29,7 +29,7 @@ class IgnoredReplies final : public kv::ApplyEvents {
   void opened(NodeId, std::uint64_t, Index) override {}
 };
 
-// Applies the log before `until` to the state of the snapshot.
+// Applies the log entries after the snapshot to `replay`, and stops before the entry `until`.
 void apply_log(raft::Restored restored, Index until, Replay& replay,
                std::atomic<std::uint64_t>* executing) {
   const raft::Position snapshot = replay.end().last;
@@ -50,8 +50,8 @@ Failure log_is_too_short(const std::string& folder, Index last, Index until) {
                   folder, last.value(), until.value()));
 }
 
-// Loads the newest undamaged base backup from which `moment` can be reached. Also returns the last
-// entry that follows the backup without a gap.
+// Loads the newest undamaged base backup from which `moment` can be reached. Also returns the index
+// up to which the archived log continues from that backup without a gap.
 std::pair<Replay, Index> load_best_base(Environment& environment, const Archive& archive,
                                         const Moment& moment) {
   bool has_damage = false;
@@ -129,8 +129,8 @@ Replay replay_folder(storage::Disk& disk, const std::string& folder, Index until
                      std::atomic<std::uint64_t>* executing) {
   const auto identity = or_throw(storage::read_identity(disk, folder));
   if (!identity) throw Failure(folder + " is not a node's data folder");
-  // Refuse a folder in the old format. Opening it would convert it, and the release that wrote it
-  // could then no longer use it.
+  // Refuse a folder in the old format. DataFolder::open() would convert the folder, which would
+  // make it unusable for the old release.
   if (identity->version == storage::legacy::kOldFolderVersion) {
     throw Failure(folder +
                   " was written by the first release of Holdfast. Start `holdfast server` once on "

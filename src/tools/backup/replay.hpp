@@ -27,7 +27,8 @@ class Replay {
   const raft::SnapshotMeta& end() const { return end_; }
   const kv::StateMachine& state() const { return state_; }
 
-  // Writes a backup to an empty draft. `number` identifies it; see storage::SnapshotHeader.
+  // Writes the state as a backup into the empty `draft`. `number` is the backup's identifier in its
+  // storage::SnapshotHeader.
   void save(storage::SnapshotDraft& draft, std::uint64_t number);
 
  private:

@@ -29,8 +29,8 @@ std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
 
 }  // namespace
 
-// If --keep or --max-size is omitted, the value stored in shard 1's archive is used, so that the
-// logs of new shards inherit it.
+// If --keep or --max-size is omitted, its value is read from the home shard's archive. So new
+// shards are archived with the same limits as the home shard.
 ShardArchivers::ShardArchivers(Environment& environment, const Endpoints& endpoints,
                                client::Group known, ArchiveOptions options, Keep keep)
     : environment_(environment),
@@ -63,7 +63,7 @@ int ShardArchivers::run() {
     environment_.forget_interruption();
   }
   // Check the shard map once more before stopping. A shard that was just added may already own
-  // slots, and the archive would be incomplete without its log.
+  // slots, so the archive needs that shard's log too.
   if (!running_.empty()) look_at_store();
   int exit_code = running_.empty() ? 1 : 0;
   for (Running& running : running_ | std::views::values) running.duty.is_stopping = true;
@@ -85,8 +85,8 @@ void ShardArchivers::check_tasks() {
   }
 }
 
-// Gets the shard map from the first shard that answers, beginning with shard 1, and starts or stops
-// tasks to match it.
+// Fetches the shard map, and starts or stops tasks to match the map. The shards are asked in order,
+// the home shard first, until one answers.
 void ShardArchivers::look_at_store() {
   for (Running& running : running_ | std::views::values) {
     if (const auto map = ask(running.contact.value())) return follow(running.contact.value(), *map);
@@ -122,11 +122,11 @@ void ShardArchivers::look_at_endpoints() {
   if (trouble_ != reported) environment_.notice("waiting for the store: " + trouble_);
 }
 
-// Returns the cluster id that the node at `address` must have before it is sent the password, or
-// zero if any id will do.
-//
-// If no id is known in advance, that of the first cluster contacted (`first_met_`) is expected. But
-// each shard has its own id, so a node that says that it belongs to a shard may have any id.
+// Returns the cluster id that the node at `address` must have to be sent the password. Zero accepts
+// any id. The first matching case applies:
+// 1. If an id is known in advance, the node must have that id.
+// 2. A node of a sharded store may have any id, because each shard has its own.
+// 3. Any other node must belong to the first cluster that was contacted (`first_met_`), if any.
 std::uint64_t ShardArchivers::expected_at(const Address& address) {
   constexpr auto kProbeTime = std::chrono::seconds(3);
   if (known_.cluster() != 0 || first_met_ == 0) return known_.cluster();
@@ -158,8 +158,9 @@ std::optional<client::ShardMap> ShardArchivers::ask(Cluster& contact) {
   return std::nullopt;
 }
 
-// Whether the archive is empty or has a log of one of this store's clusters. A restored store does
-// not match, because all its clusters have new ids.
+// Whether the archive belongs to the store that `map` describes, judging by the cluster ids. An
+// empty archive matches any store. A restored store does not match its old archive, because a
+// restore gives all clusters new ids.
 bool ShardArchivers::is_of_archive(const client::ShardMap& map) const {
   const std::vector<ShardFolder> folders = folders_of_archive(disk_, options_.dir);
   bool is_empty = true;
@@ -178,10 +179,10 @@ bool ShardArchivers::is_followed(const client::ShardMap::Shard& shard) const {
          found->second.duty.generation >= generation_in(shard);
 }
 
-// Starts and stops tasks to match `map`, which came from `contact`. Shard 1's map is current, so it
-// is followed in full. Another shard's map may be stale, so only these changes are taken from it:
+// Starts and stops tasks to match `map`, which came from `contact`. The home shard's map is always
+// followed. Another shard's map may be stale, so it is followed only in these cases:
 // - A shard has no task yet.
-// - A new cluster has replaced shard 1.
+// - A new cluster has replaced the home shard.
 // - A shard has a higher generation, which means that it was reset to older data.
 void ShardArchivers::follow(Cluster& contact, const client::ShardMap& map) {
   const bool is_from_home = contact.shard() <= kHomeShard;
@@ -238,8 +239,8 @@ std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, 
   if (chosen) return *chosen;
   std::string dir = fmt::format("{}/shard-{}", options_.dir, shard.id.value());
   if (!is_archive(disk_, dir)) return dir;
-  // An earlier log of this shard occupies `dir`. On a disk, that log is renamed to `dir`-TAG. A
-  // bucket can't rename, so there the new log gets a name with a tag.
+  // An earlier log of this shard occupies `dir`. On a disk, the earlier log moves to `dir`-TAG. A
+  // bucket can't rename, so there the earlier log stays, and the new log goes to `dir`-TAG.
   if (bucket::is_url(dir))
     return dir + "-" + tag_of_log({.cluster = shard.cluster, .generation = duty.generation});
   const std::string aside = dir + "-" + tag_of_log(read_archive_head(disk_, dir));

@@ -13,8 +13,9 @@ namespace holdfast::tools {
 struct ShardDuty {
   std::uint64_t generation = 0;  // rises when the shard is rolled back to older data
   bool from_birth = false;       // archive the shard's log from entry 1, if possible
-  // Whether any shard of the store still answers. If so, it is no error when the task finds a
-  // different cluster at its shard's addresses: that cluster is assumed to be about to take over.
+  // Whether any shard of the store still answers. This matters if the task finds a different
+  // cluster at its shard's addresses. If the store answers, the task waits for `holdfast shard
+  // replace`. If not, the task fails.
   std::atomic<bool> store_answers = true;
   std::atomic<bool> is_replaced = false;  // if set, the task stops without fetching final entries
   std::atomic<bool> is_stopping = false;
@@ -23,7 +24,7 @@ struct ShardDuty {
 // Archives each shard's log in its own task, as shards are added, removed and replaced.
 class ShardArchivers {
  public:
-  // Archives one log until it is stopped, and returns an exit code.
+  // Archives one shard's log until the task is told to stop, and returns an exit code.
   using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&, const ShardDuty&)>;
 
   // `known` has the addresses in `endpoints`, and any that were discovered since. REQUIRES: the
@@ -58,13 +59,13 @@ class ShardArchivers {
   Environment& environment_;
   const Endpoints& endpoints_;
   client::Group known_;
-  // The id of the first cluster that was reached, but returned no shard map. expected_at() uses it
-  // to avoid sending the password to an unrelated cluster later.
+  // If a cluster answers but returns no shard map, its id is kept here (only the first such id).
+  // Later attempts expect this id, so that the password is not sent to an unrelated cluster.
   std::uint64_t first_met_ = 0;
   ArchiveOptions options_;
   Keep keep_;
   storage::Disk& disk_;
-  std::unique_ptr<storage::Lock> lock_;  // a bucket has none
+  std::unique_ptr<storage::Lock> lock_;  // null if the archive is in an S3 bucket
   Instant begun_at_;
   Instant answered_at_;
   std::string trouble_;  // why the last ask() failed

@@ -23,12 +23,12 @@ std::string tag_of_log(const ArchiveHead& head);
 struct ShardLog {
   ShardId shard;
   Archive archive;
-  std::string name = {};  // such as "2", or "2-TAG" for a later log of shard 2
+  std::string name = {};  // e.g. "2" for shard 2's first log; later ones add "-" + tag_of_log()
 
   std::string name_of(Index entry) const { return name + "/" + std::to_string(entry.value()); }
 };
 
-// The state of one shard just before an entry or a time.
+// The point at which a restore stops replaying a shard's log: just before an entry or a time.
 struct Cut {
   const ShardLog* log = nullptr;
   Moment moment;
@@ -39,7 +39,7 @@ class StoreArchive {
   StoreArchive(Environment& environment, std::string dir);
 
   const std::string& dir() const { return dir_; }
-  const std::vector<ShardLog>& logs() const { return logs_; }  // by shard, and then by age
+  const std::vector<ShardLog>& logs() const { return logs_; }  // by shard, then oldest first
   bool has_shards() const { return logs_.size() > 1; }
 
   // Finds the log entry that `text` names as SHARD/INDEX, such as "2/1500". Returns nullopt if the
@@ -47,7 +47,8 @@ class StoreArchive {
   std::optional<Cut> find_entry(const std::string& text) const;
   // Whether an archiver seems to be writing this log.
   bool is_growing(const ShardLog& log) const;
-  // Waits a few seconds for the growing logs to reach this time. Pointers to logs stay valid.
+  // Waits until each log that is_growing() has reached `unix_ms`, but at most a few seconds.
+  // Pointers into logs() stay valid.
   void await(std::uint64_t unix_ms);
 
  private:

@@ -11,8 +11,9 @@
 namespace holdfast::tools {
 namespace {
 
-// Sets `part.slots` to the slots to take from this shard's backup: those that the shard owns in the
-// map `newest`, and whose keys it had when it was saved. This mirrors kv::learn_slots().
+// Chooses the slots to take from this shard's backup, and stores them in `part.slots`. A slot is
+// taken if the map `newest` assigns it to the shard, and the backup has the slot's keys. This
+// mirrors kv::learn_slots().
 void choose_slots_of(StoreBackup::Part& part, const kv::SlotMap& newest) {
   const kv::ShardState& shards = part.shards;
   const ShardId own = std::max(shards.own, kHomeShard);

@@ -18,11 +18,11 @@ class StoreBackup {
     BackupPart stored;
     BackupSummary head;
     kv::ShardState shards;
-    // The slots that are taken from this shard's backup. For shard 1 they include kHomeSlot, the
-    // pseudo-slot for the databases other than 0.
+    // The slots that are taken from this shard's backup. For the home shard they include kHomeSlot,
+    // the pseudo-slot for the databases other than 0.
     SlotSet slots = {};
-    // Whether `slots` includes slots that were moving to this shard when it was saved: it had
-    // received all their keys, but did not own them yet.
+    // Whether some of `slots` were still moving to this shard at the time of the backup. The shard
+    // had received all their keys, but did not own those slots yet.
     bool has_arrival = false;
   };
 
@@ -47,8 +47,9 @@ class StoreBackup {
   // If slots are missing, throws Failure, or prints a notice if `is_partial` (--partial) is set.
   void expect_whole(Environment& environment, bool is_partial) const;
 
-  // Reads and verifies one shard's backup. `visitor` may get the same client session more than
-  // once. Each session applies only to `part.slots`.
+  // Reads and verifies one shard's backup. Each client session that `visitor` gets is marked as
+  // invalid outside `part.slots`; see kv::Session::excluded. With `part.has_arrival`, a session may
+  // be visited a second time, for the slots that were arriving.
   static BackupSummary read(const Part& part, BackupVisitor visitor);
 
  private:

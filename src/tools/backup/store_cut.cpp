@@ -22,9 +22,9 @@
 namespace holdfast::tools {
 namespace {
 
-// A FLUSHALL or FLUSHDB has one entry in each shard's log. These entries are searched within
-// kFlushSearchMs of the requested moment. If they carry no id that links them, they are taken for
-// the same command only if they are within kFlushSpreadMs of each other.
+// A FLUSHALL or FLUSHDB has one entry in each shard's log. The restore looks for such entries
+// within kFlushSearchMs of the requested moment. Two entries without a flush_id can count as the
+// same command only if they are at most kFlushSpreadMs apart.
 constexpr std::uint64_t kFlushSearchMs = 600'000;
 constexpr std::uint64_t kFlushSpreadMs = 60'000;
 
@@ -38,8 +38,8 @@ struct EntryMark {
   }
 };
 
-// One shard's log, with its entries near the requested moment that affect where it is cut: those
-// that empty database 0 (`flushes`), and those that change the owner of slots (`handovers`).
+// One shard's cut, and the nearby log entries that may shift it. `flushes` are the entries that
+// empty database 0. `handovers` are the entries that change the owner of slots.
 struct MarkedLog {
   Cut cut;
   std::vector<EntryMark> flushes = {};
@@ -87,12 +87,13 @@ void find_marks(MarkedLog& log, std::uint64_t time_ms) {
     });
     return entry.time_ms <= time_ms + kFlushSearchMs;
   };
-  archive.read(first, visit, [](const Damage&) {});  // the replay reports damage that matters
+  // Ignore damage here. If it affects the restore, it is reported when the log is replayed.
+  archive.read(first, visit, [](const Damage&) {});
 }
 
-// Picks each shard's log that covers `time_ms`, and finds its flushes and slot handovers near that
-// time. If two logs of a shard cover it, the later one is used, because its cluster has taken over
-// the shard.
+// For each shard, picks the log that covers `time_ms`, and finds the flushes and slot handovers
+// near that time. Two logs may cover the time if a shard's cluster was replaced. The later log is
+// used then.
 MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
                      const std::optional<Cut>& entry) {
   const Moment time{.index = {}, .unix_ms = time_ms};
@@ -106,9 +107,10 @@ MarkedLogs mark_logs(const StoreArchive& archive, std::uint64_t time_ms,
 }
 
 // `flush` is a FLUSHALL or FLUSHDB in the log `own`. Returns the same command's entry in the log
-// `other`, normally found by its flush_id. A flush that a cluster client sent to each master has no
-// id. The nth such flush in `own` then matches the nth in `other`. If the two logs have different
-// numbers of them, the nearest in time is taken.
+// `other`, normally found by its flush_id.
+//
+// A flush has no id if a cluster client sent it to each master. If both logs have equally many such
+// flushes, they are paired in order. Otherwise the flush that is nearest in time is taken.
 std::optional<EntryMark> part_of_flush(const EntryMark& flush, const MarkedLog& own,
                                        const MarkedLog& other) {
   const std::vector<EntryMark> here = own.flushes_like(flush), there = other.flushes_like(flush);
@@ -140,12 +142,14 @@ std::optional<std::pair<ShardId, EntryMark>> find_named_flush(const MarkedLogs& 
   return std::nullopt;
 }
 
-// Returns the time before which to cut the other logs if `log` is cut before `end`. That is
-// normally the time of `end`.
+// Given that `log` is cut just before the entry `end`, returns the time at which to cut the other
+// logs. Entries from that time on are left out. Normally the result is the time of `end`.
 //
-// It is 1 ms later if `log` hands slots over before `end`, but in the same millisecond. The
-// receiving shard may have logged the end of the copy (kv::SealMove) in that millisecond too, and a
-// restore that includes the handover must include that entry.
+// The result is 1 ms later if all of this may have happened within one millisecond:
+// 1. Another shard logs that it has received the keys of some slots (kv::SealMove).
+// 2. `log` hands these slots over.
+// 3. `log` gets the entry `end`.
+// The restore includes step 2, so it must include step 1 too.
 std::uint64_t time_for_others(const MarkedLog& log, const EntryMark& end) {
   const auto is_tied = [&](const EntryMark& mark) {
     return mark.index < end.index && mark.time_ms == end.time_ms;

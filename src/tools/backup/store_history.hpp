@@ -8,8 +8,8 @@
 
 namespace holdfast::tools {
 
-// Determines which moments of a store an archive can restore, without executing its entries. A
-// moment needs the logs of shard 1 and of every shard that owned slots at that time.
+// Determines which moments of a store an archive can restore, without executing any log entry. A
+// moment needs the logs of the home shard (shard 1) and of every shard that owned slots then.
 class StoreHistory {
  public:
   struct Period {

@@ -58,8 +58,9 @@ std::vector<Cut> fill_gaps(Environment& environment, const StoreArchive& archive
   return cuts_in(all);
 }
 
-// Takes `--until INDEX`, which names no shard, as an entry of shard 1. The entry must date from
-// before the second shard was added, when `holdfast log` still printed indexes without a shard.
+// Interprets `--until INDEX`, which names no shard, as an entry of the home shard (shard 1). Throws
+// unless the entry is older than the archives of all other shards. Back then, `holdfast log`
+// printed indexes without a shard.
 Cut entry_before_shards(const StoreArchive& archive, Index index) {
   const ShardLog& home = archive.logs().front();
   const auto time_ms = time_of_entry(home.archive, index);
@@ -86,7 +87,7 @@ DraftedBackup save_cuts(Environment& environment, const std::vector<Cut>& cuts,
   const std::uint64_t last_ms = end_of_cut_log(std::ranges::max(cuts, {}, end_of_cut_log));
   std::vector<DraftedBackup> parts;
   for (const Cut& cut : cuts) {
-    // Skip shards that, according to shard 1, were not in the store at the restored moment.
+    // Skip shards that were not in the store at the restored moment, according to the home shard.
     const kv::ShardState first =
         parts.empty() ? kv::ShardState() : shards_in(parts.front().summary);
     if (first.own == kHomeShard && !first.groups.contains(cut.log->shard)) continue;

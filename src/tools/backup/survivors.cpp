@@ -17,7 +17,7 @@ namespace holdfast::tools {
 namespace {
 
 // A backup that was made without a quorum has this value in the upper 32 bits of its snapshot
-// number. Releases that don't know the tag see just a random number, so they can still read it.
+// number. To older releases that is just a random number, so they can still read the backup.
 constexpr std::uint64_t kSurvivorTag = 0x4E4F5154;
 
 struct Survivor {
@@ -58,9 +58,9 @@ Survivor examine_survivor(Cluster& cluster, const Address& address) {
   return {address, status.number("id"), {*last_term, status.number("last_index")}};
 }
 
-// Tests for a quorum with DBSIZE, and lists the reachable nodes if there is none. A failing DBSIZE
-// tries every node and learns of further members from each, so cluster.group() then has all
-// addresses.
+// Tests for a quorum with DBSIZE. Without a quorum, lists the reachable nodes. By then
+// cluster.group() has all their addresses, because demand() has tried every node, and has learned
+// of further members from each.
 ShardToSave examine_shard(Cluster& cluster) {
   const Attempts through_election{Choice::kAny, stretched(std::chrono::seconds(5))};
   ShardToSave shard{&cluster, {}};
@@ -167,8 +167,8 @@ client::Group group_of_shard(ShardId id, const kv::ShardGroup& listed, Cluster& 
 }
 
 // Saves the remaining shards, and combines them with `first`, the backup of one shard. The list of
-// shards is read from that backup rather than asked of the saved node. A node that was restarted
-// without a quorum may know only the shards in its snapshot, but the backup includes its whole log.
+// shards is read from `first`, which reflects the saved node's whole log. The node itself is not
+// asked, because after a restart without a quorum it may know only the shards in its snapshot.
 DraftedBackup add_other_shards(Environment& environment, Cluster& entry, DraftedBackup first,
                                const BackupOptions& options, const DraftMaker& make_draft,
                                const DraftMaker& make_part) {

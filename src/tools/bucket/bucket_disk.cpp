@@ -46,8 +46,9 @@ class ObjectFile final : public ReadOnlyFile {
 
   std::uint64_t held_end() const { return held_from_ + held_.size(); }
 
-  // Replaces the buffer `held_` with the range of the object that follows it. Requests `bytes` or
-  // the read-ahead, whichever is larger. Returns false if the object is missing or has changed.
+  // Downloads the next range of the object into `held_`, replacing the old contents. Requests
+  // `bytes` or the read-ahead, whichever is larger. Returns false if the object is missing or has
+  // changed.
   bool fetch(std::uint64_t bytes) {
     if (path_.key.empty()) return false;
     held_from_ = held_end();

@@ -12,8 +12,9 @@ namespace holdfast::tools::bucket {
 // Presents objects in buckets as read-only files, whose paths are s3:// URLs. The disk and its
 // files may be used by only one task.
 //
-// open() sends no request, so a missing object is reported by the first read() or size(). Later
-// calls see the same version of the object, or throw Removed. Other bucket errors are thrown too.
+// open() sends no request, so a missing object is reported by the first read() or size(). That call
+// pins the object's version: a later read() throws Removed if it can't get that version any more.
+// Other bucket errors are thrown too.
 class BucketDisk final : public ReadOnlyDisk {
  public:
   explicit BucketDisk(Environment& environment) : session_(environment) {}

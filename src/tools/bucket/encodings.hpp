@@ -23,7 +23,7 @@ struct Xml {
 
   // Returns the root, or an element without a name if the document is malformed or cut off.
   static Xml parse(std::string_view document);
-  // Finds the first element with this name at any depth, and returns its text or an empty one.
+  // Returns the text of the first element named `wanted`, at any depth, or "" if there is none.
   std::string text_of(std::string_view wanted) const;
 };
 

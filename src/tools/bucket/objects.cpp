@@ -90,8 +90,8 @@ std::optional<std::string> Write::commit(Call call) {
   call.is_whole = [](const Answer& answer) { return !etag_in(answer).empty(); };
   Call conditional = call;
   conditional.request.headers.merge(Headers(condition_));
-  // If the server does not support if-none-match, retry without it, so that backups still work. The
-  // header if-match is never dropped in this way, because archives are not safe without it.
+  // If the server does not support the condition if_absent(), retry without it, so that backups
+  // still work. The condition if_version() is never dropped, because archives need it to be safe.
   if (condition_ == if_absent()) conditional.expected.emplace_back("NotImplemented");
   Answer answer = session_.call(conditional);
   if (answer.error == "NotImplemented") answer = session_.call(call);

@@ -24,8 +24,8 @@ std::optional<Piece> get(Session& session, const Path& path, std::uint64_t offse
 // Whether the object exists. Returns false, too, if the user lacks the permission to read it.
 bool is_known_to_exist(Session& session, const Path& path);
 
-// One write of an object. It stores a random id in the object's metadata, which shows whether the
-// write succeeded if the response is lost.
+// One write of an object. The write stores a random id in the object's metadata. If the response is
+// lost, reading that id back shows whether the write succeeded.
 class Write {
  public:
   // `condition` has the header if-match or if-none-match, or nothing.
@@ -34,8 +34,8 @@ class Write {
   const Path& path() const { return path_; }
   // The headers for the request that creates the object, or begins its upload.
   Headers object_headers() const;
-  // Sends the request that makes the object visible, and returns its etag. Returns nothing if the
-  // condition does not hold.
+  // Sends the request that makes the object visible, and returns the object's etag. Returns nothing
+  // if the constructor's `condition` does not hold.
   std::optional<std::string> commit(Call call);
   std::optional<std::string> put(std::string_view bytes);
 

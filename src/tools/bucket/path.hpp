@@ -5,7 +5,7 @@
 
 #include "client/failure.hpp"
 
-// Objects in S3, or in another server with its API; see docs/internals/buckets.md.
+// Objects in S3 or an S3-compatible server; see docs/internals/buckets.md.
 namespace holdfast::tools::bucket {
 
 // Thrown if the bucket can't be reached, or refuses a request. Callers must not conclude from it
@@ -26,7 +26,7 @@ struct Path {
   std::string bucket;
   std::string key;  // without leading or trailing slash; may be empty
 
-  // Repeated slashes count as one. Throws BadValue. REQUIRES: is_url(url).
+  // Parses `url`, or throws BadValue. Repeated slashes count as one. REQUIRES: is_url(url).
   static Path of(std::string_view url);
   std::string url() const { return "s3://" + bucket + (key.empty() ? "" : "/" + key); }
 };

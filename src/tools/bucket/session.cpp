@@ -132,8 +132,8 @@ void Session::check_patience() {
   if (patience.is_stopping && waited > patience.limit) give_up();
 }
 
-// Called regularly during an HTTP exchange. Once the tool is exiting, the request has only a few
-// seconds left, so an attempt that seems to hang is abandoned while a retry is still possible.
+// Called regularly during an HTTP exchange. An exiting tool has only a few seconds left for the
+// request. So it abandons a hanging attempt early, while there is still time for a retry.
 void Session::while_waiting() {
   check_patience();
   if (effort_.ending_since && environment_.now() - effort_.attempted_at > stretched(kFinishTime))

@@ -25,7 +25,7 @@ struct Answer : Response {
 };
 
 struct Call {
-  std::string action;  // for messages, such as "write"
+  std::string action;  // a verb for error messages, such as "write"
   Path path;
   Request request;  // Session fills in request.path
   // Error codes that are returned to the caller. Other errors are retried or thrown.
@@ -37,7 +37,7 @@ struct Call {
   bool is_cleanup = false;
 };
 
-// How long a request is retried.
+// Limits the time for which a failing request is retried.
 struct Patience {
   Duration limit = std::chrono::minutes(2);
   // An optional callback that says whether the tool is shutting down. Setting it has two effects:

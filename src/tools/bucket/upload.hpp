@@ -12,8 +12,8 @@ namespace holdfast::tools::bucket {
 // time. The object does not exist until finish() succeeds. Errors are thrown as Trouble.
 class Upload {
  public:
-  // A position to which go_back() can rewind. It has a copy of the bytes not yet sent at that
-  // point.
+  // A position to which go_back() can rewind. `unsent` is a copy of the bytes that were still
+  // buffered when the mark was taken.
   struct Mark {
     std::size_t parts = 0;
     std::uint64_t sent_bytes = 0;

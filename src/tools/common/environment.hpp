@@ -91,8 +91,8 @@ enum class Signals : std::uint8_t {
   kInterrupt,  // the first SIGINT or SIGTERM only interrupts the tool, so that it can clean up
 };
 
-// Runs a tool with the environment of this process, and returns its exit code. A Failure is
-// printed, and its kind is the exit code.
+// Runs a tool with the environment of this process, and returns the tool's exit code. If the tool
+// throws a Failure, prints the message and returns Failure::kind as the exit code.
 int run_in_process(const std::function<int(Environment&)>& tool,
                    Signals signals = Signals::kEndProcess);
 

@@ -23,7 +23,7 @@ void hold_and_await_handover(Environment& environment, Cluster& shard) {
     for (const Fields& row : Fields::of_rows(node.link.call({"SHARD", "MOVES"}))) {
       if (row.number("shard") != shard.shard().value() || row.number("sending") == 0) continue;
       if (row.number("handing_over") != 0) throw LinkLost("slots are changing their shard");
-      // Release 0.4.0 does not report handovers, so give a possible one a second to finish.
+      // Release 0.4.0 does not report handovers. Wait a second, in case one is in progress.
       if (!row.fields.contains("handing_over")) environment.pause(std::chrono::seconds(1));
     }
   });

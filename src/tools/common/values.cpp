@@ -116,8 +116,8 @@ std::string shown(std::string_view text) {
   const std::string lower = kv::lower_case(text);
   const bool assigns_secret =
       (lower.contains("pass") || lower.contains("secret")) && lower.contains('=');
-  // Also hide URLs, whole or in part, which may contain a password, and multi-line text, which may
-  // be a private key.
+  // Text with "://" or "@" may come from a URL with a password, and multi-line text may be a
+  // private key. Hide those too.
   if (assigns_secret || lower.contains("://") || lower.find_first_of("@\n") != std::string::npos ||
       text.size() > kShownBytesMax) {
     return "this value";

@@ -38,17 +38,17 @@ void ChangedKeys::add(const Place& place, Args args) {
 }
 
 // Handles a non-JSON command. The new key of RENAME, COPY or MOVE is listed for fetching even if
-// this run saw no JSON command for the old key. Example, with JSON.SET a and then RENAME a b:
-//  1. An import writes a placeholder for `a`, because it will fetch the document from `b`.
-//  2. It is interrupted before the RENAME.
-//  3. The resumed import sees only the RENAME, and must still fetch `b`.
+// this run saw no JSON command for the old key. Example, with `JSON.SET a` and then `RENAME a b`:
+// 1. The import can't fetch `a`, which the source has already renamed. It writes a placeholder.
+// 2. The import is interrupted before the RENAME.
+// 3. The resumed import sees only the RENAME, and must fetch `b` to replace the placeholder.
 void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
   const std::string_view name = call.row->name;
   const Args args = call.args;
   if (name == "persist" || name == "expireat" || name == "pexpireat") {
-    // Give the key's next JSON command a Change of its own. In Valkey, a JSON.SET after EXPIREAT
-    // removes the expiry. If it shared the Change from before the EXPIREAT, the cluster would
-    // execute EXPIREAT last, and keep the expiry.
+    // Give the key's next JSON command a Change of its own. Example: JSON.SET, EXPIREAT, JSON.SET.
+    // In Valkey, the second JSON.SET removes the expiry. If both JSON.SETs shared one Change, the
+    // cluster would execute EXPIREAT last, and keep the expiry.
     const auto latest = latest_.find({keyspaces_[selected_], std::string(args[1])});
     if (latest != latest_.end()) latest->second->covers_later_commands = false;
   } else if (name == "move" || call.has(kv::flag::kMovesValue)) {

@@ -30,25 +30,25 @@ class ChangedKeys : public Destination {
     // A command such as `RENAME a b` uses the key's value. That command gets a Change of its own,
     // which fetches the resulting document (here from `b`).
     kIsTaken,
-    kIsVacant,  // a command deletes or replaces the key, or has found it missing
+    kIsVacant,  // a later command deletes or replaces the key, or finds it missing
   };
   struct Change {
     std::uint64_t offset = 0;    // the command's offset in the stream
     std::uint32_t database = 0;  // the database that holds the key right after the command
     std::uint32_t keyspace = 0;  // an id of the database's contents, which SWAPDB preserves
     std::string key;
-    // True if the Change covers a JSON command. The cluster gets the fetched value in place of that
-    // command. Other commands, such as RENAME, are sent as they are, and their key needs fetching
-    // only if it is JSON.
+    // True if the Change covers a JSON command. Such a command is withheld from the cluster, which
+    // gets the fetched value instead. Other commands, such as RENAME, are sent unchanged, and need
+    // a fetch only if the key holds a JSON document.
     bool is_withheld = false;
     bool covers_later_commands = true;
     Fate fate = Fate::kStays;
     std::optional<DumpedKey> fetched = {};
   };
 
-  // The stream begins in database `selected`. If `only` is set, other databases are ignored. An
-  // earlier run may have sent the commands before offset `new_from` to some shards, which will
-  // therefore skip them.
+  // The stream begins in database `selected`. If `only` is set, other databases are ignored. When
+  // an import is resumed, shards may skip the commands before offset `new_from`, having received
+  // them in the earlier run.
   ChangedKeys(std::uint32_t selected, std::optional<std::uint32_t> only, std::uint64_t new_from);
 
   void add(const Place& place, Args args) override;
@@ -70,10 +70,10 @@ class ChangedKeys : public Destination {
   std::optional<std::uint32_t> only_;
   std::vector<std::uint32_t> keyspaces_;  // by database
   std::uint64_t swaps_ = 0;
-  // Successive commands on a key normally share one Change, and so one fetch. But a command never
-  // joins a Change from before this stream offset, because the cluster may lack the fetched value:
+  // Successive commands on a key normally share one Change, and so one fetch. But a Change whose
+  // offset is below covering_from_ takes no further commands, because its value may get lost:
   // - After an import is resumed, a shard may skip that earlier part of the stream.
-  // - A FLUSHALL or FLUSHDB in between may delete the value.
+  // - A later FLUSHALL or FLUSHDB may delete the value.
   std::uint64_t covering_from_;
   std::deque<Change> changes_;
   std::map<Name, Change*> latest_;  // each key's last change, while its fate is kStays

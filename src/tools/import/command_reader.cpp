@@ -115,9 +115,10 @@ void CommandReader::take(Args args) {
 void CommandReader::finish(bool needs_last_line_break) {
   bool is_cut = parser_.is_within_command() || zeros_ > 0;
   if (is_cut && zeros_ == 0 && !needs_last_line_break) {
-    // The last line lacks its line break, so add one. If the line then fails to parse, the input
-    // usually counts as truncated. But if the line has a CR inside quotes (`spans_lines`), report a
-    // typo: in a file with CR line ends, an unclosed quote swallows all later lines.
+    // The last line lacks its line break, so add one. If the line still fails to parse:
+    // - Normally, report the input as truncated.
+    // - If the line has a CR inside quotes (`spans_lines`), report a syntax error. The file
+    //   probably has CR line ends, and an unclosed quote has swallowed all later lines.
     const bool spans_lines = parser_.has_quoted_cr();
     parser_.feed("\r\n");
     const auto event = parser_.next();

@@ -17,7 +17,9 @@ struct Mistyped : Failure {
 };
 
 struct CommandFormat {
-  bool may_be_typed = false;  // allows inline commands, if the first command is inline
+  // Whether the input may be handwritten, with inline commands. The first command decides: inline
+  // commands are accepted only if the input begins with one.
+  bool may_be_typed = false;
   // An argument longer than this is treated as corruption.
   std::size_t argument_bytes_max = std::size_t{1} << 40;
   // A command with an argument longer than this is skipped without being buffered.
@@ -35,9 +37,9 @@ class CommandReader {
   // Calls `reached`, if it is set, with the offset after each command or whole transaction. Throws
   // Failure if a command is malformed.
   void feed(std::string_view bytes, const std::function<void(std::uint64_t)>& reached = {});
-  // Throws TruncatedInput if the input has ended within a command or a transaction. Set
-  // `needs_last_line_break` for input that Redis wrote, where a missing final line break means
-  // truncation. Handwritten input often lacks it.
+  // Throws TruncatedInput if the input has ended within a command or a transaction. With
+  // `needs_last_line_break`, a missing final line break counts as truncation too. Set that flag for
+  // input that Redis wrote, but not for handwritten input.
   void finish(bool needs_last_line_break);
 
   std::uint64_t offset() const { return next_.offset; }  // after the last whole command

@@ -239,8 +239,9 @@ class Comparison {
     if (differences_ == kListedMax) environment_.print("further differences are only counted\n");
   }
 
-  // Describes how the keys differ, or returns "". Expiries may differ by 2 s for a source older
-  // than Redis 7, which replicates relative TTLs that count from their arrival.
+  // Describes how `copy` differs from `original`, or returns "". If the source is older than Redis
+  // 7, the expiries may differ by 2 s. Such a source replicates relative TTLs, which only start
+  // when the command arrives.
   std::string differ(const Server& master, const std::string& key, const DumpedKey& original,
                      const DumpedKey& copy) {
     const auto [text, last_digit_at] =

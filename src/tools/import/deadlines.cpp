@@ -139,7 +139,7 @@ void HeldDeadlines::hold(const DeadlineArgument& deadline) {
 }
 
 // Shifts the expiries of the hash fields within the serialized value `words_[at]`. `version` is the
-// value's RDB version, or nullopt for a DUMP payload, which contains its own.
+// value's RDB version. It is nullopt for a DUMP payload, which has the version in its footer.
 void HeldDeadlines::hold_in_payload(std::size_t at, std::optional<unsigned> version) {
   constexpr std::size_t kBytesMax = 1 << 30;
   const std::string_view payload = words_[at];

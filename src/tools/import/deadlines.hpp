@@ -14,7 +14,7 @@ namespace holdfast::tools::importing {
 // The argument with which a command sets an expiry.
 struct DeadlineArgument {
   std::size_t at = 0;
-  std::uint64_t number = 0;  // above zero
+  std::uint64_t number = 0;  // the argument's value, which is positive
   std::uint64_t unit_ms = 1;
   bool is_relative = false;
   bool is_of_fields = false;
@@ -22,20 +22,21 @@ struct DeadlineArgument {
 // REQUIRES: the call is valid.
 std::optional<DeadlineArgument> find_deadline(const kv::Call& call);
 
-// Keeps keys and hash fields from expiring before the input has ended, because a later command may
-// extend their TTL. The cluster may serve other clients, so its clock can't be stopped. Instead,
-// this class "holds" each deadline: it shifts it into the far future (see kv::DeadlineShift), and
-// records the key for release().
+// Keeps keys and hash fields from expiring during an import, because a later command of the input
+// may extend their TTL. Stopping the cluster's clock would affect other clients. So each deadline
+// is "held" instead: it is shifted into the far future (kv::DeadlineShift), until release() shifts
+// it back.
 class HeldDeadlines : public Destination {
  public:
   HeldDeadlines(Environment& environment, Destination& next, const Target& target)
       : environment_(environment), next_(next), can_hold_(target.takes_import_commands) {}
 
-  // Whether relative TTLs, such as EX 60, are shifted too. Files written by Redis have none. False
-  // for a pipe: it may never end, and keys with shifted TTLs would then never expire.
+  // Whether relative TTLs, such as EX 60, are shifted too. False if the input is a pipe: a pipe may
+  // never end, and the keys would then never expire. (Files written by Redis use absolute times.)
   bool holds_relative = true;
-  // True if the input is handwritten commands. EXPIRE … GT or LT is then not shifted. Its key may
-  // be older than the import, so GT or LT would compare a shifted time with an unshifted one.
+  // True if the input is handwritten commands. The time in EXPIRE … GT or LT is then not shifted.
+  // The key may have existed before the import, with an unshifted expiry, and comparing a shifted
+  // time with that expiry would give the wrong result.
   bool is_typed = false;
 
   void add(const Place& place, Args args) override;

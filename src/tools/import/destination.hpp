@@ -43,8 +43,7 @@ struct Place {
   std::string_view file = {};  // empty if the input is a single file
   std::uint64_t number = 0;    // the command's number, starting at 1; zero in a snapshot
   std::uint64_t offset = 0;
-  // How many commands or keys of the input the command at this place stands for. When the command
-  // is done, this is added to the number of imported ones.
+  // When this command is done, the total of imported commands or keys grows by `count`.
   std::uint32_t count = 0;
   bool may_keep_key = false;  // for --only-missing: the command is a no-op if its key exists
 

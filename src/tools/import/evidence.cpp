@@ -30,26 +30,28 @@ bool has_fitting_master(const ImportRecord& record, const SourceView& source, co
   });
 }
 
-// Whether a new snapshot of a master may replace the data that one shard has imported from it up to
-// position `stored`. It must not if the master has lost that data, as after a restart.
+// Whether a master's new snapshot may replace the data that one shard has imported from that
+// master. `stored` is the position that the shard has reached. Returns false if the master has lost
+// that data, as after a restart.
 bool may_replace_copy(const Position& stored, const Source& source, const SourceInfo& about,
                       bool has_moved) {
-  // There is no stored position if nothing was copied yet, or if the cluster's release is too old
-  // to store one. In that case, assume that an empty source has lost its data.
-  //
-  // A source with several masters (slots() is not empty) is always accepted. Old releases can't
-  // import such a source, so the missing position means that nothing was copied yet.
+  // Without a stored position, either nothing was copied yet, or the cluster's release is too old
+  // to store a position.
+  // - With one master, either may be true. So assume that an empty source has lost its data.
+  // - With several masters (slots() is not empty), nothing was copied yet, because old releases
+  //   can't import such a source. So accept the source.
   if (stored.id.empty()) return !about.is_empty || !source.slots().empty();
   if (about.has_passed(stored)) return true;
   if (stored.id == about.position().id) {
     if (!about.is_replica()) return false;
     throw LinkLost("the source is a replica that has not got as far as the cluster yet");
   }
-  // The server lacks some of the copied writes. Accept it if it is a promoted replica, because the
-  // applications now use it too. Reject it if it has restarted from a file.
+  // The source lacks some writes that the cluster has copied. There are two possible causes:
+  // - The source is a promoted replica. Accept it, because the applications now use it too.
+  // - The source has restarted from a file. Reject it.
   //
-  // The backlog tells the two apart. A promoted replica's backlog begins before the change of its
-  // replication id, at least until new writes displace that part.
+  // A promoted replica's replication backlog begins before the offset at which its replication id
+  // changed (second_repl_offset), at least until new writes push the old part out.
   const bool was_replica = has_moved || about.info.number("repl_backlog_first_byte_offset") <
                                             about.info.number("second_repl_offset");
   return about.has_history(stored.id) && source.has_failovers() && was_replica;
@@ -146,14 +148,15 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
   const auto refusal = [&](const std::string& reason) {
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
-  // Check whether the cluster has imported from this source before. A source that a switch-over has
-  // made read-only ("fenced") counts as the same source, whatever its address and replication id.
+  // Check whether the cluster has imported from this source before. A switch-over leaves its source
+  // read-only ("fenced"). So any fenced source is assumed to be the earlier one, whatever its
+  // address and replication id.
   const auto is_fenced = [](const auto& master) { return master.about.is_fenced == true; };
   if (record.has_followed(source) ||
       (remembers && std::ranges::any_of(source.masters, is_fenced))) {
-    // After a switch-over, the cluster may be in use even if it is empty, e.g. as a drained queue.
-    // So import into it again only if the user has undone the switch-over. That is the case if the
-    // source accepts writes again and still has the same replication id.
+    // After a switch-over, even an empty cluster may be in use, for example as a drained queue. So
+    // import again only if the user has undone the switch-over (`is_reopened`): the source accepts
+    // writes again, and still has the same replication id.
     const bool is_reopened =
         has_fitting_master(record, source, [](const auto& recorded, const SourceInfo& about) {
           return about.is_fenced == false && about.position().id == recorded.position.id;
@@ -182,8 +185,9 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
                       "Add --replace if that is what you want");
 }
 
-// Checks the master against the position that each shard has stored. While a snapshot is being
-// copied, only shard 1 counts: the others may still have the positions of the previous copy.
+// Throws if the master has lost data that a shard has imported from it. While a snapshot is being
+// copied, only the home shard's stored position is checked. The other shards may still have their
+// positions from the previous copy.
 void require_same_history(const ImportRecords& records, std::size_t master, bool is_cluster_empty,
                           const Source& source, const SourceInfo& about, bool has_moved) {
   const bool is_copying = records.front().masters.at(master).position.id.empty();

@@ -8,9 +8,9 @@
 #include "tools/import/target_shards.hpp"
 
 // Decides whether an import may delete the cluster's data. A supervisor such as systemd may rerun a
-// command at any time, and the rerun must not delete the data again. So --replace applies only to a
-// source that is new to the cluster. For a known source, the user must pass --start-over with the
-// number of the last import. Each import changes that number, so it works only once.
+// command at any time, and the rerun must not delete the data again. So each flag works only once:
+// - --replace applies only to a source that is new to the cluster.
+// - --start-over, for a known source, needs the last import's number, which each import changes.
 namespace holdfast::tools::importing {
 
 // One shard's reply to IMPORT STATUS.
@@ -39,9 +39,10 @@ struct ImportRecord {
   bool is_of(const SourceView& source) const;
   // Like is_of(), but also checks the URLs of earlier imports.
   bool has_followed(const SourceView& source) const;
-  // Throws Failure unless the source's masters have the slots with which the import has begun.
+  // Throws Failure if the source's masters or their slots have changed since the import began.
   void require_same_masters(const SourceView& source) const;
-  // Throws Failure unless the import copies the chosen source database to the chosen target.
+  // Throws Failure if the recorded import omits the database `chosen.source`, or copies it to a
+  // different target database than `chosen` does.
   void require_covers(const DatabaseChoice& chosen) const;
   // Returns the sentence that tells how to delete the data and copy anew.
   std::string how_to_start_over() const;
@@ -50,14 +51,14 @@ struct ImportRecord {
   std::string url;  // empty if the cluster remembers no import
   std::uint64_t number;
   std::vector<Master> masters;  // at least one
-  // Whether the shard's release remembers past imports. If so, it supports `earlier_urls`, IMPORT
-  // BEGIN … IF, and IMPORT STEP … SNAPSHOT.
+  // Whether the shard runs a Holdfast release that remembers past imports. Only those releases
+  // support `earlier_urls`, IMPORT BEGIN … IF, and IMPORT STEP … SNAPSHOT.
   bool has_memory;
   Words earlier_urls;
 };
 
-// The records of all shards. The first is the home shard's (shard 1), which is authoritative for
-// the store, because that shard begins an import last and ends it first.
+// The records of all shards, starting with shard 1, the home shard. That shard's record is
+// authoritative for the store, because an import begins there last and ends there first.
 using ImportRecords = std::vector<ImportRecord>;
 // Reads all shards' records. Shard 1 is asked last, so that its authoritative record is not older
 // than the others.
@@ -68,7 +69,7 @@ bool is_store_empty(TargetShards& shards, const DatabaseChoice& databases, Attem
 
 enum class Plan : std::uint8_t {
   kResume,
-  kFill,  // the cluster must be empty
+  kFill,  // copy the source into an empty cluster
   kReplace,
   kNothing,  // the import from this source has already ended with a switch-over
 };
@@ -78,9 +79,9 @@ enum class Plan : std::uint8_t {
 Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const SourceView& source,
                  const Options& options);
 
-// Throws Failure unless a new snapshot of `master` may replace the data copied from it so far. The
-// master must have all writes that the shards have received. `has_moved` means that the source has
-// failed over to another server since those writes.
+// Checks that a new snapshot of `master` may replace the data copied so far. Throws Failure if the
+// master has lost writes that the shards have received, unless a failover explains the loss.
+// `has_moved` means that the source has failed over to another server since those writes.
 void require_same_history(const ImportRecords& records, std::size_t master, bool is_cluster_empty,
                           const Source& source, const SourceInfo& about, bool has_moved);
 

@@ -50,8 +50,8 @@ std::string Fence::setting(const std::string& name) {
   return Fields::of_pairs(demand({"CONFIG", "GET", name})).text(name);
 }
 
-// Looks for other switch-over processes among the source's clients. If there are any, kills their
-// connections when `must` is set, and otherwise returns false. Each process sets its client name
+// Looks for other switch-over processes among the source's clients. With `must`, kills their
+// connections. Without `must`, returns false if there are any. Each process sets its client name
 // before it sends CLIENT LIST, so of two that start together, at least one sees the other.
 bool Fence::disconnect_others(bool must) {
   const std::string own = "id=" + text_in(ask({"CLIENT", "ID"}));

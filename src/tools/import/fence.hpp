@@ -17,9 +17,9 @@ namespace holdfast::tools::importing {
 //  1. A sets the fence, and loses its connection to the cluster.
 //  2. B finds the fence, and opens the cluster.
 //  3. A gives up, and lifts the fence.
-// To prevent this, the client name of a switch-over's connection to the source acts as a lock.
-// Before step 2, B waits for A to leave, or kills A's connection. A never reconnects, so step 3
-// can't follow. Also, a switch-over never lifts a fence that it did not set.
+// To prevent this, switch-overs recognize each other's connections to the source by their client
+// name. Before step 2, B waits for A to disconnect, or kills A's connection. A never reconnects, so
+// step 3 can't follow. Also, a switch-over never lifts a fence that it did not set.
 class Fence {
  public:
   // Throws Failure if the server can't be fenced.

@@ -17,9 +17,9 @@ bool is_lasting_refusal(const std::string& error) {
   return code == resp::ErrorCode::kNoPermission || code == resp::ErrorCode::kUnknownCommand;
 }
 
-// Maps the database that is `selected` at the cluster back to the source's database number. If only
-// one database is imported, all others are skipped alike, so 0 or 1 stands for any of them.
-// OneDatabase::select() maps in the other direction.
+// Maps the cluster's database `selected` back to the source's database number, as the inverse of
+// OneDatabase::select(). If only one database is imported, `selected` may just mean "a skipped
+// database". Any skipped number will then do, so the result is 0, or 1 if 0 is the imported one.
 std::uint32_t selected_at_source(const DatabaseChoice& choice, std::uint32_t selected) {
   if (!choice.source) return selected;
   if (selected == choice.target_of(*choice.source)) return *choice.source;
@@ -90,9 +90,11 @@ void FetchedDocuments::apply(const Place& place, Args command, const Change& cha
   } else if (change.is_withheld && change.fate == Fate::kIsVacant) {
     writer_.add_words(place, {"UNLINK", change.key});
   } else if (change.is_withheld) {
-    // Example: JSON.SET a, then RENAME a b. The document is fetched only at the RENAME, but the
-    // RENAME needs the key `a` to exist. So write null as a placeholder. If the command sets the
-    // whole document, write its value instead, for clients that read the key meanwhile.
+    // Write a placeholder, because a later command needs this key to exist. For example, after
+    // `JSON.SET a` and `RENAME a b`, only `b` is fetched, but the RENAME still needs `a`.
+    //
+    // The placeholder is normally null. If `command` sets the whole document, that document is
+    // used, for the sake of clients that read the key meanwhile.
     const bool is_whole = command.size() == 4 && kv::same_word(command[0], "json.set") &&
                           (command[2] == "$" || command[2] == ".") && json::to_compact(command[3]);
     writer_.add_words(place, {"JSON.SET", change.key, "$", is_whole ? command[3] : "null", "NX"});
@@ -128,7 +130,7 @@ void FetchedDocuments::fetch_first_changes() {
   for (Change* change : wanted) change->fetched.reset();
 }
 
-// Removes the keys that are not JSON documents from `changes`, where a RENAME may have put them.
+// Removes the keys that are not JSON documents from `changes`. (A RENAME adds a key of any type.)
 // Such keys need no fetch, and the DUMP of a large collection would block the source.
 void FetchedDocuments::leave_other_types(std::vector<Change*>& changes) {
   for (const Change* change : changes) {

@@ -25,8 +25,9 @@ class FetchedDocuments : public Destination {
   static bool is_allowed(Link& server);
 
   // Non-JSON commands go to `next`, and fetched values to `writer`. The stream starts at `begin`.
-  // A fetched value may contain writes from later in the stream; `foreseen` is raised to the
-  // highest offset that such a write can have.
+  //
+  // A fetched value may already include writes that come later in the stream. So each fetch raises
+  // `foreseen` to a stream offset that is at or after all those writes.
   FetchedDocuments(Environment& environment, Links links, Destination& next, StoreWriter& writer,
                    const Target& target, const Options& options, const Position& begin,
                    std::uint64_t& foreseen);
@@ -52,8 +53,9 @@ class FetchedDocuments : public Destination {
   KeyReader reader_;
   ChangedKeys changes_;
   CommandReader lookahead_;
-  Position read_;            // how far `lookahead_` has read the stream
-  std::uint64_t ahead_ = 0;  // bytes read ahead that preview() has not seen yet
+  Position read_;  // how far `lookahead_` has read the stream
+  // How many bytes `lookahead_` has read beyond those that were passed to preview().
+  std::uint64_t ahead_ = 0;
   std::uint64_t& foreseen_;
 };
 

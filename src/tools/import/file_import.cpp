@@ -20,8 +20,8 @@ namespace {
 
 // If a pipe delivers nothing for this long, the buffered commands are sent to the cluster.
 constexpr int kPipeWaitMs = 2;
-// An argument above this size is buffered only after a first pass has shown that its length field
-// is not corrupt.
+// The first checking pass over a file skips arguments longer than this, instead of buffering them.
+// Their length field might be corrupt.
 constexpr std::size_t kSurveyedBytesMax = 32 << 20;
 // Redis's default limit for the size of an argument (proto-max-bulk-len).
 constexpr std::size_t kRedisArgumentBytesMax = 512 << 20;
@@ -41,8 +41,8 @@ class Pass : ByteSource {
 
   Input& input() { return plain_ ? *plain_ : stored_; }
   bool is_compressed() const { return plain_.has_value(); }
-  // Copies the rest of a pipe to a temporary file.
-  // REQUIRES: if the pipe is compressed, nothing was read from input().
+  // Copies the rest of a pipe to a temporary file, without decompressing it.
+  // REQUIRES: !is_compressed(), or nothing has been read from input() yet.
   File spool() {
     File copy = File::temporary(environment_);
     for (std::string_view bytes; !(bytes = stored_.peek()).empty(); stored_.skip(bytes.size())) {
@@ -71,8 +71,9 @@ bool begins_like_append_only_file(Input& input) {
   return input.starts_with("*") || input.starts_with("#TS:");
 }
 
-// Returns whether commands follow the snapshot. Like Redis, it ignores other trailing bytes, such
-// as the end marker of `redis-cli --rdb -`. If `tells` is set, unexpected bytes cause a warning.
+// Returns whether commands follow the snapshot. Trailing bytes that are not commands are ignored,
+// as in Redis. With `tells`, they cause a warning, unless they have the length of the end marker
+// that `redis-cli --rdb -` writes.
 bool has_commands_after(Environment& environment, const SnapshotReader& snapshot, Input& input,
                         bool tells) {
   const std::string_view rest = input.peek(2 * kSnapshotMarkBytes);
@@ -109,7 +110,7 @@ void finish_commands(const Input& input, CommandReader& commands, bool needs_las
   }
 }
 
-// Returns the users if the input is an ACL file or a redis.conf. Otherwise it consumes nothing.
+// Returns the users if the input is an ACL file or a redis.conf. Any other input is left unread.
 std::optional<UserRules> read_users(Environment& environment, Input& input,
                                     const Options& options) {
   constexpr std::size_t kFileBytesMax = 1 << 30;
@@ -187,9 +188,9 @@ class Survey : Destination {
   Survey(Environment& environment, const Target& target, const Options& options)
       : environment_(environment), target_(target), options_(options) {}
 
-  // Checks an RDB or append-only file; `input` is at its start. Two cases need another pass:
-  //  - Commands with very large arguments are skipped at first, in case a length is corrupt.
-  //  - A snapshot without a checksum is checked by decoding all of its values.
+  // Checks an RDB or append-only file; `input` is at its start. The file is read again:
+  // - to check very large arguments, which the first pass skips in case their length is corrupt;
+  // - to decode all values of a snapshot that has no checksum.
   void check(const File& file, Input& input, std::string_view name) {
     const std::uint64_t unsupported_before = unsupported_;
     if (!read(input, name, kSurveyedBytesMax) && unsupported_ == unsupported_before) {
@@ -402,8 +403,8 @@ int FileImport::send(Cluster& cluster) {
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
-  // `held` keeps keys from expiring in case a later command extends their TTL. An input that is
-  // only a snapshot has no such commands, so it goes straight to the importer.
+  // `held` postpones the expiry of keys, because a later command may extend their TTL. If the input
+  // is only a snapshot, there are no later commands, so `held` is bypassed.
   Destination& direct = has_commands_ ? static_cast<Destination&>(held) : importer;
   OnlyMissing missing(held, environment_.random(), importer.has_several_shards());
   Translator translator(environment_, options_.only_missing ? missing : direct, target_,

@@ -48,9 +48,9 @@ FilterDefaults::FilterDefaults(Link& server) {
   }
 }
 
-// BF.ADD is always rewritten to BF.MADD or BF.INSERT, which do not fail on a full filter.
-// RedisBloom replicates a BF.ADD even if a full filter has rejected it. Replayed unchanged, that
-// command would fail again and stop the import.
+// RedisBloom replicates a BF.ADD even if a full filter has rejected the item. Replayed unchanged,
+// that command would fail again and stop the import. So BF.ADD is always rewritten to BF.MADD or
+// BF.INSERT, which do not fail on a full filter.
 std::vector<std::string_view> FilterDefaults::spelled_out(Args args) const {
   std::vector<std::string_view> words(args.begin(), args.end());
   const auto is = [&](std::string_view name) {

@@ -18,7 +18,7 @@ bool is_about_scripts(std::string_view name) {
   return name.starts_with("function|") || name.starts_with("script|");
 }
 
-// Returns the position of the command's key, or zero unless it has exactly one.
+// Returns the position of the command's only key, or zero if the command has no key or several.
 std::size_t only_key_of(const kv::Call& call) {
   std::size_t keys = 0;
   std::size_t last = 0;
@@ -118,8 +118,8 @@ void OneDatabase::add_transfer(const Place& place, const kv::Call& call, Args ar
   next.add(place, words);
 }
 
-// Handles a command that is not tied to a database. With --target-database, other applications
-// share the cluster, and their functions must survive. So FUNCTION FLUSH is dropped, and FUNCTION
+// Handles a command that is not tied to a database. With --target-database, the functions of other
+// applications in the cluster must survive. So in that case FUNCTION FLUSH is dropped, and FUNCTION
 // RESTORE replaces only libraries of the same name.
 void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args,
                              Destination& next) const {
@@ -135,10 +135,11 @@ void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args
   }
 }
 
-// Sends a SELECT. `is_ours` says whether the source has selected the database that is imported. If
-// so, this selects the target database. If not, it selects some other database as a marker. With
-// --follow, the cluster stores the selection, and the marker tells a resumed import to skip the
-// commands up to the source's next SELECT.
+// Sends a SELECT to the cluster. If the source has selected the imported database (`is_ours`), this
+// selects the target database. Otherwise it selects a different database, which gets no commands.
+//
+// The second case serves --follow, where the cluster remembers the selected database. If a resumed
+// import finds that this is not the target, it skips all commands up to the source's next SELECT.
 void OneDatabase::select(const Place& place, bool is_ours, Destination& next) const {
   const std::uint32_t ours = target();
   const std::uint32_t other = ours == 0 ? 1 : 0;
@@ -243,7 +244,7 @@ std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t d
     for (std::size_t at = head.size(); at + width <= args.size(); at += width) {
       const bool is_of_feed = is_feed(database, args[at], true);
       if (is_of_feed && (!restores || is_stream_payload(args[at + 2]))) continue;
-      // A feed's key gets a separate command, so that its rejection does not fail the other keys.
+      // The cluster will reject a feed's key. Send that key separately, so the other keys succeed.
       auto& words = is_of_feed ? commands.emplace_back(head.begin(), head.end()) : commands[0];
       for (const std::string_view word : args.subspan(at, width)) words.push_back(word);
     }
@@ -255,8 +256,8 @@ std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t d
   const bool replaces = renames || name == "xadd" || name == "xsetid" ||
                         (name == "restore" && is_stream_payload(args[3])) ||
                         (name == "import|append" && is_stream_payload(args[4]));
-  // Other stream commands, such as XGROUP, are dropped only if the input has already tried to
-  // overwrite the feed's stream. They are then meant for the imported stream, which was dropped.
+  // Once the input has tried to overwrite a feed's stream, its other commands for that key, such as
+  // XGROUP, are meant for the imported stream. That stream was left out, so drop them too.
   const bool may_belong = name.starts_with('x') || name == "persist" || name == "import|xnack";
   if (at == 0 || !(replaces || may_belong)) return std::nullopt;
   const bool is_left_out = is_feed(target_database_of(call).value_or(database), args[at], replaces);

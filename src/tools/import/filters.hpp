@@ -18,7 +18,7 @@ std::optional<std::uint32_t> target_database_of(const kv::Call& call);
 // Which source database to import, and into which database. If `source` is unset, all are imported.
 struct DatabaseChoice {
   std::optional<std::uint32_t> source = {};
-  // With a target, the import leaves the cluster's other databases and functions alone.
+  // If this is set, the import leaves the cluster's functions and other databases alone.
   std::optional<std::uint32_t> target = {};
   // True if --target-database was given without --source-database. Data in a source database other
   // than 0 is then an error.
@@ -30,11 +30,11 @@ struct DatabaseChoice {
   void leave_out_others() const;
 };
 
-// Keeps only the commands for the chosen database, and directs them to its target.
+// Keeps only the commands for the chosen source database, and sends them to the target database.
 class OneDatabase {
  public:
-  // When an import resumes, `selected` is the database of the last SELECT that the cluster
-  // received.
+  // `selected` is given when an import resumes. It is the database that the import had last
+  // selected in the cluster.
   explicit OneDatabase(DatabaseChoice choice = {}, std::optional<std::uint32_t> selected = {})
       : choice_(choice),
         is_selected_(!choice.source || (selected ? *selected == target() : choice.source == 0U)) {}
@@ -58,11 +58,12 @@ class OneDatabase {
 
 // Implements --only-missing: imports only the keys that the cluster lacks. A string uses SET … NX.
 // Any other value is built under a temporary name and moved by RENAMENX, so it arrives whole or not
-// at all. The input must finish one key before it begins the next, as an export and the Translator
-// do.
+// at all.
+// REQUIRES: all commands for one key are consecutive, as in an export or a translated snapshot.
 class OnlyMissing : public Destination {
  public:
-  // With `keeps_slots`, a temporary name hashes to the same slot as its key, which shards require.
+  // With `keeps_slots`, a temporary name has the same slot as the real key. A sharded store
+  // requires that for RENAMENX.
   OnlyMissing(Destination& next, std::uint64_t random, bool keeps_slots);
 
   // Throws Failure if the command neither begins a new key nor continues the current one.

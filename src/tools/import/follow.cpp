@@ -41,7 +41,7 @@ class FollowedImport {
         options_(options),
         switches_(switches) {}
 
-  // Returns only by an exception: ImportEnded if all went well.
+  // Always ends by throwing. On success, the exception is ImportEnded.
   [[noreturn]] void run();
   bool has_begun() { return board_ && board_->begun(); }
   bool has_closed_a_shard() const { return has_closed_a_shard_; }
@@ -236,7 +236,8 @@ void FollowedImport::tend_switch() {
 }
 
 // The fallback for a source that rejects PSYNC, as hosted services do: a one-time copy with SCAN.
-// Such a copy can't be verified in advance, so it never deletes the cluster's data.
+// It never deletes the cluster's data, because without a snapshot there is no way to check first
+// that the source's data can be imported.
 int copy_hosted_server(Environment& environment, SourceView& source, TargetShards& shards,
                        const Options& options, const NoSnapshot& refusal, bool may_scan) {
   const resp::ErrorCode code = refusal.error().code;
@@ -244,9 +245,9 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
       code == resp::ErrorCode::kUnknownCommand || code == resp::ErrorCode::kNoPermission;
   Cluster& home = shards.home();
   if (is_hosted && may_scan) {
-    // Begin and end an empty import, only so that the cluster remembers this source. --replace does
-    // not delete data for a source that the cluster has copied before. This protects the data if
-    // the source later allows PSYNC and the command is run again.
+    // Begin and end an empty import, only so that the cluster remembers this source. Otherwise a
+    // rerun with --replace would delete the cluster's data if the source allows PSYNC by then. For
+    // a remembered source, --replace deletes nothing.
     const ImportRecord record(home);
     if (record.has_memory && !record.is_active()) {
       home.demand(import_begin_words(shards, 0, record, source, Plan::kFill, options));

@@ -18,7 +18,7 @@ struct Options {
   bool replaces = false;             // --follow may delete what the cluster has; see evidence.hpp
   std::uint64_t starts_over = 0;     // --start-over N: the data of import N may be deleted
   bool copies_users = false;
-  bool only_named_node = false;      // the other masters of a Redis Cluster are left out
+  bool only_named_node = false;      // of a Redis Cluster, read only the node in the source's URL
   std::string sentinel_master = {};  // the master's name; optional if the sentinel has only one
   AddressMap address_map = {};
   DatabaseChoice databases = {};
@@ -26,8 +26,8 @@ struct Options {
   std::optional<kv::IndexDefinitions> indexes = {};
 };
 
-// Returns a callback that logs and skips unsupported data if `options.skips_unsupported` is set,
-// and otherwise rejects it.
+// Returns the callback for data that Holdfast can't store. With `options.skips_unsupported`, the
+// data is skipped with a notice. Otherwise the data is rejected.
 LeaveOut leave_out_if_allowed(Environment& environment, const Options& options);
 
 // Imports the files in order, and returns the exit code. RDB and append-only files are checked in a
@@ -36,8 +36,9 @@ LeaveOut leave_out_if_allowed(Environment& environment, const Options& options);
 int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options);
 
-// The two passes over a snapshot from a server. check_snapshot() throws Failure if it can't be
-// imported. load_snapshot() ends by selecting the database in which the replication stream begins.
+// A snapshot from a server is read twice. First, check_snapshot() throws Failure if the snapshot
+// can't be imported. Then load_snapshot() sends the data, followed by a SELECT of the database in
+// which the replication stream begins.
 void check_snapshot(Environment& environment, const File& file, Link& node, const Target& target,
                     const Options& options);
 void load_snapshot(Environment& environment, const File& file, Translator& translator,
@@ -63,7 +64,7 @@ int follow(Environment& environment, const Server& source, Cluster& cluster, con
 int switch_over(Environment& environment, const Server& source, Cluster& cluster,
                 const Options& options = {});
 
-// Ends an import whose process has died: the cluster takes writes, and its keys expire again.
+// Ends an import whose process has died, so that the cluster accepts writes and expires keys again.
 int end_import(Environment& environment, Cluster& cluster);
 
 // Compares all keys, functions and indexes, and prints the differences.

@@ -34,7 +34,7 @@ bool confuses_replies(const frontend::ClientCall& call) {
          (call.local != nullptr && call.local->spec.name == "client|reply");
 }
 
-// Returns the line that names a key that --only-missing has skipped because it exists.
+// Returns the output line for an existing key, which --only-missing has skipped.
 // REQUIRES: the command is SET … NX or RENAMENX.
 std::string describe_kept_key(const Pipeline::Command& command) {
   resp::ReplyParser parser;
@@ -138,8 +138,8 @@ void Importer::add_command(const Place& place, Args args) {
   Pipeline::Command command{place, selected_.number.value_or(0)};
   if (call.args.size() == 1 && local == (is_within ? "exec" : "multi")) {
     command.role = is_within || call.once ? kExec : kMulti;
-    // Make the pipeline switch back to MULTI's database just before EXEC. The connection then ends
-    // up in the same database whether the transaction's SELECT commands run or are discarded.
+    // A SELECT inside the transaction takes effect only if the transaction runs. So switch back to
+    // MULTI's database just before EXEC. The connection then ends up in that database either way.
     if (is_within) command.database = open_.commands.front().database;
   }
   if (!tied_from_ &&
@@ -189,8 +189,8 @@ void Importer::greet(Cluster::Node& node) {
     node.link.demand({"SELECT", std::to_string(selected_.highest)});
     node.link.demand({"SELECT", "0"});
   }
-  // With an old release, don't batch writes into a session's transactions. Old releases don't roll
-  // back a transaction that reaches a limit, so a failed batch could not be retried.
+  // If the cluster runs an old release, use no session, and so no batches in transactions. Old
+  // releases don't roll back a transaction at a limit, so a failed batch could not be retried.
   if (session_.id.empty() && !kv::has(node.status.number("rules"), kv::feature::kImport)) {
     session_.is_possible = false;
   }
@@ -269,7 +269,8 @@ Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline:
     is_of_this_node |= command != nullptr && resp::classify_error(command->error).repeat ==
                                                  resp::ErrorRow::Repeat::kElsewhere;
   }
-  // Retry with the same request number, because another node may have executed an earlier attempt.
+  // Another node may have executed an earlier attempt. Retry with the same request number, so that
+  // the batch is not executed twice.
   if (is_of_this_node && pipeline_.is_in_doubt()) return {.waits = true};
   ++session_.request;
   bool has_dropped = false;

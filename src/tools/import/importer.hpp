@@ -28,7 +28,7 @@ class Importer : public Destination, Pipeline::Guard {
   // Calls `produce`, which may use the functions below, and waits for all replies. Then prints the
   // outcome and returns the exit code. A Failure from `produce` is caught and printed too.
   int run(const std::function<void()>& produce);
-  // These two throw Failure if the import can't go on.
+  // add() and flush() throw Failure if the import can't go on.
   void add(const Place& place, Args args) override;
   void flush();
   // Forgets a transaction whose EXEC will not come.
@@ -66,8 +66,8 @@ class Importer : public Destination, Pipeline::Guard {
     std::string id = {};
     std::uint64_t request = 0;
     bool is_possible = true;
-    // True while writes keep failing. Writes are then sent bare, because one failing write would
-    // abort the transaction of its whole batch.
+    // True while writes keep failing. Writes are then sent without a transaction or session,
+    // because one failing write would abort the transaction of its whole batch.
     bool is_paused = false;
   } session_;
   // The number of writes before the first AUTH, HELLO, RESET or WATCH. After such a command, the

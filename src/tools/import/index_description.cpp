@@ -54,7 +54,7 @@ struct DescribedAttribute {
   client::Words flags;
 };
 
-// Parses one attribute (indexed field) from FT.INFO, which is a list of name-value pairs.
+// Parses one attribute (indexed field) from FT.INFO. An attribute is a list of name-value pairs.
 // RediSearch mixes in flags that have no value. valkey-search gives each flag the value 0 or 1,
 // adds statistics, and nests a vector's options.
 void read_described_attribute(const resp::Value& reply, DescribedAttribute& attribute) {

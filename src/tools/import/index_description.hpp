@@ -15,11 +15,11 @@ struct UnshownOptions {
   // Looks a field up elsewhere, such as in the snapshot, to get its omitted options.
   std::function<std::optional<search::Field>(const std::string& index, const std::string& field)>
       find = {};
-  bool has_flags = false;  // CASESENSITIVE and UNF are omitted too (before 2.6)
+  bool has_flags = false;  // FT.INFO omits CASESENSITIVE and UNF (RediSearch before 2.6)
 };
 
 // Builds an FT.CREATE from `description`, a RESP2 reply to FT.INFO of RediSearch or valkey-search.
-// Options that Holdfast lacks are kept, so that its parser can name them in its error.
+// Unsupported options stay in the command, so that the error from Holdfast's parser can name them.
 client::Words creation_of_index(const std::string& name, const resp::Value& description,
                                 const UnshownOptions& unshown);
 

@@ -8,8 +8,8 @@
 #include "tools/import/index_description.hpp"
 #include "tools/import/input.hpp"
 
-// Copies the definitions of search indexes from a running source to the cluster. They are queried
-// from the server, because their format in snapshots keeps changing.
+// Copies the definitions of search indexes from a running source to the cluster. The definitions
+// are queried with commands, because their format in RDB snapshots keeps changing.
 namespace holdfast::tools::importing {
 
 struct ServerIndexes {
@@ -26,8 +26,9 @@ struct ServerIndexes {
 ServerIndexes ask_for_indexes(Link& server, std::optional<std::uint32_t> database,
                               const Words& possible_aliases = {}, UnshownOptions unshown = {});
 
-// Returns the indexes that an import must create, or nullopt if the source does not list them.
-// `snapshot` may be null. Throws Failure for an unsupported index, unless `leave_out` skips it.
+// Returns the indexes that an import must create, or nullopt if the source does not list them. The
+// source's `snapshot`, unless null, supplies alias names and options that the source does not show.
+// Throws Failure for an unsupported index, unless `leave_out` skips that index.
 std::optional<kv::IndexDefinitions> indexes_to_import(Environment& environment, Link& source,
                                                       const File* snapshot,
                                                       const DatabaseChoice& databases,

@@ -94,7 +94,7 @@ bool begins_like_manifest(Input& input) {
 
 File File::open(Environment& environment, const std::string& path) {
   File file(environment);
-  // Without O_NONBLOCK, a named pipe would wait here for its writer, and not notice Ctrl-C.
+  // Without O_NONBLOCK, open() would block until a named pipe has a writer, and we'd miss Ctrl-C.
   const int opened = path == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
                                  : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (opened >= 0) file.named_.reset(::fdopen(opened, "r"));
@@ -249,7 +249,8 @@ void refuse_other_formats(Input& input) {
   }
   if (const std::string what = describe_container_or_part(head); !what.empty())
     throw Failure("the input is " + what);
-  // Detect a snapshot whose 9-byte header is corrupt, by the version field that follows the header.
+  // A snapshot has a 9-byte header, and then a field such as "redis-ver". If that field is there
+  // but the header is wrong, the input is a damaged snapshot.
   if (head.substr(std::min<std::size_t>(head.size(), 9)).starts_with('\xfa') &&
       head.substr(0, 32).contains("-ver") && !head.starts_with("REDIS0") &&
       !head.starts_with("VALKEY0")) {

@@ -123,8 +123,8 @@ std::vector<InputFile> open_input_files(Environment& environment, const std::str
 // Whether `head`, the first bytes of a file, looks like a Holdfast backup.
 bool begins_like_backup(std::string_view head);
 // Recognizes files that no tool accepts: containers such as tar, and single files out of a Holdfast
-// archive or data directory. Returns text that completes "it is …" and gives advice, or "" for
-// other files.
+// archive or data directory. For these, returns a description with advice, to be printed after "the
+// input is". Returns "" for all other files.
 std::string describe_container_or_part(std::string_view head);
 
 // Throws Failure if the input begins like something that can't be imported, and says what it is.

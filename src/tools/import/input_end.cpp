@@ -12,9 +12,9 @@ namespace {
 
 constexpr std::size_t kTailBytes = 64;
 
-// Throws the error for an input that seems corrupt rather than truncated: the record at offset
-// `begin` is incomplete, but commands or a snapshot's end follow it. A truncated value may contain
-// such bytes by chance, so the message also explains how to import the file anyway.
+// Throws the error for an input that seems corrupt rather than truncated. The record at offset
+// `begin` is incomplete, yet later bytes look like commands or a snapshot's end. Those bytes could
+// also be part of a truncated value, so the message explains how to import the file anyway.
 [[noreturn]] void refuse_false_cut(std::uint64_t begin, std::string_view evidence) {
   throw Failure(fmt::format(
       "the input seems to be damaged, and not cut off: the data at offset {0} has no end, although "
@@ -49,9 +49,11 @@ void InputEnd::note_commands(std::string_view bytes, std::uint64_t offset) {
   }
 }
 
-// Whether the input ends with a snapshot's trailer: the byte 255 and a checksum. `begin` is the
-// offset of the incomplete record, and the trailer must normally start there or later. A trailer
-// whose checksum is zero may also overlap `begin`, because the parser can mistake zeros for keys.
+// Whether the input ends with a snapshot's trailer: the byte 255 and a checksum.
+//
+// The parser got stuck at offset `begin`, so a trailer counts if it starts there or later. A
+// trailer with an all-zero checksum need only end after `begin`. Zero bytes parse as empty keys, so
+// the parser may have consumed a part of that trailer.
 bool InputEnd::has_end_of_snapshot(std::uint64_t begin) const {
   constexpr std::size_t kEndBytes = 9;
   const std::size_t hex_digits = tail_.size() - (tail_.find_last_not_of("0123456789abcdef") + 1);

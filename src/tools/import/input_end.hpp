@@ -7,8 +7,9 @@
 
 namespace holdfast::tools::importing {
 
-// Distinguishes a truncated input from a corrupt one. A corrupt length field also makes a reader
-// hit EOF, but then the bytes it has consumed contain later commands or the end of a snapshot.
+// Distinguishes a truncated input from a corrupt one. A reader hits EOF in both cases, because a
+// corrupt length field can point beyond the end. The input counts as corrupt if the unfinished item
+// seems to contain further commands or the end of a snapshot.
 class InputEnd {
  public:
   // Call this with all bytes of the input, in order.

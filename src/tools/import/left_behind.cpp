@@ -14,8 +14,8 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// A setting on which applications rely. The import reports if the source and the cluster have
-// different values, unless the source has the default value, `usual`.
+// A setting on which applications rely. `usual` is its default. The import tells the user if the
+// source's value differs both from the default and from the cluster's value.
 struct ReliedSetting {
   const char* name;
   const char* usual;

@@ -79,11 +79,13 @@ class MasterFollower {
   const Options& options_;
   FollowBoard& board_;
   std::optional<StoreWriter> writer_;  // set once the cluster is in import mode
-  std::vector<std::uint64_t> owners_;  // each shard's import number, from IMPORT BEGIN
-  std::optional<Address> followed_;    // the server whose stream was applied last
+  // The number that IMPORT BEGIN returned at each shard. If a shard later reports another number,
+  // another process has taken over the import.
+  std::vector<std::uint64_t> owners_;
+  std::optional<Address> followed_;  // the server whose stream was applied last
   // JSON commands are not replayed; FetchedDocuments copies the key's current value instead. So a
-  // copied document can be ahead of the applied stream, but not beyond this position. The id is
-  // empty if the position is unknown, as after a restart of the tool.
+  // copied document may include writes that the stream has yet to deliver, at most up to this
+  // position. `foreseen_.id` is empty if the position is unknown, as after a restart of the tool.
   Position foreseen_;
   AttachPace pace_;
   std::string last_trouble_;
@@ -216,9 +218,9 @@ void MasterFollower::follow_one_connection() {
   apply_stream(replica, answer.position, about);
 }
 
-// Returns a copy of the options with the source's current index definitions added. These are newer
-// than the snapshot, so the stream may repeat index changes that they already include. That is
-// harmless, because Redis replicates them in idempotent forms such as FT._CREATEIFNX.
+// Returns a copy of the options, with the source's current index definitions added. The definitions
+// are newer than the snapshot, so the stream may apply an index change a second time. That is
+// harmless, because Redis replicates index changes in idempotent forms such as FT._CREATEIFNX.
 Options MasterFollower::with_indexes(const File& snapshot) {
   Options options = options_;
   Link link = source_.connect_again();
@@ -308,14 +310,16 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   }
 }
 
-// Throws if a cache in the cluster is full enough to evict keys. Nothing is evicted during
-// --follow, but the switch-over would be refused, and the user should learn that early.
+// Throws if a cache in the cluster is so full that it would evict keys after the import. The
+// switch-over would be refused in that case, and the user should learn that early. Eviction itself
+// is off during --follow.
 void MasterFollower::check_caches() {
   writer_->flush();
   try {
     for (Cluster& shard : shards_) require_room_in_caches(environment_, shard, kUntilItServes);
   } catch (const Failure&) {
-    read_own_records();  // throws if the import has ended, in which case eviction is fine
+    // A full cache is no error once the import has ended. This call then throws ImportEnded.
+    read_own_records();
     throw;
   }
 }

@@ -45,7 +45,8 @@ class FollowBoard {
 };
 
 // Copies one master and then applies its writes, retrying when the source or the cluster fails.
-// `master` is its index in the import. Exits only by an exception: ImportEnded on success.
+// `master` is an index into the import's list of masters. Exits only by an exception, which is
+// ImportEnded on success.
 [[noreturn]] void follow_master(Environment& environment, Source source, std::size_t master,
                                 TargetShards::Layout shards, const Target& target,
                                 const Options& options, FollowBoard& board);

@@ -68,8 +68,8 @@ void Pipeline::add(Write write) {
   if (uncut_.writes >= kStepWritesMax || uncut_.bytes >= kStepBytes) send(false);
 }
 
-// Sends all queued writes, and if `is_all_due` is set, waits until they are acknowledged. Each
-// Cluster::run() call completes at most one batch, so the timeout `patience_` applies per batch.
+// Sends all queued writes. With `is_all_due`, also waits until they are acknowledged. The timeout
+// `patience_` applies to each Step separately, because each Cluster::run() awaits at most one Step.
 void Pipeline::send(bool is_all_due) {
   const auto is_due = [&] { return is_all_due ? !writes_.empty() : uncut_.writes > 0; };
   const auto advance = [&](Cluster::Node& node) {
@@ -123,8 +123,8 @@ void Pipeline::transmit(Link& link) {
   link.send(out);
 }
 
-// Appends the requests of one batch to `out`. Each batch begins and ends in database 0, so that the
-// next one finds the same database selected whether or not this one fails.
+// Appends the requests of `step` to `out`. Each step begins and ends in database 0. So the next
+// step starts in database 0, whether or not this step fails.
 void Pipeline::encode(Step& step, std::size_t first, std::string& out) {
   const Writes writes = writes_at(first, step.writes);
   std::uint32_t selected = 0;
@@ -176,9 +176,9 @@ void Pipeline::receive(Link& link) {
   if (verdict.waits) throw LinkLost(error, error);
 }
 
-// Cancels the steps that follow a failed one, so that their writes go into new steps. A step whose
-// transaction is still open gets a DISCARD. A step whose EXEC was already sent needs nothing: the
-// cluster rejects it, because the step before it is missing.
+// After a step has failed, cancels all later steps, so that their writes can be sent in new steps.
+// A step whose transaction is still open gets a DISCARD. If a step's EXEC was already sent, the
+// cluster rejects that step anyway, because the preceding step is missing.
 void Pipeline::take_back_steps(Link& link) {
   std::string out;
   for (Step& step : std::exchange(steps_, {})) {

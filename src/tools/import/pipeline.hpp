@@ -97,7 +97,7 @@ class Pipeline {
   std::size_t unconfirmed() const { return writes_.size(); }
   // Whether an earlier attempt of the oldest step has got no answer, and so may have been executed.
   bool is_in_doubt() const { return is_in_doubt_; }
-  // Returns the writes of the oldest step if they may have been executed.
+  // Returns the oldest step's writes if that step may have been executed, or else an empty range.
   Writes doubtful_writes();
 
  private:
@@ -127,7 +127,7 @@ class Pipeline {
   std::size_t step_writes_max_ = kStepWritesMax;
   std::size_t stale_replies_ = 0;  // replies to cancelled steps, which must be skipped
   bool is_in_doubt_ = false;
-  bool is_ordered_ = false;  // the cluster checks the order of the steps
+  bool is_ordered_ = false;  // the cluster checks the steps' order, so several may be in flight
 };
 
 }  // namespace holdfast::tools::importing

@@ -34,9 +34,9 @@ std::vector<TextLine> text_lines(std::string_view bytes) {
   return lines;
 }
 
-// A common setting marks a redis.conf, and `user` lines without such a setting mark an ACL file.
-// The scan stops at a line that begins with a command name, because that suggests a file of
-// commands. "save" is an exception, because it is also a setting.
+// The text is a redis.conf if it has one of kUsualSettings. Failing that, it is an ACL file if it
+// has a `user` line. The scan stops at a line that begins with a command name, because that
+// suggests a file of commands. "save" does not count as a command, because it is also a setting.
 TextKind kind_of_text(std::string_view head) {
   constexpr std::string_view kUsualSettings =
       " aclfile appendonly bind daemonize dir include masterauth maxmemory port primaryauth "

@@ -23,8 +23,8 @@ call('JSON.SET', key, '$', '[' .. call('JSON.GET', key) .. ']')
 call('JSON.DEL', key, '$[0]' .. steps)
 return call('JSON.SET', key, '$', call('JSON.GET', key, '[0]')))";
 
-// Whether deleting `path` may leave the document's root empty. That takes a path with a single
-// segment, such as $.a, which selects children of the root.
+// Whether deleting `path` may leave the document's root empty. Only a path with a single segment,
+// such as $.a, can do so, because only such a path selects children of the root.
 bool may_empty_root(const json::Path& path) {
   bool has_parent = false;
   const json::Document empty = json::Document::of("{}");
@@ -41,7 +41,7 @@ void RepeatedDocuments::add(const Place& place, Args args) {
   if (origin == Origin::kRedis8 || !is_json_command(args)) return next_.add(place, args);
   has_documents_ = true;
   // Warn about a path with a filter, because the JSON modules disagree on what filters match.
-  // RedisJSON 2.4 even applies them to numbers.
+  // RedisJSON 2.4 even applies filters to numbers.
   if (args.size() > 2 && args[2].contains("[?")) name_doubt(args);
   if ((is("json.del") || is("json.forget")) && args.size() == 3) return add_deletion(place, args);
   if (origin == Origin::kRedisStack) return next_.add(place, args);
@@ -57,7 +57,7 @@ void RepeatedDocuments::add(const Place& place, Args args) {
 }
 
 // Handles JSON.DEL. If the root becomes empty, Redis 8 and Holdfast delete the key, but other
-// servers keep it. For input from those servers, the command is replaced by a script that keeps it.
+// servers don't. For input from those servers, a script that keeps the key replaces the command.
 void RepeatedDocuments::add_deletion(const Place& place, Args args) {
   const auto path = json::Path::parse(args[2]);
   if (!path || !may_empty_root(*path)) return next_.add(place, args);

@@ -10,8 +10,9 @@
 namespace holdfast::tools::importing {
 
 // Replays JSON commands when the documents can't be fetched from a server, as with an append-only
-// file. Holdfast has the semantics of Redis 8. This stage rewrites a command to behave as on the
-// server that wrote it (`origin`). Where it can't, it warns that the key may differ.
+// file. The commands come from a server (`origin`) that may behave differently from Holdfast, which
+// follows Redis 8. So this class rewrites a command to keep its original effect. Where that is
+// impossible, it warns that the key may differ.
 class RepeatedDocuments : public Destination {
  public:
   RepeatedDocuments(Environment& environment, Destination& next)
@@ -32,9 +33,9 @@ class RepeatedDocuments : public Destination {
   Environment& environment_;
   Destination& next_;
   bool has_documents_ = false;
-  // Hashes of the keys with an expiry. Replacing such a document removes its expiry in Valkey, but
-  // not in Holdfast, so it gets a warning. Filled only if the server that wrote the input is
-  // unknown.
+  // The std::hash of each key name with an expiry. Filled only if `origin` is unknown. Replacing
+  // such a key's document causes a warning, because Valkey would remove the expiry, while Holdfast
+  // keeps it.
   std::set<std::size_t> expiring_;
   std::set<std::string> named_;
 };

@@ -74,7 +74,7 @@ class ReplicaLink {
 
   std::mutex mutex_;  // protects the members below
   File spool_ = File::temporary(environment_);
-  std::uint64_t taken_ = 0;  // how many bytes of spool_ take() has returned
+  std::uint64_t taken_ = 0;  // the offset in spool_ at which take() continues
   struct Arrival {
     Instant at;
     std::uint64_t begin = 0;  // offsets in the stream

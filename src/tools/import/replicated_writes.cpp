@@ -54,8 +54,8 @@ void ReplicatedWrites::add(const Place& place, Args args) {
   if (!is_of("bf.")) return next().add(place, args);
   if (!is_valkey) return next().add(place, filters_.spelled_out(args));
   if (!translator_.is_selected()) return;
-  // Valkey's Bloom filters can't be imported from a snapshot, so their commands are unsupported
-  // too. Replaying them would create a filter that lacks the earlier items.
+  // Don't replay Valkey's BF.* commands. Valkey's Bloom filters can't be imported from a snapshot,
+  // so a replay would create a filter that lacks the earlier items.
   const std::string what = "the Bloom filter " + in_quotes(args[1]) + ", which has Valkey's hashes";
   if (!leave_out_(place, what)) throw Failure("Holdfast can't store " + what + kHowToLeaveOut);
 }

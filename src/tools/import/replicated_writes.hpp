@@ -17,8 +17,8 @@ class ReplicatedWrites : public Destination {
   ReplicatedWrites(Environment& environment, Source& source, const SourceInfo& about,
                    StoreWriter& writer, const Target& target, const Options& options);
 
-  // From now on, changed JSON documents are fetched from the source; see FetchedDocuments for the
-  // arguments. Without this call, or if the source denies DUMP, the JSON commands are replayed.
+  // From now on, a JSON command is not replayed: the changed document is fetched from the source
+  // instead. This has no effect if the source denies DUMP. FetchedDocuments explains the arguments.
   void fetch_documents(ReplicaLink& stream, const Position& begin, std::uint64_t& foreseen,
                        std::function<void()> while_waiting);
   // Call this with all bytes of the stream, before passing their commands to add().

@@ -16,8 +16,8 @@ namespace holdfast::tools::importing {
 
 namespace {
 
-// Tests whether the node rejects a command with `code`, without executing it: the node validates
-// the command when it is queued after MULTI.
+// Tests whether the node rejects a command with `code`. The command is not executed: it is only
+// queued after MULTI, which is enough for the node to validate it.
 bool refuses_with(resp::ErrorCode code, Link& node, const Words& words) {
   if (node.call({"MULTI"}).is_error()) return false;
   const resp::Value reply = node.call(words);
@@ -25,7 +25,7 @@ bool refuses_with(resp::ErrorCode code, Link& node, const Words& words) {
   return is_error(reply, code);
 }
 
-// Returns the servers' option that sets the limit behind this error, or nothing.
+// If `error` comes from a limit, returns the server option that sets the limit, and otherwise "".
 std::string_view option_behind(std::string_view error) {
   using enum resp::ErrorCode;
   const resp::ErrorCode code = resp::classify_error(error).code;
@@ -200,8 +200,8 @@ Target examine_target(Environment& environment, Link& node) {
   };
   if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
   target.databases = number_of("databases").value_or(target.databases);
-  // Test whether the user may run IMPORT, using a dummy key. It does not matter whether the ACL
-  // allows that key: a denied key gives a different error, kNoKeyPermission.
+  // Test with a dummy key whether the user may run IMPORT. An ACL that denies only the dummy key
+  // does not distort the result, because it gives kNoKeyPermission instead of kNoPermission.
   target.takes_import_commands = has_feature(environment, node, kv::feature::kImport) &&
                                  !refuses_with(resp::ErrorCode::kNoPermission, node,
                                                {"IMPORT", "RESTORE", "0", "key", "0", ""});

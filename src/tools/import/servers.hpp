@@ -58,17 +58,17 @@ void check_limits(Link& node, const Target& target, const LargestParts& largest)
 // If `error` comes from one of the cluster's limits, appends the option that sets this limit.
 std::string with_remedy(const std::string& error);
 
-// Detects that the cluster evicts keys during an import, which leaves the copy incomplete. A cache
-// is a set of keys that the operator has declared evictable; see docs/memory.md.
+// Detects evictions during an import, which leave the copy incomplete. The cluster evicts only from
+// caches, which are sets of keys that the operator has declared evictable; see docs/memory.md.
 class EvictionCheck {
  public:
   // Notes how many keys each node has evicted so far.
   EvictionCheck(Environment& environment, Cluster& cluster);
 
-  // Throws Failure if keys were evicted since construction. Also throws if a cache is full, because
-  // --follow merely postpones its evictions until the switch-over. If the cluster has caches, this
-  // takes about a second and queries all nodes.
-  // REQUIRES: the cluster has acknowledged the writes.
+  // Throws Failure if keys were evicted since construction. Also throws if a cache is full:
+  // --follow postpones evictions, but they would happen after the switch-over. If the cluster has
+  // caches, the check takes about a second and queries all nodes.
+  // REQUIRES: the cluster has acknowledged the import's writes.
   void check();
 
  private:

@@ -46,7 +46,7 @@ class SnapshotSink {
 // Whether the input begins like an RDB file, a snapshot of Redis or Valkey.
 bool is_snapshot(Input& input);
 
-// Reads a snapshot in the RDB format. Throws TruncatedInput, or Failure if it is damaged.
+// Reads an RDB snapshot. Throws TruncatedInput if the input ends early, and Failure on corruption.
 class SnapshotReader {
  public:
   // Without a sink, the reader skips the values, and verifies the checksum instead.
@@ -63,7 +63,7 @@ class SnapshotReader {
   void read_dumped(StoredKey key);
 
   bool has_checksum() const { return has_checksum_; }
-  // The snapshot says that it is the beginning of an append-only file.
+  // Whether the snapshot is marked as the beginning of an append-only file.
   bool precedes_commands() const { return precedes_commands_; }
   // The database that is selected at the start of the replication stream that follows the snapshot.
   const std::string& stream_database() const { return stream_database_; }

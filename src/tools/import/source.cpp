@@ -23,8 +23,8 @@ resp::Value ask_if_allowed(Link& server, const Words& words) {
   return reply;
 }
 
-// Whether a server that has rejected CLUSTER INFO with `refusal` is certainly standalone. Falls
-// back to HELLO, which needs no permission.
+// Whether a server that has rejected CLUSTER INFO with `refusal` is certainly standalone. If INFO
+// does not show the server's mode, this asks with HELLO, which needs no permission.
 bool is_surely_no_cluster(Link& server, const Fields& info, const resp::Value& refusal) {
   if (info.text("cluster_enabled") == "1") return false;
   const std::string* error = error_in(refusal);
@@ -73,7 +73,7 @@ bool SourceInfo::has_passed(const Position& earlier) const {
   return has_history(earlier.id) && earlier.offset < info.number("second_repl_offset");
 }
 
-// Judges the server's state without PING, which fails with MISCONF if the server can't save its
+// Queries the server's state. Avoids PING, which fails with MISCONF if the server can't save its
 // data. Such a server can still be imported.
 SourceInfo ask_about(Link& server) {
   const resp::Value info = ask_if_allowed(server, {"INFO"});
@@ -113,7 +113,7 @@ Source::Source(Environment& environment, const Server& named, const Options& opt
       master_(options.sentinel_master),
       url_(url_of_source(named, master_)) {}
 
-// If one master has all slots, `slots_` stays empty, so that the import records it like a
+// If one master has all slots, `slots_` stays empty, so that the import records that master like a
 // standalone server.
 Source::Source(const Source& named, SourceCluster cluster, SlotSet slots) : Source(named) {
   cluster_ = std::move(cluster);
@@ -232,9 +232,8 @@ Source::Master Source::ask_sentinel(Link& sentinel) {
           flags.contains("_down") || flags.contains("failover")};
 }
 
-// Throws if this master is migrating slots. Only the two masters involved know of an unfinished
-// migration. The other one may have no slots yet, and then the import never asks it. So this master
-// must be asked directly.
+// Throws if this master is migrating slots. Asking another node would not do, because only the two
+// masters involved know of an unfinished migration.
 void Source::require_settled() {
   if (!cluster_) return;
   Link link = connect_again();
@@ -248,9 +247,9 @@ bool Source::is_failing_over() {
   return master.is_in_doubt || master.node.announced != announced();
 }
 
-// The task detects a failover by polling the sentinels or the other nodes. The replication link
-// can't show it, because a hung or partitioned master leaves that link open. If slots move, the
-// task throws MustStartOver, and so does the caller's next connect().
+// Starts a task that detects a failover by polling the sentinels or the other nodes. Watching the
+// replication link is not enough, because a hung or partitioned master leaves the link open. If
+// slots move, the task throws MustStartOver, and so does the caller's next connect().
 std::unique_ptr<Task> Source::watch_for_failover() {
   if (!has_failovers()) return nullptr;
   return environment_->spawn([this, source = *this](Environment& own) mutable {
@@ -258,8 +257,8 @@ std::unique_ptr<Task> Source::watch_for_failover() {
       own.pause(std::chrono::seconds(1));
       try {
         const Master master = source.find_master();
-        // Copy the updated node list back to this object. After a failover, a newly added replica
-        // may be the only node left to ask.
+        // find_master() has updated the node list in the task's copy, `source`. Keep that list,
+        // because after a failover, a newly added replica may be the only node left to ask.
         cluster_ = source.cluster_;
         if (master.node.announced != source.announced()) return;
         source.require_settled();

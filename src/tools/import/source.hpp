@@ -32,15 +32,16 @@ struct SourceInfo {
   bool has_passed(const Position& earlier) const;
   // Before Redis 7, scripts can write although min-replicas-to-write is not met.
   bool has_unchecked_scripts() const { return info.maybe_number("redis_version").value_or(7) < 7; }
-  // Whether the server replicates a real master. Port 0 does not count, because Fence uses
-  // REPLICAOF with that port only to block writes before Redis 7.
+  // Whether the server replicates a real master. A master at port 0 is not real: Fence sets one
+  // with REPLICAOF to block writes on servers older than Redis 7.
   bool is_replica() const { return info.number("master_port") != 0; }
-  // Whether INFO reports any function libraries. This matters if the server rejects FUNCTION: a
-  // hosted server may have functions nevertheless, while one before Redis 7 has none.
+  // Whether INFO reports any function libraries. If the server rejects the command FUNCTION, this
+  // tells whether an import would miss functions. A server before Redis 7 has none, but a hosted
+  // server may have some and just disable the command.
   bool counts_functions() const { return info.number("number_of_libraries") > 0; }
   bool is_holdfast() const { return info.text("server_name") == "holdfast"; }
-  // Whether INFO may miss keys: a Holdfast node may serve all shards' keys, but counts only its
-  // own.
+  // Whether the key counts in INFO may be too low. A Holdfast node may serve the keys of all
+  // shards, but INFO counts only the keys of the node's own shard.
   bool is_partial() const { return is_holdfast() && !is_cluster; }
 };
 
@@ -51,8 +52,8 @@ SourceInfo ask_about(Link& server);
 // Returns the URL, without a password, under which the cluster records a source.
 std::string url_of_source(const Server& named, const std::string& sentinel_master);
 
-// A server to import from. The user gives its address, or that of a sentinel that monitors it, or
-// that of any node of its Redis Cluster.
+// A server to import from. The address that the user gives may name the server itself, a sentinel
+// that monitors the server, or any node of the same Redis Cluster.
 class Source {
  public:
   Source(Environment& environment, const Server& named, const Options& options);
@@ -61,7 +62,7 @@ class Source {
   // Rebinds this object to the environment of another task.
   void use(Environment& environment) { environment_ = &environment; }
 
-  // Connects to the server that has the data now.
+  // Connects to the server. With sentinels or a Redis Cluster, that is the current master.
   Link connect();
   // Opens a further connection to the server of the last connect().
   Link connect_again();
@@ -71,7 +72,7 @@ class Source {
   // The master's address as the source announces it, which changes only by a failover.
   const Address& announced() const { return node_.announced; }
   const SlotSet& slots() const { return slots_; }  // empty unless there are several masters
-  // These two are for messages.
+  // name() and label() identify the source in messages to the user.
   std::string name() const { return slots_.empty() ? url_ : server_.url(); }
   std::string label() const;  // REQUIRES: is_of_cluster()
 
@@ -103,7 +104,7 @@ class Source {
   Environment* environment_;
   SourceRoutes routes_;
   Server server_;
-  SourceCluster::Node node_;  // server_, with the address that the source announces
+  SourceCluster::Node node_;  // the same server as server_, plus its announced address
   std::string master_;
   std::string url_;
   std::vector<Server> sentinels_;  // the one that has answered last comes first

@@ -60,8 +60,8 @@ SourceCluster::SourceCluster(SourceRoutes routes, Link& named)
       nodes_{Node{named.address()}} {}
 
 // Returns the addresses to try for `node`, in order. A container often announces an internal
-// address, so the host that the user gave is tried too. If there are several masters, the user's
-// address may lead to a different one each time, so it comes after the announced address.
+// address, so the host that the user gave is tried too. With several masters, the announced address
+// is tried before the user's, which may lead to a different master each time.
 std::vector<Address> SourceCluster::addresses_of(const Node& node) const {
   const Address& named = routes_.named().address;
   if (node.ids.empty() && node.announced == named) return {named};
@@ -106,8 +106,8 @@ Link SourceCluster::open(Environment& environment, const Node& node) {
   std::rethrow_exception(failure);
 }
 
-// Adds or updates a node. The address that the user has given never gets a node id, because any
-// node may answer there.
+// Adds or updates a node. The entry for the address that the user gave is never tied to a node id,
+// because a different node may answer there each time.
 void SourceCluster::remember(const Node& node) {
   const auto known = std::ranges::find(nodes_, node.announced, &Node::announced);
   if (known == nodes_.end()) {

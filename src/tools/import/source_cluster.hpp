@@ -31,8 +31,9 @@ class SourceCluster {
     SlotSet unserved;
     bool is_up = false;
 
-    // Returns the master that has exactly these slots. If there is none, throws LinkLost while some
-    // slots are unserved, and otherwise MustStartOver, because slots have moved.
+    // Returns the master that has exactly these slots. If there is none, throws:
+    // - LinkLost, if some slots currently have no master;
+    // - MustStartOver otherwise, because slots have moved.
     const Master& master_of(const SlotSet& slots) const;
   };
 

@@ -9,8 +9,8 @@
 
 namespace holdfast::tools::importing {
 
-// Each pair has an address that the source announces, and the one at which this machine reaches
-// that server. Port zero in both stands for all ports of a host.
+// Each pair maps the address that a source server announces to the address at which this machine
+// reaches that server. If both ports are zero, the pair applies to all ports of the host.
 using AddressMap = std::vector<std::pair<Address, Address>>;
 
 // Connects to the servers that a sentinel or a node of a Redis Cluster has announced.
@@ -22,8 +22,8 @@ class SourceRoutes {
   // Translates an announced address through the AddressMap. An unlisted address stays unchanged.
   Address mapped(const Address& announced) const;
   // Connects and logs in, each within `time`. Servers announce IP addresses, but certificates are
-  // issued for host names. So a certificate for the host of named(), or one of `names`, is accepted
-  // too.
+  // issued for host names. So the server's certificate may also be for the host of named(), or for
+  // a host in `names`.
   Link open(Environment& environment, const Server& server, Duration time, Words names = {});
 
  private:

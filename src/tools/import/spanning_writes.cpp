@@ -63,8 +63,8 @@ void SpanningWrites::add(Args args, std::uint32_t database) {
   }
 }
 
-// IMPORT NOTE stores the examples, so that the switch-over can repeat the warning. Older releases
-// reject the command; the error is ignored, because only that repetition is lost.
+// Warns about writes that span slots. IMPORT NOTE stores examples of them in the cluster, so that
+// the switch-over can repeat the warning. Older releases reject IMPORT NOTE, which is ignored.
 void SpanningWrites::report() {
   const Attempts patiently{.patience = Attempts::kForever};
   const kv::SpanningExamples& examples = seen_.examples();

@@ -16,8 +16,8 @@ class SpanningWrites {
   SpanningWrites(Environment& environment, TargetShards& shards)
       : environment_(environment), shards_(shards) {}
 
-  // Call this for each command of the stream, including MULTI and EXEC. `database` is the number of
-  // the command's database in the cluster, not at the source.
+  // Call this for each command of the stream, including MULTI and EXEC. `database` is the database
+  // in Holdfast that the command goes to, which may differ from its database at the source.
   void add(Args args, std::uint32_t database);
   bool has_news() const { return examples_size() > reported_size_; }
   // Warns the user, and stores the examples in the home shard, so that the switch-over can repeat

@@ -113,8 +113,9 @@ Pipeline::Verdict StepWriter::settle(const Pipeline::Step& step, Pipeline::Write
       describe_command(failed.command != nullptr ? failed.command : first) +
       (stream_.empty() ? " in the snapshot" : " after offset " + std::to_string(stored_offset())) +
       " has failed: " + with_remedy(failed.error);
-  // Skip an FT.* command for an index that the cluster lacks. The index definitions were copied
-  // later than this point in the stream, and the source may have dropped the index in between.
+  // Tolerate an FT.* command for an unknown index, by resending it with its errors ignored. The
+  // source may have executed the command and then dropped the index, both before the import copied
+  // the index definitions.
   if (failed.is_executed && text.starts_with("FT.") && code == kUnknownIndex &&
       lenient_ != confirmed + 1) {
     lenient_ = confirmed + 1;

@@ -46,8 +46,8 @@ void StoreImporter::add(const Place& place, Args args) {
   if (is(kv::parse_call(args).args, "exec")) end_transaction();
 }
 
-// As in Redis, a malformed command discards its whole transaction. In that case only MULTI, the
-// malformed commands and EXEC are sent, to the home shard, so that the errors get reported.
+// Sends the queued transaction. As in Redis, a malformed command discards the whole transaction. To
+// get the errors reported, the home shard is then sent only MULTI, the malformed commands and EXEC.
 void StoreImporter::end_transaction() {
   const auto queued = std::exchange(transaction_, {});
   const auto is_malformed = [](const auto& command) {

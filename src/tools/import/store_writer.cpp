@@ -103,9 +103,9 @@ void StoreWriter::add_to(std::size_t shard, const Place& place, Args args) {
 }
 
 // Returns whether a command from one master of a Redis Cluster is passed on to the store.
-// - FUNCTION and FT.* pass only from the master of slot 0, as clients send them to every master.
-// - FLUSHALL and FLUSHDB don't pass. Only this master's slots are flushed instead.
-// - A key outside this master's slots stops the import, because the source has moved slots.
+// - Clients send FUNCTION and FT.* to every master. Only the copy from the master of slot 0 passes.
+// - FLUSHALL and FLUSHDB don't pass. Instead, this function flushes only this master's slots.
+// - A key outside this master's slots means that the source has moved slots. That stops the import.
 bool StoreWriter::passes_from_cluster(const Place& place, Args args) {
   const auto is = [&](std::string_view name) { return kv::same_word(args[0], name); };
   if (is("function") || kv::same_word(args[0].substr(0, 3), "ft.")) return slots_.contains(0);
@@ -169,8 +169,8 @@ void StoreWriter::flush_slot(const Place& place, std::uint16_t slot, bool in_all
 }
 
 void StoreWriter::end_write(std::uint64_t offset) {
-  // If this write spans slots and has caused a new warning, store the warning (IMPORT NOTE) before
-  // the write. A switch-over that finds the write stored is then sure to find the warning too.
+  // Store any new warning about cross-slot writes (IMPORT NOTE) before the write that caused it. A
+  // switch-over that sees the write is then sure to see the warning too.
   if (spanning_.has_news()) {
     flush();
     spanning_.report();

@@ -19,9 +19,9 @@ namespace holdfast::tools::importing {
 // and the last to finish, so if it has a position, all shards have one.
 class StoreWriter : public Destination {
  public:
-  // `begun` has the shards' replies to IMPORT BEGIN, and `master` is an index into their `masters`.
-  // `slots` are the master's slots, or empty for a single master. With `skips_errors`, a command
-  // that fails because of the data is logged and skipped.
+  // `begun` has each shard's reply to IMPORT BEGIN, which lists the source's masters. `master` is
+  // an index into that list. `slots` are that master's slots, or empty if it is the only master.
+  // With `skips_errors`, a command that fails because of the data is logged and skipped.
   StoreWriter(Environment& environment, TargetShards& shards, const ImportRecords& begun,
               std::size_t master, SlotSet slots, const Target& target, bool skips_errors);
 
@@ -34,12 +34,13 @@ class StoreWriter : public Destination {
   void begin_stream(const Position& position);
 
   void add(const Place& place, Args args) override;
-  // Call this for each command that bypasses add(), so that the user is still warned if its keys
-  // are in several slots.
+  // Call this for each command that bypasses add(), so that the user is still warned about commands
+  // with keys in several slots.
   void note_request(Args args);
   // Adds the commands that make the cluster's indexes equal to `wanted`.
   void set_indexes(const kv::IndexDefinitions& wanted, const DatabaseChoice& databases);
-  // The commands that were added since the last call are one write, which ends at this offset.
+  // Groups the commands added since the last call into one write. `offset` is where that write ends
+  // in the replication stream.
   void end_write(std::uint64_t offset);
   // Returns when all shards have stored all writes.
   void flush();

@@ -87,9 +87,9 @@ Words StoredIndexes::strings() const {
   return {distinct.begin(), distinct.end()};
 }
 
-// In the record, an index begins with its name, its flags and its number of fields. Each field has
-// its name, followed by 1 and a path, or by 0 if it has no path. A tag field ends with its
-// separator.
+// RediSearch stores an index in the RDB file as its name, its flags, its number of fields, and then
+// the fields. A field begins with its name. Next comes the number 1 and a path, or the number 0 for
+// no path. A tag field ends with its separator.
 std::optional<search::Field> StoredIndexes::find_field(const std::string& index,
                                                        const std::string& name) const {
   auto item = std::ranges::find_if(items_, [&](const Item& one) {

@@ -21,8 +21,8 @@ class StoredIndexes {
   // Returns all strings in the record, as candidates for alias names. Redis can't list its aliases,
   // but every version of the format has them among these strings.
   Words strings() const;
-  // Looks up the options of an index's field that FT.INFO omits before RediSearch 2.8.10. For a
-  // snapshot of a later version, the result is meaningless.
+  // Looks up a field's options in the record, because FT.INFO omits some options before RediSearch
+  // 2.8.10. For a snapshot of a later version, the result is meaningless.
   std::optional<search::Field> find_field(const std::string& index, const std::string& name) const;
 
  private:

@@ -56,10 +56,11 @@ std::string describe_positions(const Positions& positions) {
 // Transfers the right to write from the source to the cluster:
 // 1. Make all masters reject writes (see Fence), and then read their final offsets.
 // 2. Wait until all shards have reached these offsets.
-// 3. Open shard 1 for writes. This is the commit point: now any process may open the other shards.
+// 3. Open the home shard (shard 1) for writes. This is the commit point: now any process may open
+//    the other shards.
 //
-// A CLIENT PAUSE before step 1 lets writers wait rather than fail while the cluster catches up.
-// Safety does not depend on it, so it may time out.
+// A CLIENT PAUSE before step 1 lets writers wait rather than fail while the cluster catches up. The
+// switch-over stays safe even if that pause times out.
 class SwitchOver {
  public:
   SwitchOver(Environment& environment, SourceView& source, TargetShards& shards)
@@ -159,8 +160,9 @@ Positions SwitchOver::stop_writers(Instant end) {
   return last;
 }
 
-// Opens shard 1 for writes with IMPORT END, which can't be undone. If the outcome is unknown, the
-// command is retried and the source must stay read-only, or else both sides might accept writes.
+// Opens the home shard for writes with IMPORT END, which can't be undone. If the outcome is
+// unknown, the command is retried. The source must then stay read-only, or else both the source and
+// the cluster might accept writes.
 void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   const Words words = import_end_words(last);
   Cluster& home = shards_.home();
@@ -176,9 +178,9 @@ void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   } catch (const Failure& failure) {
     may_be_open_ = true;
     if (home.group().may_be_executed()) throw;
-    // A refusal normally proves that the cluster is still closed. But kImportBehind also occurs if
-    // `holdfast import --end` has opened it. Then active_import() throws, and `may_be_open_` stays
-    // true.
+    // A refused IMPORT END normally proves that the cluster still rejects writes. But the error
+    // kImportBehind may also mean that `holdfast import --end` has already opened the cluster. In
+    // that case active_import() throws, so `may_be_open_` stays true.
     if (failure.error().code == resp::ErrorCode::kImportBehind) active_import(shards_, until(end));
     may_be_open_ = false;
     throw;

@@ -63,8 +63,9 @@ std::size_t size_in_command(Args words) {
   return size;
 }
 
-// Names an unsupported command for a message. For a Redis or module command, it adds the first
-// argument, which is a key. The arguments of any other line are hidden, as they may be secrets.
+// Names an unsupported command for a message. For a Redis or module command, the text includes the
+// first argument, which is a key. With an unrecognized name, the arguments may be secrets, so none
+// is shown.
 std::string describe_unknown(Args args) {
   const bool is_known = args[0].contains('.') || !frontend::find_redis_command(args[0]).empty();
   return "the command " + name_unknown_command(args[0]) +
@@ -86,8 +87,8 @@ void Translator::add(const Place& place, Args args) {
     words[0].remove_prefix(1);
     return add(place, words);
   }
-  // This is a replicated FT.DROP or FT.DROPINDEX. Keep the documents: if they were deleted with the
-  // index, Redis replicates a separate DEL for each.
+  // This is a replicated FT.DROP or FT.DROPINDEX. Drop only the index. If the original command also
+  // deleted the documents, Redis replicates a separate DEL for each.
   if (args.size() == 3 && same_word(args[0].substr(0, 3), "ft.") && args[2] == "_FORCEKEEPDOCS")
     return next_.add_words(place, {"FT._DROPINDEXIFX", args[1]});
   const frontend::ClientCall call = frontend::resolve(args);

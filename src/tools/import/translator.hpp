@@ -11,8 +11,9 @@
 
 namespace holdfast::tools::importing {
 
-// Turns the keys of snapshots and the commands that Redis logs into commands that Holdfast takes.
-// It rewrites the forms that only Redis itself writes, and splits what is too large for a command.
+// Translates Redis's data (snapshot keys and logged commands) into commands that Holdfast accepts.
+// It rewrites Redis's internal forms of commands, and splits values that are too large for one
+// command.
 class Translator : public Destination, public SnapshotSink {
  public:
   Translator(Environment& environment, Destination& next, const Target& target, LeaveOut leave_out,
@@ -28,7 +29,8 @@ class Translator : public Destination, public SnapshotSink {
   void add(const Place& place, Args args) override;
   // Adds a key with the payload of DUMP. Returns false if its checksum is wrong.
   bool add_dumped(StoredKey key, std::string_view payload);
-  // Sends the current batch of keys. Deletes a key whose value has only partly arrived.
+  // Sends the current batch of keys. If a large value has been sent only in part, deletes its key
+  // from the cluster.
   void flush();
   // Whether the input's current database is one that is imported.
   bool is_selected() const { return database_.is_selected(); }
@@ -56,8 +58,8 @@ class Translator : public Destination, public SnapshotSink {
   Target target_;
   LeaveOut leave_out_;
   OneDatabase database_;
-  // The batch for the next IMPORT RESTORE. `words` has each key's name, expiry and value, encoded
-  // as in base/codec.hpp.
+  // The batch for the next IMPORT RESTORE. `words` holds the name, expiry and value of each key,
+  // serialized with the Writer of base/codec.hpp.
   struct WaitingKeys {
     Place place = {};
     unsigned version = 0;

@@ -45,8 +45,8 @@ std::set<std::string> essence_of(const Words& rules) {
   return essence;
 }
 
-// Validates a `user` line as ACL SETUSER would. Returns its rules as ACL LIST shows them, with
-// passwords replaced by their hashes, or an error message.
+// Validates a `user` line as ACL SETUSER would. On success, returns the rules as ACL LIST shows
+// them, with passwords replaced by their hashes. Otherwise returns an error message.
 std::expected<Words, std::string> listed_rules_of(const Words& line) {
   if (line.size() < 2 || !kv::same_word(line[0], "user") || line[1].find_first_of("><#") == 0)
     return std::unexpected("it does not have the form `user NAME RULE …`");
@@ -154,8 +154,8 @@ std::string without_secrets(const std::string& error) {
     return before + std::string(kRedacted);
   const std::size_t close = rest.rfind("': ");
   if (!before.ends_with("SETUSER modifier ") || close == std::string::npos) return error;
-  // The error quotes the rejected ACL rule. Check each of its words for a password, because it may
-  // be a selector, which has several rules in parentheses.
+  // The error quotes the rejected ACL rule. That rule may be a selector (several rules in
+  // parentheses), so check each word for a password.
   const bool has_secret =
       std::ranges::any_of(words_between_blanks(rest.substr(0, close)), [](std::string word) {
         std::erase_if(word, [](char c) { return c == '(' || c == ')'; });

@@ -188,8 +188,8 @@ void ValueReader::give_items(const kv::RdbHead& head, bool is_whole) {
     kv::put_rdb_head(head, bytes);
     return give(bytes, is_whole);
   }
-  // Each part of a split stream must be a valid stream, with its own length and last id. Decoding
-  // and re-encoding the entries produces these.
+  // Each part of a split stream must be a valid stream. So decode and re-encode the entries, which
+  // gives the part its own length and last id.
   kv::RdbReader reader(bytes_, kAnyStringBytes);
   kv::Content part = kv::make_content(kv::Type::kStream);
   for (std::uint64_t i = 0; i < head.count; ++i) kv::read_rdb_item(head, reader, &part);
@@ -212,8 +212,8 @@ void ValueReader::give_groups(unsigned type) {
   std::size_t size = 0;
   for (const auto& named : rest.groups) {
     const ConsumerGroup& group = named.second;
-    // Accounts for one more consumer or pending entry in `part`, and returns the copy of the group
-    // to add it to. If `part` is full, it is emitted and emptied first.
+    // Reserves space in `part` for one more consumer or pending entry. A full `part` is emitted and
+    // emptied first. Returns the group's copy in `part`, to which the caller adds the item.
     const auto room_for = [&](std::string_view name) -> ConsumerGroup& {
       if (size >= part_bytes_) {
         give(part);

@@ -10,8 +10,8 @@
 
 namespace holdfast::tools::importing {
 
-// Reads the RDB format from an Input, and can copy the bytes. It need not have a whole value in
-// memory. Throws TruncatedInput and Failure.
+// Reads the RDB format from an Input piece by piece, so a value need not fit in memory. Throws
+// TruncatedInput and Failure.
 class RdbInput final : public kv::RdbReader {
  public:
   explicit RdbInput(Input& input) : RdbReader({}, kStringBytesMax), input_(input) {}

@@ -139,8 +139,8 @@ class LiveRestore {
         targets_.size() == 1 ? "the cluster" : fmt::format("{} shards", targets_.size())));
   }
 
-  // Aborts an unfinished restore on all shards, starting with shard 1, which decides the commit.
-  // Once shard 1 has aborted, no other process can commit while the other shards drop their data.
+  // Aborts an unfinished restore on all shards. The home shard goes first, because it decides the
+  // commit. So no other process can commit the restore while the remaining shards drop their data.
   bool abort() {
     if (is_committed() && std::ranges::any_of(targets_, [&](const RestoreTarget& target) {
           return target.is_restoring() &&
@@ -218,8 +218,8 @@ class LiveRestore {
   }
 
   // Closes all shards to clients. A shard refuses if a client has written since expect_empty(), or
-  // a slot move has begun. A refusal aborts a new restore. If an earlier run had already closed the
-  // store, the restore stays unfinished instead.
+  // if a slot move has begun. After a refusal, the restore is aborted if this run began it, and is
+  // left unfinished if an earlier run did.
   void close_store(const RestoreSource& source) {
     const std::string stored = home().state().text("source");
     const bool was_closed = home().is_restoring();

@@ -107,8 +107,8 @@ void MergedStore::add_numbers(const StoreBackup::Part& part) {
         std::max(state.databases[0].last, part.shards.slots.last_handover().revision));
   raise(header_.databases[0].all_changed, state.databases[0].all_changed);
   raise(header_.last_session_id, state.last_session_id);
-  // New session ids must also exceed those of a shard that is missing from the backup. floor_at()
-  // derives a number from the time that is above every id that any shard can have issued by then.
+  // New session ids must also exceed those of a shard that is missing from the backup. floor_at(t)
+  // is above every id that any shard can have issued by the cluster time t.
   if (part.shards.has_several())
     raise(header_.last_session_id, kv::floor_at(state.cluster_time_ms));
 }
@@ -123,8 +123,8 @@ void MergedStore::add_script(const StoreBackup::Part& part, const kv::ScriptSour
   }
 }
 
-// Merges one shard's copy of a session into `sessions_`. `excluded` lists the slots for which a
-// copy can't detect retries. A slot stays excluded only if every copy excludes it.
+// Merges one shard's record of a session into `sessions_`. `excluded` lists the slots for which
+// that shard can't detect retries. A slot stays excluded only if every record excludes it.
 void MergedStore::add_session(const StoreBackup::Part& part, const kv::Session& session) {
   const auto [found, is_new] = sessions_.try_emplace(session.id);
   kv::Session& merged = found->second;

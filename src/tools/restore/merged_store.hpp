@@ -37,8 +37,8 @@ class MergedStore {
 
   const StoreBackup& backup_;
   kv::StateHeader header_;
-  // Maps a script's text to the log index of its last use, or to zero if SCRIPT LOAD keeps it.
-  // If several shards have the script, the lowest value counts.
+  // Maps a script's text to the log index of its last use, or to zero for a script from SCRIPT
+  // LOAD. If several shards have the script, the lowest index is kept.
   std::map<std::string, Index> scripts_;
   std::vector<std::string> libraries_;
   std::map<std::uint64_t, kv::Session> sessions_;

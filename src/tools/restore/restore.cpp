@@ -24,9 +24,8 @@ Failure lacks_shard(const RestoreOptions& options) {
   return Failure(fmt::format("{} has no shard {}", options.file, options.shard.value()));
 }
 
-// Creates a data directory from one backup file, after verifying the file. If the file is one
-// shard's part of a backup or of an archive's restore point, `whole` is the id that all parts
-// share. Otherwise `whole` is zero.
+// Verifies one backup file, and creates a data directory from it. A sharded store is restored from
+// one file per shard, and `whole` is then an id that all these files share. Otherwise it is zero.
 BackupSummary restore_file(Environment& environment, storage::File& file, const std::string& name,
                            const RestoreOptions& options, std::uint64_t whole = 0) {
   BackupSummary backup = or_throw(read_backup(file, name));
@@ -106,8 +105,8 @@ BackupSummary restore_shard_of_archive(Environment& environment, const RestoreOp
                       archive.has_shards() ? checksum(options.replay.until) : 0);
 }
 
-// Whether --until looks like the name of a log entry. A Unix time also consists of digits, and so
-// matches too. That is harmless: both are absolute already, unlike "10m ago".
+// Whether --until has the form INDEX or SHARD/INDEX. A Unix time looks like an INDEX, and matches
+// too. That is harmless, because callers only look for relative times such as "10m ago".
 bool names_entry(const std::string& until) {
   return until.find_first_not_of("0123456789") == std::string::npos || until.contains('/');
 }
@@ -200,8 +199,8 @@ int restore_to_store(Environment& environment, const Endpoints& endpoints,
 
 int restore(Environment& environment, const RestoreOptions& options) {
   if (bucket::is_url(options.data)) throw BadValue("--data must be a folder on a disk");
-  // Reject a used directory before any work. Its node may be running, and the restore's temporary
-  // files would take that node's disk space.
+  // Fail early if the directory has a node's data. That node may be running, and the restore's
+  // temporary files would take its disk space.
   if (exists(environment.disk(), storage::identity_path(options.data))) {
     throw Failure(options.data +
                   " is not empty: it has a node's data. Name an empty folder, or one that does "

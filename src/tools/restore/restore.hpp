@@ -34,10 +34,10 @@ int load_into_store(Environment& environment, const Endpoints& endpoints, const 
                     const RestoreOptions& options, RestoreSource::Choice choice = {});
 int abort_restore(Environment& environment, const Endpoints& endpoints);
 
-// Clients use key revisions as fencing tokens, so a restore makes revisions jump ahead, to get past
-// those issued since the backup. This function warns in two cases:
-// - The new revisions have more digits than Lua prints.
-// - The jump may be too short, if another restore has taken place since the backup.
+// Clients use key revisions as fencing tokens. So a restore makes revisions jump ahead, past all
+// revisions that were issued since the backup. This function warns in two cases:
+// - The new revisions have more than the 14 digits that Lua prints.
+// - The jump may be too short, because another restore since the backup may have jumped further.
 void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers);
 // Says how many search indexes were restored, if there are any.
 void mention_indexes(Environment& environment, const kv::StateHeader& state);

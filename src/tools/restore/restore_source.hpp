@@ -10,16 +10,17 @@ namespace holdfast::tools {
 //
 // For a plain backup, the number is StoreBackup::id(), which is odd.
 //
-// For an archive, that id can't identify a rerun of the same command. For example, `--until '10m
-// ago'` selects newer data each time, and so does a restore to the archive's end. The number then
-// combines a part of the id with the user's Choice, and is even.
+// For an archive, the id alone is not enough, because repeating the same command may select newer
+// data with another id. That happens with `--until '10m ago'`, and without --until. So the number
+// combines a part of the id with the user's Choice. Such a number is even.
 class RestoreSource {
  public:
   // How the user has chosen the restore point in an archive. Both fields are zero if the source is
   // a plain backup, or if --until names a log entry.
   struct Choice {
     std::uint64_t until_ms = 0;
-    std::uint64_t end_of_cluster = 0;  // without --until: the cluster id in the archive's head
+    // For a restore to the archive's end (no --until), this is the id of the archived cluster.
+    std::uint64_t end_of_cluster = 0;
   };
 
   RestoreSource(std::uint64_t backup_id, Choice choice);
@@ -30,7 +31,8 @@ class RestoreSource {
   static std::uint64_t number_in(std::string_view stored);
   bool has_same_data(std::string_view stored) const;
   bool is_later_end_than(std::string_view stored) const;
-  // Returns the " with --until '…'" needed to repeat the restore `number`, or "" if none is needed.
+  // Returns a phrase for messages, which tells the user how to repeat the restore `number`. The
+  // phrase is " with --until 'TIME'", or empty if that restore was not to a given time.
   static std::string option_to_repeat(std::uint64_t number);
 
  private:

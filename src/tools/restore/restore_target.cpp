@@ -37,8 +37,8 @@ std::string RestoreTarget::name() const {
   return cluster_.shard() ? fmt::format("shard {}", cluster_.shard().value()) : "the cluster";
 }
 
-// Rereads the shard's state. If live restores are not enabled yet, LinkLost is thrown to make run()
-// retry, because a new cluster enables its newest features within seconds.
+// Rereads the shard's state. A new cluster needs a few seconds to enable feature::kLiveRestore. So
+// while that feature is missing, the callback throws LinkLost, which makes Cluster::run() retry.
 void RestoreTarget::refresh() {
   constexpr std::string_view kRemedy =
       "Upgrade all nodes to 0.5.0, or restore into data folders with --data";

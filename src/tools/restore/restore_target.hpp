@@ -32,7 +32,7 @@ struct OtherRecords : Failure {
 // One shard of a running store, into which a backup is loaded. Errors are thrown as Failure.
 class RestoreTarget {
  public:
-  // Asks the shard for its state. `slots` are the shard's slots; for shard 1, they include the
+  // Asks the shard for its state. `slots` are the shard's slots. The home shard also has the
   // pseudo-slot kHomeSlot, which stands for the data that is not sharded.
   RestoreTarget(Cluster& cluster, SlotSet slots);
 
@@ -43,8 +43,8 @@ class RestoreTarget {
   void refresh();
   // Whether the store's existing ACL logins still work after commit() has added the backup's users.
   bool keeps_logins() const { return kv::has(rules_, kv::feature::kLoginsOfBoth); }
-  // Stores the user `default` in the replicated state, so that commit() can keep its login. Without
-  // this call, its password may exist only in the nodes' settings.
+  // Stores the user `default` in the replicated state, so that commit() can preserve that user's
+  // password. Without this call, the password may exist only in the nodes' settings.
   void store_default_user() { demand({"ACL", "SETUSER", std::string(kv::kDefaultUser)}); }
 
   // These throw if the backup does not fit. check_limits() checks the settings `max-value-bytes`

@@ -39,8 +39,8 @@ Nodes::Nodes(Environment& environment, Cluster& cluster, const WatchOptions& opt
       prefix_(options.prefix),
       select_{"SELECT", std::to_string(options.database)},
       patience_(timeout) {
-  // If the output is closed, stop only while no request is in flight. An abandoned FEED CREATE
-  // might execute after the final FEED DROP, and leave the feed behind.
+  // While waiting between requests, stop if the output is closed. Never abandon a request in
+  // flight: a FEED CREATE might then execute after the final FEED DROP, and leave the feed behind.
   cluster_.while_waiting([this](const Address* awaited) {
     if (awaited == nullptr) stop_if_output_is_closed();
   });
@@ -50,9 +50,8 @@ Nodes::~Nodes() {
   cluster_.while_waiting({});
 }
 
-// Throws OutputClosed if the output is closed and the current request has no timeout. Such a
-// request could otherwise be retried forever. The final FEED DROP has a timeout, so it still works
-// after the output is closed.
+// Ends the endless retries of a request without a timeout if the output is closed: print() then
+// throws OutputClosed. Requests with a timeout, such as the final FEED DROP, are not affected.
 void Nodes::stop_if_output_is_closed() {
   if (patience_ == Attempts::kForever) environment_.print({});
 }

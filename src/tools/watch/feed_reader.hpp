@@ -18,7 +18,7 @@ struct Change {
   std::string key;
   std::uint64_t revision = 0;
   std::string type;  // as TYPE replies it
-  // A string, or the elements of a collection; nullopt if they are not known.
+  // A string's value (as one element), or a collection's elements. nullopt if the value is unknown.
   std::optional<std::vector<std::string>> value = {};
   std::uint64_t more = 0;  // how many changes by the same request follow this one
 };
@@ -50,8 +50,8 @@ class Nodes {
   // Sends a keyless command to the shard that owns the prefix. Such a command never gets MOVED, so
   // ownership is checked before and after it.
   resp::Value call_at_owner(const Words& words);
-  // Sends a cleanup command, even if stdout is closed. Tries each node at most once, and returns
-  // false on failure.
+  // Sends a cleanup command at the end of the watch. Unlike call(), it never throws OutputClosed.
+  // Tries each node at most once, and returns false on failure.
   bool try_last_call(const Words& words);
 
  private:
@@ -88,7 +88,7 @@ class FeedReader {
   // Renews the TTL of a temporary feed. Call either this or read() every few seconds.
   void keep_alive();
   // Waits briefly for changes under the prefix. The changes made by one request are always returned
-  // together. Throws FeedGap.
+  // together. Throws FeedGap if changes are missing, or the database was flushed or replaced.
   std::vector<Change> read();
 
   // Whether `key` is the stream of a feed; no feed reports changes to such keys. Recognizes the

@@ -157,8 +157,8 @@ class KeyWatcher {
         if (std::exchange(has_printed, false)) printer_.print_mark("reset");
         printer_.flush();
       } catch (const HasShards&) {
-        // The store has shards, so watch_prefix() restarts the watch at the shard that owns the
-        // keys.
+        // The store has shards. Rethrow, so that watch_prefix() restarts the watch at the shard
+        // that owns the keys.
         if (has_printed && has_one_owner(options_)) printer_.print_mark("reset");
         printer_.flush();
         throw;

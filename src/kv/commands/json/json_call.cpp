@@ -122,8 +122,8 @@ Reply JsonCall::too_costly(std::string_view excess, std::string_view advice) con
   return Reply::error(resp::ErrorCode::kPathTooCostly, {detail});
 }
 
-// Records `error`, unless there is an earlier one. Reaching the work limit counts as an earlier
-// error. So a path search that the limit has cut short is not reported as a missing path.
+// Records `error`, unless the call has already failed or reached its work limit. So if the limit
+// cuts a path search short, the client is not told that the path is missing.
 void JsonCall::fail(Reply error) {
   if (is_ok()) error_ = std::move(error);
 }

@@ -40,8 +40,8 @@ class JsonCall {
   void allow_words(std::size_t most);
 
   void for_each_match(const json::Document& document, const json::Path& path, Visit visit);
-  // Like for_each_match(), but allows more matches, because it counts no reply memory for them. It
-  // is for writes whose reply has no item per match.
+  // Like for_each_match(), for writes whose reply does not list the matches. Each match then needs
+  // less memory, so more matches are allowed.
   void for_each_target(const json::Document& document, const json::Path& path, Visit visit);
   std::optional<json::Value> first_match(const json::Document& document, const json::Path& path);
   // Adds `bytes` to the command's temporary memory, and records an error if the total exceeds the

@@ -32,8 +32,9 @@ class PathEdit : public JsonWrite {
   bool is_legacy() const { return path_.is_legacy(); }
 
   // Calls `change` for each match of the path, stores the result, and returns the command's reply.
-  // If a legacy path matches no value of the right type, the error is "Path '…' does not exist or
-  // <cause>". `spelling` says how that error writes the path.
+  //
+  // `cause` and `spelling` are for the error "Path '…' does not exist or <cause>". A legacy path
+  // gets that error if it matches no value of the right type. `spelling` chooses ".a" or "$.a".
   Reply run(std::string_view cause, Change change, Spelling spelling = Spelling::kDollar) {
     if (document_ == nullptr) return finish(no_json_key());
     json::Edits changes = edits();
@@ -76,8 +77,8 @@ class PathEdit : public JsonWrite {
 
 enum class Operation : bool { kAdd, kMultiply };
 
-// Adds or multiplies two numbers. Two integers give an exact integer, or an overflow error. That
-// integer may exceed INT64_MAX only if one of the operands does.
+// Adds or multiplies two numbers. Two integers give an exact integer, or an overflow error. An
+// integer result above INT64_MAX is allowed only if an operand is above INT64_MAX too.
 std::expected<Number, const char*> calculate(Operation operation, const Number& left,
                                              const Number& right) {
   const bool adds = operation == Operation::kAdd;

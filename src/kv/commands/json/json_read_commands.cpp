@@ -152,7 +152,7 @@ Reply mget(const Keyspace& keyspace, std::uint32_t rules, Args args) {
 Reply type(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   PathRead read(keyspace, rules, args);
   const auto name_for = [&](const json::Value& match) {
-    read.hold(kJsonItemBytes);  // the reply is built twice, for RESP2 and RESP3
+    read.hold(kJsonItemBytes);  // count extra memory: the reply has a RESP2 and a RESP3 copy
     return Reply::bulk_of(json_type_name(match.kind()));
   };
   Reply reply = read.document == nullptr ? read.finish() : read.answer(std::nullopt, name_for);

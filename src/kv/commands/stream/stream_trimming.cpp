@@ -166,8 +166,8 @@ std::uint64_t Trimming::count(const Stream& stream) const {
   if (!is_approximate_) return surplus;
   const std::uint64_t limit = limit_.value_or(kDefaultLimit);
   const std::uint64_t allowed = limit == 0 ? stream.count() : std::min(stream.count(), limit);
-  // With DELREF or ACKED, Redis can remove part of a node even when trimming approximately. So only
-  // LIMIT is rounded down to whole nodes, and `surplus` is not.
+  // With DELREF or ACKED, Redis can remove part of a node even when trimming approximately. So
+  // round only `allowed` (the LIMIT) down to whole nodes, and not `surplus`.
   if (pending_.value_or(Pending::kKeep) != Pending::kKeep) {
     return std::min(surplus, in_whole_nodes(stream, allowed, rules_));
   }
