@@ -21,8 +21,8 @@ class Growth:
     setup: Sequence[Command] = ()
     at_full_store: bool = True
     has_own_clients: bool = False  # each step gets a new client, which stays connected
-    # After each case, start_application() checks that a script can still be loaded and run. It first sends these
-    # commands to free memory.
+    # Commands that free memory again after the case. start_application() sends them before it checks that a script can
+    # still be loaded and run.
     remedy: Sequence[Command] = ()
 
     def run(self, nodes: list[Node]) -> None:

@@ -28,7 +28,7 @@ class Load:
 @dataclasses.dataclass(frozen=True)
 class Workload:
     load: Load
-    trained: int = 0  # the number of operations in bench/train
+    trained: int = 0  # how many operations bench/train sends to the leader
     before: tuple[Load, ...] = ()  # setup loads, each of which runs once per key
     beside: Load | None = None  # background clients, whose operations are not counted
     has_large_values: bool = False
@@ -177,7 +177,7 @@ WORKLOADS = {
         beside=Load("BRPOP queue:urgent queue:mail 2", clients=25, pipeline=1)),
 }
 
-# The kinds of data whose memory is measured. Each has a load that creates it, and the elements added per operation.
+# The kinds of data whose memory is measured. Each value is (load that creates the data, elements per operation).
 SHAPES = {
     "string of 40 bytes, with an expiry": (Load("SET session:<key> <text:40> EX 3600", 250_000), 1),
     "counter": (Load("INCR views:<key>", 500_000), 1),

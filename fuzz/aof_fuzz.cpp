@@ -44,9 +44,9 @@ Commands read_commands(std::string_view file, std::size_t chunk_bytes, const Com
 void read_file(std::string_view file) {
   for (const CommandFormat& format :
        {CommandFormat{.kept_bytes_max = 20}, {.may_be_typed = true}}) {
-    // Inline commands (`may_be_typed`) normally need no line break at the end of the file. Require
-    // one if the file ends in '\0', or `whole` and `split` would differ: the reader treats a last
-    // chunk of only zeros as truncation, but parses zeros that share a chunk with other bytes.
+    // Inline commands (`may_be_typed`) normally need no final line break. But require one if the
+    // file ends in '\0', because the result would otherwise depend on the chunk size. The reader
+    // takes a last chunk of only zeros as a truncation, but parses zeros that follow other bytes.
     const bool needs_break = !format.may_be_typed || file.ends_with('\0');
     const Commands whole = read_commands(file, file.size(), format, needs_break);
     const Commands split = read_commands(file, 1 + file.size() % 16, format, needs_break);

@@ -27,8 +27,8 @@ void check_messages(std::string_view input) {
   (check_message<Ms>(input), ...);
 }
 
-// Feeds the input to a process as frames from its peer. A fuzzer can't guess the session id that
-// they need, so it is copied from the last frame that the process sent.
+// Feeds the input to a process as frames from its peer. The frames need the process's session id,
+// which a fuzzer can't guess. So the id is copied from the last frame that the process sent.
 void feed_frames(std::string_view input) {
   ChannelProcess process(1);
   std::uint64_t id = 0;

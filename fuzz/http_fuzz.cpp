@@ -1,5 +1,5 @@
-// Sends bytes to the server of the HTTP port over the loopback interface, in two pieces. The first
-// byte is the size of the first piece. Each response must be well-formed, whatever was sent.
+// Sends the fuzzer's input to the HTTP server over the loopback interface, in two pieces. The
+// input's first byte chooses where to split. Each response must be well-formed, whatever was sent.
 
 #include <algorithm>
 #include <cstdint>

@@ -35,8 +35,8 @@ std::vector<Value> first_matches(const Path& path, const Value& root) {
   return matches;
 }
 
-// Erases, replaces and merges the path's matches, and checks each result. The value is first padded
-// on both sides, so that a long one straddles two of the Document's storage blocks.
+// Erases, replaces and merges the path's matches, and checks each result. `compact` is first put
+// between two padding strings, so that a long input straddles two of the Document's storage blocks.
 void check_edits(const Path& path, const Compact& compact) {
   std::string text = "[\"";
   text.append(1470, 'x').append("\",").append(compact.text).append(",\"").append(800, 'x') += "\"]";

@@ -1,6 +1,6 @@
 // Reads the input as a configuration file, and as the value of a flag or an environment variable.
-// It goes to the parsers of all value types except paths, whose parser would access the file
-// system. An accepted value must be unchanged by printing and parsing it again.
+// The input is parsed as every type of value except a path, whose parser would access the file
+// system. Printing an accepted value and parsing it again must give the same value.
 
 #include <sys/mman.h>
 #include <unistd.h>

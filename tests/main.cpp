@@ -1,5 +1,5 @@
-// One test binary contains the tests of several folders. It runs only those of tests/FOLDER if it
-// is called through the link test_FOLDER, or with --gtest_filter=test_FOLDER.
+// One test binary contains the tests of several folders. To run only the tests of tests/FOLDER,
+// call the binary through the symlink test_FOLDER, or pass --gtest_filter=test_FOLDER.
 
 #include <gtest/gtest.h>
 

@@ -92,7 +92,7 @@ def parse(arguments: list[str], description: str = "") -> argparse.Namespace:
 
 
 def command_line() -> str:
-    """Returns the command line of this run, without --note and the options that only name local paths."""
+    """Returns the command line of this run. Omits --note, and all options that only name local paths."""
     places = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     for name in ("--binary", "--valkey", "--tools", "--data", "--out", "--note"):
         places.add_argument(name)

@@ -99,7 +99,7 @@ def leader_port(sentinel_port: int) -> int | None:
 
 
 def write_until_error(link: socket.socket, begin: float, count: int, latencies: list[float]) -> None:
-    """Sends writes at RATE and appends their latencies, starting with the first unacknowledged write."""
+    """Sends writes at RATE, resuming at the first unacknowledged one. Appends their latencies to `latencies`."""
     template, sent, replies = set_template(KEY, len(VALUE)), len(latencies), b""
     while len(latencies) < count:
         due = max(sent, min(count, int((time.monotonic() - begin) * RATE + 1)))
@@ -186,7 +186,7 @@ def measure(programs: Programs, generator: Generator) -> dict[str, Rounds]:
         with multiprocessing.Pool(1) as writer, contextlib.ExitStack() as stack:
             side = start(stack, programs)
             generator.run(side.servers[0], Load("SET page:<key> <text:1000>", DATA_MB * 1000, clients=4), "--fill")
-            # Wait once per node. Nodes write their snapshots one at a time, so a single wait could end between two.
+            # Nodes write their snapshots one at a time, so all may be briefly idle in between. So wait once per node.
             for _ in side.servers:
                 time.sleep(1)
                 poll("the end of the snapshots", lambda: all(map(is_at_rest, side.servers)))

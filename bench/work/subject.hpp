@@ -44,8 +44,8 @@ class Subject : public kv::ApplyEvents {
     interest.messages = true;
   }
 
-  // A script case loops `rounds` times or until it has been charged about `work`, and is then
-  // undone. A transaction case always repeats its commands `rounds` times.
+  // Measures one case. If the case is a transaction, its commands are repeated `rounds` times. If
+  // it is a script, it loops `rounds` times or until it has used about `work`, and is then undone.
   Measurement run(const Case& one, std::uint64_t rounds, std::uint64_t work) {
     return one.is_transaction ? run_transaction(one, rounds) : run_script(one, rounds, work);
   }
@@ -148,8 +148,8 @@ class Subject : public kv::ApplyEvents {
   kv::StateMachine state_;
   std::uint64_t now_ms_ = 1'800'000'000'000;
   std::uint64_t seq_ = 0;
-  // The loop counter for transaction cases. It is never reset, because the writes of earlier rounds
-  // stay in the data.
+  // Added to the loop variable `i` of transaction cases, so that no value of `i` repeats. That
+  // matters because the writes of earlier transactions stay in the data.
   std::uint64_t sent_rounds_ = 0;
   kv::Reply reply_;
   Words notes_;

@@ -88,8 +88,8 @@ def main() -> None:
         for member in members:
             if member not in UNUSED and (code := rewritten_code(member)):
                 replace_code(member, code)
-        # holdfast_script_memcpy() charges each copy to the script's step budget. On x86-64, the only memcpy() of
-        # lua_cjson.o is inlined, and so is free. Use the plain memcpy() on arm64, so that both count the same steps.
+        # Both processors must charge a script the same steps. On x86-64, the only memcpy() in lua_cjson.o is inlined,
+        # and so is never charged. So on arm64, call the plain memcpy() instead of the charging wrapper.
         if "lua_cjson.o" in members:
             tool("objcopy", "--redefine-sym=holdfast_script_memcpy=memcpy", "lua_cjson.o")
         tool("ar", "rs", archive, *members)

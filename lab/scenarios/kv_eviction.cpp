@@ -91,9 +91,8 @@ Commands expiring_writes(const std::string& prefix, std::size_t count, std::size
 void whole_store_with_crashes(ScenarioRun& run) {
   constexpr int kCrashes = 3;
   KvSuite kv(run, with_little_memory(run));
-  // Give all messages the same delay, so that they keep their order as over TCP. A follower
-  // forwards a hundred batches at once, and would have to resend most of them if they were
-  // reordered.
+  // Give all messages the same delay, so that they keep their order as over TCP. With reordering, a
+  // follower would have to resend most of the hundred batches that it forwards at once.
   NetworkConditions in_order;
   in_order.delay_max = in_order.delay_min;
   kv.cluster().network().set_conditions(in_order);
@@ -141,8 +140,8 @@ void feed_fills_the_memory(ScenarioRun& run) {
   kv.end();
 }
 
-// Writes must proceed while a cache shrinks to a much lower budget. The cache is over its budget
-// because of the new setting, not because of new writes, so they must not wait for the eviction.
+// Writes must not wait for eviction while a cache shrinks to a much lower budget. It is the new
+// setting that has put the cache over its budget, not the writes.
 void writes_pass_a_shrinking_cache(ScenarioRun& run) {
   constexpr std::size_t kKeys = 20'000;
   constexpr std::uint64_t kBudget = 16 << 10;

@@ -121,11 +121,11 @@ void AnyNodeCheck::return_token(Worker& worker) {
 }
 
 // Lets one worker per node compete for a token, and checks that each gets it often enough. The
-// leader gets a second worker, so that one is always waiting there.
+// leader gets a second worker, so that the leader always has a waiting worker.
 //
-// A failed trial is repeated, because even a fair store skips a worker while its node lags, for
-// example during a stalled sync. In the repetitions, each worker must get the token more often, so
-// that an unfair store does not pass one of them by chance.
+// A failed trial is repeated, because even a fair store skips a worker whose node lags, for example
+// during a stalled sync. A repeated trial demands more successes from each worker, so that an
+// unfair store does not pass by chance.
 void AnyNodeCheck::check_waiters() {
   constexpr int kRounds = 8, kTrials = 8;
   Cluster& owner = world_.cluster(world_.moves().owner_of("token"));

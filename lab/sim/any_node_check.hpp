@@ -10,9 +10,9 @@
 
 namespace holdfast::sim {
 
-// Checks that a store behaves like a single server at each of its nodes. It runs after all faults
-// have ended, to find stale state that they left behind. A failed check throws Monitor::Violation.
-// The checks are skipped if a node runs an older version or the membership changes.
+// Checks that a store behaves like a single server at each of its nodes. The checks run after the
+// faults, to find stale state that the faults left behind. They are skipped if a node runs an older
+// version or the membership changes. A failed check throws Monitor::Violation.
 class AnyNodeCheck {
  public:
   explicit AnyNodeCheck(World& world);

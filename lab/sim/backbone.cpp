@@ -58,8 +58,8 @@ void Backbone::connect_to(NodeId from, const std::map<NodeId, std::vector<Addres
   links_.connect_to(from, machines);
 }
 
-// Returns the machine that `from` has dialled to reach `peer`. If it has dialled none, returns
-// `peer` as a machine id. That id names the node in the cluster with which the shard started.
+// Returns the machine that `from` has dialled to reach `peer`. The default is the node in the
+// shard's original cluster. In that cluster, a node's machine id equals its peer id.
 NodeId Backbone::machine_of(NodeId from, NodeId peer) const {
   const auto found = dialled_.find({from, peer});
   return found == dialled_.end() ? peer : found->second;

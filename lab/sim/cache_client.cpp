@@ -32,9 +32,9 @@ void CacheClient::begin_round() {
       [this](std::int64_t) { write_neighbours(); });
 }
 
-// Writes two keys that narrowly miss the cache's definition: one in database 1, and one with a
-// shorter prefix. The first reaches its database by MOVE, or by SELECT in a sharded store, which
-// lacks MOVE.
+// Writes two keys that are just outside the cache, and so must never be evicted:
+// - A key with the cache's prefix, but in database 1. A sharded store lacks MOVE, so needs SELECT.
+// - A key with a shorter prefix.
 void CacheClient::write_neighbours() {
   const std::vector<std::string> set{"SET", prefix(), "kept"};
   Commands commands = world_.plan().shards > 1
@@ -70,8 +70,8 @@ void CacheClient::await_budget(int attempts) {
 }
 
 // Removes the cache from the setting `caches`, and checks that no key is evicted afterwards, not
-// even by an eviction that was already in flight. So the first key count is read directly from the
-// nodes' state machines. A command would run after such an eviction, and not notice it.
+// even by an eviction that was already in flight. The initial key count is read directly from the
+// state machines. A counting command would run after such an eviction, and so would miss the loss.
 void CacheClient::end_declaration() {
   ask({{"CONFIG", "SET", "caches", ""}}, [this](std::int64_t) {
     count_keys(keys_in_states_without_caches(), [this](std::int64_t count) {
@@ -99,8 +99,8 @@ std::int64_t CacheClient::keys_in_states_without_caches() {
 void CacheClient::count_keys(std::int64_t at_least, Then then) {
   ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
       [this, at_least, then = std::move(then)](std::int64_t count) {
-        // Tolerate missing keys if the run may use older rules and may set a maxmemory-policy
-        // (has_drift). With both, an eviction that was in flight still takes effect.
+        // Tolerate missing keys in one case: under older rules, an eviction in flight still takes
+        // effect if a maxmemory-policy is set. A plan with `has_drift` may set such a policy.
         const Plan& plan = world_.plan();
         const bool may_be_old = plan.begins_old || plan.has_fault(FaultKind::kOtherVersion);
         if (count < at_least && !(plan.has_drift && may_be_old))

@@ -20,7 +20,7 @@ namespace holdfast::sim {
 //     prefix.
 //  2. Write far more keys in the cache than fit.
 //  3. Either wait until the cache has shrunk to its budget, or remove the declaration right away
-//     via another node, while evictions may be in flight. No key may vanish after that.
+//     via another node, while evictions may be in flight. After the removal, no key may vanish.
 //  4. Check the keys of the first step, and delete all keys.
 class CacheClient final : public Client {
  public:

@@ -31,9 +31,9 @@ std::size_t occurrences(std::string_view text, std::string_view part) {
 Clients::Clients(World& world)
     : world_(world), plan_(world.plan()), recorder_(world.planned_cluster(plan_.observed)) {
   if (!plan_.has_clients) return;
-  // SettingsDrift varies either `maxmemory-policy` or `caches`, so skip it if neither is safe. With
-  // `has_low_limits`, a policy would evict the clients' keys. With `has_caches`, CacheClient
-  // controls `caches`.
+  // SettingsDrift normally varies `maxmemory-policy`. With `has_low_limits` it varies `caches`
+  // instead, because a policy would evict the clients' keys. If `has_caches` is set too, there is
+  // no drift, because CacheClient controls `caches`.
   if (plan_.has_drift && !(plan_.has_low_limits && plan_.has_caches))
     drift_.emplace(plan_.has_low_limits, Rng(plan_.seed + 80));
   world.configure([this](ShardId shard, NodeId id, node::Options& options) {
@@ -108,8 +108,8 @@ void Clients::run() {
   for (const auto& client : clients_) client->start();
   if (drift_) drift_->watch(world_.cluster());
   world_.run_for(plan_.duration);
-  // Several shards get time to recover from the faults here, while the clients still run. A single
-  // shard must recover within the time limit of check_progress().
+  // A sharded store gets extra time here to recover from the faults, while the clients still run.
+  // An unsharded store must recover within the time limit of check_progress().
   if (plan_.shards > 1) world_.recover();
   for (const auto& client : clients_) client->stop();
   check_progress();

@@ -82,7 +82,7 @@ void FeedClient::begin_copy() {
       });
 }
 
-// Reads the keys in batches of one transaction each, because some runs limit the transaction size.
+// Reads the keys in several transactions, because some simulations limit a transaction's size.
 void FeedClient::copy_keys(std::vector<std::string> rest, Keys copied) {
   constexpr std::ptrdiff_t kKeysAtOnce = 24;
   const auto end = rest.begin() + std::min(std::ssize(rest), kKeysAtOnce);
@@ -147,8 +147,8 @@ void FeedClient::take_entry(const Items& fields) {
   };
   Key key{.revision = leading_number(entry["revision"])};
   const std::uint64_t more = leading_number(entry["more"]);
-  // A "reset" event reports a flushed or swapped database. While this client runs, the only such
-  // commands are in requests that the store must refuse, so the event must never appear.
+  // A "reset" event must never appear. It would mean that a database was flushed or swapped, but
+  // the other clients try that only in requests that the store must refuse.
   demand(entry["event"] != "reset", "is of a refused request");
   demand(key.revision > finished_revision_, "has no higher revision than earlier requests");
   demand(more_ == 0 || more + 1 == more_, "interrupts the entries of a request");

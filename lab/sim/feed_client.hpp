@@ -15,8 +15,10 @@
 namespace holdfast::sim {
 
 // Mirrors the keys with a given prefix as docs/feeds.md describes: it reads them once, and then
-// follows their change feed at any node. It checks that revisions rise, and that no feed entry is
-// missing unless the full feed has dropped it. In the end, its copy must equal the data.
+// follows their change feed at any node. It checks that:
+// - Revisions rise.
+// - No feed entry is missing, unless the feed has dropped the entry because of MAXLEN.
+// - In the end, the copy equals the store's data.
 class FeedClient final : public Client {
  public:
   FeedClient(World& world, std::uint64_t client, Rng rng);
@@ -57,7 +59,7 @@ class FeedClient final : public Client {
   std::optional<Keys> copy_;
   std::uint64_t position_ = 0;  // the number of the last entry that was read
   // `revision_` is the highest revision in the feed entries read so far. One request may cause
-  // several entries, and `finished_revision_` counts only requests that were read completely.
+  // several entries. After a request's last entry, `finished_revision_` is set to `revision_`.
   std::uint64_t revision_ = 0, finished_revision_ = 0;
   // The field `more` of the last feed entry: how many entries of the same request are still to
   // come.

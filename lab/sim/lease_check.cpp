@@ -15,9 +15,9 @@ namespace {
 
 }  // namespace
 
-// Records until when the sender has promised not to vote. Its clock may run 4.5 % fast, so only
-// 955/1000 of a promise is certain in simulator time. LeaseGrant::lasts is 900/1000 of the sender's
-// promise, so the certain part is `lasts` * 955/900.
+// Records until when the sender has promised not to vote, in simulator time.
+// - The sender's clock may run 4.5 % fast, so only 955/1000 of a promised duration is certain.
+// - A LeaseGrant states only 900/1000 of the promised duration, so its factor is 955/900.
 void LeaseCheck::sent(Instant now, const raft::Core& core, Instant lease_end,
                       const std::vector<replica::Outgoing>& messages) {
   leases_[core.id()] = {core.term(), core.verified_index(), lease_end};
@@ -37,8 +37,8 @@ void LeaseCheck::turn_ended(Instant now, const raft::Core& core, Instant lease_e
   if (std::exchange(committed_, monitor_.committed()) != monitor_.committed()) committed_at_ = now;
   if (now < lease_end) check_promises(core, lease_end);
   for (const auto& [holder, lease] : leases_) {
-    // Skip expired leases. The turns of two nodes may overlap, so the last commit may be later than
-    // `now`. A lease that ended before that commit counts as expired too.
+    // Skip a lease that has ended by `now`, or by the last commit. That commit may be later than
+    // `now`, because the turns of two nodes can overlap in simulated time.
     if (std::max(now, committed_at_) >= lease.end) continue;
     if (lease.received < committed_) fail_for_holder(holder, "lacks a committed entry");
     if (core.is_leader() && core.term() > lease.term)

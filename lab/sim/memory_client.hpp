@@ -11,9 +11,10 @@
 
 namespace holdfast::sim {
 
-// Tests eviction in runs with a small maxmemory, where it is the only client. It works in rounds.
-// Each script first checks that its round is still current, so a delayed request does no harm. In
-// each round, simulated buffers take most of one node's memory, and the steps are:
+// Tests eviction, as the only client of a run with a small maxmemory. The client works in rounds,
+// and writes with Lua scripts. A script that arrives after the end of its round does nothing.
+//
+// In each round, simulated buffers take most of one node's memory. The steps of a round are:
 //
 //  1. Delete all keys, and write keys that fit. None of them may be evicted.
 //  2. In some rounds, write more keys than fit, or fill and trim a sorted set.
@@ -29,8 +30,8 @@ class MemoryClient final : public Client {
   void start() override { begin_round(); }
   void stop() override;
   bool is_idle() const override { return true; }
-  // Checks that the data shrinks to the smallest `maxmemory` of any voter once the faults have
-  // ended.
+  // Checks that the data shrinks until it fits the `maxmemory` of every running voter. Call this
+  // after the faults have ended.
   void check_limit();
 
  private:

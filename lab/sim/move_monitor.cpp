@@ -147,9 +147,9 @@ void MoveMonitor::follow_source(ShardId shard, const kv::StateMachine& state, Se
   if (!step || (is_same_step && before->phase == step->phase)) return;
   if (step->phase == Phase::kCopying) return aim_at("start", shard, step->to);
   if (step->phase == Phase::kFrozen) {
-    // Record the digest and the minimum revision that the target must end up with. The minimum uses
-    // `seen.revision`, from before the freeze. The source's current revision could be too high,
-    // because it includes later writes to other slots.
+    // Record what the target must end up with: the keys' digest, and a minimum revision. Use
+    // `seen.revision`, the source's revision before the freeze. The source's current revision could
+    // be too high, because writes to other slots continue after the freeze.
     const auto [digest, highest_revision] = contents_of(state.keyspace(0), step->span);
     frozen_[{shard, step->step}] = {digest, std::max(highest_revision, seen.revision)};
     return aim_at("freeze", shard, step->to, 0.15);

@@ -13,8 +13,8 @@ namespace holdfast::sim {
 // Returns whether `error` means that a logged request was rejected by a limit or by an ACL.
 bool is_refusal(std::string_view error);
 
-// An extra state machine, owned by Monitor, that applies committed entries request by request. It
-// checks that a refused request changes no data, and causes no Pub/Sub message or invalidation.
+// Checks that a refused request changes no data, and causes no Pub/Sub message or invalidation. For
+// that, Monitor applies all committed entries to the extra state machine in this class.
 class RefusalCheck final : private kv::ApplyEvents {
  public:
   RefusalCheck(const kv::Limits& limits, Counters& counters);

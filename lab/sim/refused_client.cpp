@@ -118,8 +118,8 @@ void RefusedClient::exceed_limit() {
 
 // Tests that an endless script gets throttled.
 //
-// Turning `runaway-script-guard` off and on clears earlier throttling. If that was never cleared,
-// this client's other scripts would be stopped before they reach the limits that they test. If the
+// First, turn `runaway-script-guard` off and on, to clear earlier throttling. Lasting throttling
+// would stop this client's other scripts before they reach the limits that they test. If the
 // cluster's rules are too old for the guard, CONFIG SET fails, and the test is skipped.
 void RefusedClient::run_away() {
   first_ = connect();
@@ -139,8 +139,8 @@ void RefusedClient::repeat_endless(const std::vector<std::string>& call, int ful
     const std::string* error = reply ? error_text(*reply) : nullptr;
     if (error != nullptr && error->contains("throttled")) return await_full_run(call, 0);
     if (error == nullptr || !error->contains("ms of work")) return pause();
-    // A slow reply resets `full_runs`. Long gaps between the runs leave enough time for other
-    // clients, so the store need not throttle the script.
+    // After a slow reply, count from zero again. The runs were then far enough apart to leave time
+    // for other clients, so the store need not throttle the script.
     const bool was_slow = world_.now() - asked > std::chrono::milliseconds(50);
     repeat_endless(call, was_slow ? 0 : full_runs + 1);
   });

@@ -19,8 +19,8 @@ class SettingsDrift {
 
   // Chooses the setting's value for a node that is starting, and stores it in `options`.
   void choose(NodeId id, node::Options& options);
-  // In some runs, one member's settings forbid eviction at every start. In such a run, this checks
-  // periodically that eviction stays off at all nodes.
+  // In some runs, one member is always started with settings that forbid eviction. In those runs,
+  // watch() checks periodically that eviction stays off at all nodes.
   void watch(Cluster& cluster);
   // Restarts all members three times: with random values, with one common value, and with no value.
   // REQUIRES: all faults have ended.

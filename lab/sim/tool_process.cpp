@@ -159,9 +159,9 @@ class ToolProcess::Connection final : public client::Stream, private StreamEnd {
   }
 
  private:
-  // Waits for activity on the connection, or until `until`. On an idle connection it may oversleep,
-  // by up to half the idle time. Otherwise a tool that polls would slow down the simulation with
-  // thread switches.
+  // Waits for activity on the connection, or for the deadline `until`. The longer the connection
+  // has been idle, the more a short wait is extended. This keeps a polling tool from slowing down
+  // the simulation with thread switches.
   void wait(Instant until) {
     const Duration least = std::min((process_.now() - heard_at_) / 2, kSleepMax);
     waiter_ = process_.running_;
@@ -191,7 +191,7 @@ class ToolProcess::Connection final : public client::Stream, private StreamEnd {
   Thread* waiter_ = nullptr;
   std::string unsent_;
   std::string arrived_;
-  Instant answered_at_;  // when the other machine last confirmed the connection
+  Instant answered_at_;  // when the other machine last sent data or answered a keep-alive probe
   Instant heard_at_ = answered_at_;
   bool is_connected_ = false;
   bool is_closed_ = false;
@@ -291,8 +291,8 @@ void ToolProcess::strike(Blow blow) {
 }
 
 // Kills the tool. Its threads must still run to their end, or the objects on their stacks would
-// leak. To keep that invisible, each wait fails, nothing is sent or printed, and later changes to
-// files are thrown away.
+// leak. They have no visible effect meanwhile: each wait fails, nothing is sent or printed, and
+// their changes to files are thrown away.
 void ToolProcess::kill(bool loses_power) {
   is_killed_ = true;
   auto survivor = loses_power ? disk_after_power_loss() : copy_of_disk();

@@ -40,7 +40,7 @@ class ToolProcess {
   };
   static constexpr std::uint64_t kClient = 1;  // the tool's client number in Streams::cut()
 
-  // `waited` is called whenever a task of the tool has begun to wait.
+  // The callback `waited` runs each time one of the tool's tasks starts to wait.
   ToolProcess(Cluster& cluster, Rng rng, std::unique_ptr<VirtualDisk> disk, Router router,
               std::function<void(ToolProcess&)> waited, Main main);
   ~ToolProcess();

@@ -89,7 +89,7 @@ void Tools::inject(const Fault& fault) {
     strike_ = {.waits_left = rng.below(rng.chance(0.5) ? 20 : 100),
                .blow = static_cast<ToolProcess::Blow>(rng.below(4))};
   }
-  // Let a foreign cluster answer at one node's address. Skip this fault if that is the only node,
+  // Let a foreign cluster answer at one node's address. Skip this fault in a cluster of one node,
   // because a tool would correctly conclude that its cluster is gone.
   if (fault.kind == FaultKind::kAddressReused && world_.plan().nodes > 1) {
     reuse_.until = std::clamp(world_.now() + fault.lasts, reuse_.until, world_.calm_at());
@@ -135,8 +135,9 @@ void Tools::request_sent(Endpoint to) {
   cluster.pause(to.node);
 }
 
-// Chooses the addresses for a tool's command line. Often omits the address at which the fault
-// kAddressReused lets a foreign cluster answer. The tool then learns it only from the member list.
+// Chooses the addresses for a tool's command line. Often omits the address of reuse_.node, so that
+// the tool learns that address only from the member list. During the fault kAddressReused, a
+// foreign cluster answers there.
 client::Endpoints Tools::draw_endpoints(Cluster& cluster) {
   const Plan& plan = world_.plan();
   client::Endpoints endpoints{.addresses = cluster.addresses()};
@@ -151,8 +152,9 @@ client::Endpoints Tools::draw_endpoints(Cluster& cluster) {
 // Returns the server that a tool reaches at `address`. During the fault kAddressReused, that may be
 // a foreign cluster, which the tool should recognize by its cluster id.
 //
-// The tool learns the right id from the first answer at an address from its command line
-// (`is_given`). Until then, such an address never leads to the foreign cluster.
+// `is_given` says that the address is on the tool's command line. The tool trusts the first cluster
+// id that it gets from such an address. So these addresses never lead to the foreign cluster until
+// the tool knows the right id (`knows_cluster`).
 std::optional<Route> Tools::route(const Address& address, bool is_given,
                                   const std::shared_ptr<bool>& knows_cluster) {
   if (const auto server = servers_.find(address.to_string()); server != servers_.end())

@@ -15,8 +15,8 @@ namespace holdfast::sim {
 class World;
 
 // Runs the code of src/tools in a World, and injects two kinds of faults: a tool is interrupted or
-// killed, or a node's address is reused by a foreign cluster. A tool may send that cluster only
-// RAFT ID and PING.
+// killed, or a node's address is reused by a foreign cluster. The run fails if a tool sends the
+// foreign cluster anything but RAFT ID and PING.
 class Tools {
  public:
   // A tool's main function, which gets the addresses from the command line. It must own its
@@ -27,7 +27,8 @@ class Tools {
 
   explicit Tools(World& world) : world_(world) {}
 
-  // Wraps `command` so that it gets a client::Cluster that may be one shard of a larger store.
+  // Wraps `command` so that it gets a client::Cluster instead of endpoints. The cluster is allowed
+  // to be one shard of a larger store.
   static Command on_store(StoreCommand command);
   // Starts a tool whose endpoints are the nodes of shard `at`. A null `disk` means an empty disk.
   ToolProcess& start(Command command, Disk disk = nullptr, ShardId at = kHomeShard);
@@ -36,19 +37,20 @@ class Tools {
                    ShardId at = kHomeShard);
   void await_end(const std::string& name, ToolProcess& tool);
   void demand_success(const std::string& name, const ToolProcess& tool);
-  // Like demand_success(), but tolerates a slot move that failed because a cache at the target had
-  // too small a budget. The caller must then retry. Once the faults have been over for
-  // World::kPatience, this failure counts too, because the workloads have removed their caches.
+  // Like demand_success(), but tolerates one kind of failure: a slot move did not fit into the
+  // budget of a cache at the target. The caller must then retry. This tolerance ends
+  // World::kPatience after the fault phase, because by then the workloads have removed their
+  // caches.
   void demand_moves(const std::string& name, const ToolProcess& tool);
 
   // Adds a server outside the store, such as S3, which tools reach at `address`. `streams`
-  // simulates its connections, and knows the server as NodeId(1).
+  // simulates the connections to that server. Within `streams`, the server must be NodeId(1).
   void add_server(const Address& address, std::shared_ptr<Streams> streams) {
     servers_[address.to_string()] = std::move(streams);
   }
-  // Waits for the end of the faults with World::await_turn(), and then arms one more fault: a node
-  // hangs when it receives one of the next few tool requests, until wake_hung_node(). The fault
-  // never hits `spared`, or a node that its cluster needs for a majority.
+  // Waits until the fault phase is over, and then arms one more fault: one of the next few requests
+  // from a tool makes the receiving node hang until wake_hung_node(). The fault never hits
+  // `spared`, or a node that is needed for a majority.
   void hang_a_node(NodeId spared = {});
 
   // Only World calls the following functions.

@@ -11,7 +11,7 @@ namespace holdfast::sim {
 // has never been upgraded.
 class Upgrades {
  public:
-  // Installs the older version on all nodes if the plan begins with it.
+  // If `plan` says to start with the older version, installs that version on all nodes.
   Upgrades(Cluster& cluster, const Plan& plan);
 
   // Stops the node, and switches it from the older version to the current one, or back.
@@ -19,8 +19,9 @@ class Upgrades {
   // Unlike change_version(), these two functions restart the nodes that they upgrade.
   void upgrade(NodeId node);
   void upgrade_all_but(NodeId node);
-  // Checks that a downgrade is still possible: as long as a member of cluster_ was never upgraded,
-  // `judged` must keep the old rules. `judged` may be any shard. Throws Monitor::Violation.
+  // Checks that a downgrade is still possible. Throws Monitor::Violation if the shard `judged` has
+  // enabled newer rules although a member of cluster_ was never upgraded. `judged` may be any
+  // shard.
   void check_way_back(Cluster& judged) const;
 
  private:

@@ -26,9 +26,9 @@ class World {
   using Condition = Tasks::Condition;
   using Configure = Plan::Configure;
 
-  // Timeout for anything that is awaited after the faults have ended. It must cover the slowest
-  // case: after `import --follow` was killed, the switch-over waits a minute, and perhaps also for
-  // a dead connection to time out.
+  // Timeout for anything that is awaited after the faults have ended. The slowest case is an
+  // import's switch-over after `import --follow` was killed. That takes a minute, and perhaps also
+  // the timeout of a dead connection.
   static constexpr Duration kPatience = std::chrono::seconds(90);
   // Only the clients numbered 1 to kClientsMax may be cut off from nodes.
   static constexpr std::uint64_t kClientsMax = 8;
@@ -69,7 +69,8 @@ class World {
   Instant calm_at() const { return calm_at_; }
   // Injects an extra fault now, unless the fault phase is over.
   void strike(ShardId shard, const Fault& fault);
-  // Cuts the shard, or only one of its nodes, off from all other shards for this time.
+  // Temporarily cuts the shard off from all other shards. If `only` is set, cuts off just that
+  // node.
   void isolate(ShardId shard, Duration lasts, NodeId only = {});
   // Waits until the faults have ended, and all members have applied the entries committed by then.
   void recover();
@@ -86,11 +87,12 @@ class World {
   Cluster& planned_cluster(ShardId shard);
   // Returns a random node, which may be down, or be a spare node that is not a member.
   Endpoint any_node(Rng& rng);
-  // The state of the shard's node that has applied the most; null if no node runs.
+  // Returns the most up-to-date state among the shard's running nodes, or null if none runs.
   const kv::StateMachine* newest_state(ShardId shard) { return cluster(shard).newest_state(); }
   // Returns whether `feature` is active on all shards throughout the run.
   bool always_has(kv::Feature feature) const;
-  // Whether a change of members has given the nodes with wrong wall clocks a majority in any shard.
+  // Whether nodes with wrong wall clocks have become a majority of any shard, through a membership
+  // change. That shard's time may then be wrong, and its keys may expire early.
   bool keys_may_expire_early() const;
   // Changes the options of all nodes that start from now on.
   void configure(Configure change) { configure_.push_back(std::move(change)); }
@@ -100,7 +102,7 @@ class World {
   Cluster& add_cluster(ShardId shard, std::size_t nodes);
   // Runs `holdfast shard add` until it succeeds, and then calls adopt().
   void add_shard(Cluster& added, bool rebalances);
-  // Makes `added` the current cluster of its shard. If it came from add_cluster(), MoveMonitor
+  // Makes `added` the current cluster of its shard. If `added` came from add_cluster(), MoveMonitor
   // stops checking slot moves for the rest of the run.
   void adopt(Cluster& added);
   // Records that the shard may leave the store at any moment. Call this when its removal begins,

@@ -104,9 +104,9 @@ class ClusterImportTrial {
     if (draw > 4) fail_over_between_shards(index);
   }
 
-  // Replaces `master` by a replica. Two restrictions keep the import from stopping for good:
-  // - A master fails over only once, because the tool can't tell a second failover from a restart.
-  // - Writes are lost only if the source is a Redis Cluster.
+  // Replaces `master` by a replica. This avoids two cases that would stop the import for good:
+  // - A second failover of the same master, which the tool can't tell from a restart.
+  // - A failover that loses writes, unless the source is a Redis Cluster.
   void fail_over(RedisSource& master, std::uint64_t kept_offset) {
     if (master.has_failed_over()) return;
     master.fail_over(master.is_of_cluster() ? kept_offset : UINT64_MAX);

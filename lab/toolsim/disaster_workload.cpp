@@ -1,5 +1,6 @@
-// Loses a whole shard during the faults, replaces it, and lets its old machines return. Then it
-// rolls all disks of another shard back to older copies, which a running archiver must survive.
+// Simulates two disasters:
+// 1. A whole shard fails during the faults, and is replaced. Then its old machines return.
+// 2. Another shard's disks are rolled back to older copies. A running archiver must survive that.
 
 #include <fmt/format.h>
 
@@ -26,8 +27,7 @@ class Disaster {
   }
 
   void run() {
-    // A retried write of "saved" may still arrive after "later". Use SADD, so that it overwrites
-    // nothing.
+    // Use SADD rather than SET, because a delayed retry of "saved" must not overwrite "later".
     for (const std::string& key : keys_) world_.insist({"SADD", key, "saved"});
     const Tools::Disk backup = rng_.chance(0.75) ? back_up() : nullptr;
     for (const std::string& key : keys_) world_.insist({"SADD", key, "later"});
@@ -114,8 +114,8 @@ class Disaster {
     }
   }
 
-  // Rolls the shard's disks back to older copies, which loses a write. It first waits until the
-  // shard has reported its progress to the other shards, so that they can detect the loss.
+  // Rolls the shard's disks back to older copies, which loses a write. Before the rollback, the
+  // shard gets time to report its progress to the other shards, so that they can detect the loss.
   void put_back(Cluster& shard) {
     // Start the archiver either before or after the writes that the rollback will lose.
     std::optional<StoreCopies> begun;
@@ -133,8 +133,8 @@ class Disaster {
     shard.monitor().give_up();
     for (auto& [node, copy] : copies) shard.process(node).replace_disk(std::move(*copy));
     bring_back(shard);
-    // interrupt() below may switch the shard `lost_` off for a while. Suspend the archiver, so that
-    // its next poll can come during that outage.
+    // Suspend the archiver, so that it can wake up while interrupt() below has the shard `lost_`
+    // switched off.
     archive.suspend_archiver(8s);
     replace(shard, lost_);
     if (rng_.chance(0.5)) interrupt(world_.cluster(lost_));

@@ -1,6 +1,6 @@
-// Deletes the files of running nodes again and again, often those of a leader. The plan's clients
-// check that no write is lost. Process::delete_files() checks that a deleted log takes no more
-// writes.
+// Repeatedly deletes the files of running nodes, often those of a leader. The simulated clients
+// check that no write is lost. Process checks that a node soon stops reporting writes as durable
+// once its log is deleted.
 
 #include <algorithm>
 

@@ -41,8 +41,8 @@ client::Words append_at_cluster(std::uint64_t number) {
 }
 
 // Tests `import --follow` and its switch-over. The Redis source and Holdfast each have a client
-// that appends to the same key whenever it can. This reveals whether both ever accept writes at
-// once, because the source's late writes would be missing from the final value.
+// that keeps trying to append to the same key. The two servers must never accept writes at the same
+// time. If they did, the source's last appends would be missing from the final value.
 class FollowTrial {
  public:
   explicit FollowTrial(World& world)
@@ -208,9 +208,9 @@ void prepare_for_follow(Plan& plan, Rng& rng) {
   plan.add_faults(FaultKind::kSourceFails, 3, 4s, rng);
 }
 
-// An import keeps keys from expiring by shifting their expiry times far into the future, and a
-// killed import leaves them so. This writes such keys, and checks that `holdfast import --end`
-// restores the original times even while the slots move.
+// Checks that `holdfast import --end` restores the original expiry times, even while slots move. An
+// import shifts expiry times far into the future, so that no key expires meanwhile. This function
+// writes keys with shifted times, as a killed import would leave them.
 void end_during_moves(World& world, const client::Words& keys) {
   constexpr std::uint64_t kExpiryMs = 9'000'000'000'000;
   for (int round = 0; round < 4; ++round) {
@@ -224,7 +224,7 @@ void end_during_moves(World& world, const client::Words& keys) {
       if (client::number_in(world.insist({"PEXPIRETIME", key})) != kExpiryMs)
         throw World::Violation("import --end reports success, but holds the expiry of " + key);
     }
-    world.run_for(6s);  // the tool has blocked slot moves; wait until that expires
+    world.run_for(6s);  // wait until the tool's temporary block on slot moves has expired
   }
 }
 

@@ -82,7 +82,7 @@ std::uint64_t write_archived_keys(World& world) {
   return part(0) * 1000 + part(1) / 1000 + kClocksApartMs;
 }
 
-// Kills and restarts the archiver until the faults end. Returns the archiver that runs then.
+// Kills and restarts the archiver until the faults end. Returns the last archiver, still running.
 ToolProcess& archive_through_faults(World& world) {
   const Tools::Command keep = [](tools::Environment& own, const client::Endpoints& nodes) {
     return tools::keep_archive(own, nodes, {.dir = kGrowingArchive});

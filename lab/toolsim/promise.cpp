@@ -21,9 +21,9 @@ void Promise::run(std::vector<std::function<void()>> clients) {
   world_.run_together(std::move(clients));
 }
 
-// Injects faults into the shards that own keys_. Some pauses of a leader outlast both the election
-// of a new one and the clients' timeouts. When the old leader resumes, its stale requests race with
-// the clients' new ones.
+// Injects faults into the shards that own keys_. Sometimes a leader is paused until another leader
+// is elected and the clients have timed out. When the old leader resumes, its stale requests race
+// with the clients' new requests.
 void Promise::disturb_owners() {
   Rng rng = world_.rng().fork();
   const Duration timeout = world_.plan().replica.request_timeout;

@@ -11,7 +11,8 @@ class Promise {
  public:
   // The slots of `keys` are moved repeatedly, and the shards that own them get extra faults.
   Promise(World& world, std::string name, std::vector<std::string> keys);
-  // Keeps the plan from using the behavior of release 0.4.0, whose shards lack these guarantees.
+  // Keeps the simulated nodes from behaving like release 0.4.0, whose shards lack the guarantees
+  // that these workloads check.
   static void prepare(Plan& plan, Rng& rng);
 
   void run(std::vector<std::function<void()>> clients);

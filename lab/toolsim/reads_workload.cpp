@@ -90,7 +90,8 @@ void check_reads(World& world) {
                [&] { reads.write_brief_keys(); }, read, read, read});
 }
 
-// Schedules leadership transfers just after isolating a node, which may still hold a lease.
+// Schedules pairs of faults: a node is isolated, and then leadership is transferred while that node
+// may still hold a lease.
 void prepare_reads(Plan& plan, Rng& rng) {
   Promise::prepare(plan, rng);
   plan.begins_old = false;

@@ -75,9 +75,9 @@ std::string RedisSource::snapshot() const {
 
 void RedisSource::fail_over(std::uint64_t kept_offset) {
   close_connections();
-  // The failover loses writes only if `repl-backlog-size` was raised from its tiny initial value.
-  // The import tool recognizes a promoted replica by its backlog from before the failover. Without
-  // that backlog, the tool would assume a restart with old data, and reject the source.
+  // Lose the newest writes, but only if `repl-backlog-size` was raised. The import tool accepts
+  // such a loss only from a promoted replica, which it recognizes by a backlog that begins before
+  // the failover. The initial 300 bytes are too few for that, so the tool would reject the source.
   const bool has_large_backlog = settings_.at("repl-backlog-size") != "300";
   while (has_large_backlog && data_.size() > 1 && data_.back().offset >= kept_offset) {
     backlog_.resize(backlog_.size() - (offset_ - data_.back().offset));
@@ -143,9 +143,10 @@ bool RedisSource::refuses_writes() const {
          count_replicas() < std::stoull(settings_.at("min-replicas-to-write"));
 }
 
-// Makes one write of the built-in client, if Redis would accept it now. During CLIENT PAUSE, Redis
-// would queue the write, but this model skips it. No case is missed: when the pause ends, Redis
-// checks a queued write against `min-replicas-to-write` just like a new write.
+// Makes one write of the built-in client, if Redis would accept it now.
+//
+// During CLIENT PAUSE, the write is skipped, although Redis would queue it. A new write after the
+// pause tests the same thing, because Redis checks both against `min-replicas-to-write` only then.
 void RedisSource::try_write() {
   if (refuses_writes() || is_paused()) return;
   ++writes_;

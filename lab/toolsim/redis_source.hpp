@@ -30,8 +30,8 @@ class RedisSource final : private Streams::NodeSide {
 
   Streams& streams() { return streams_; }
   const std::vector<std::string>& keys() const { return keys_; }
-  // The value has all writes that were acknowledged since the last restart, except those that a
-  // failover has lost.
+  // Returns the key's string. It contains all appends that were acknowledged since the last
+  // restart, except those lost in a failover.
   std::string value(const std::string& key = kKey) const;
   // Enables the JSON module. From now on, each write is a transaction that also changes a document.
   void load_json_module() { has_json_module_ = true; }
@@ -46,7 +46,7 @@ class RedisSource final : private Streams::NodeSide {
   void close_connections();
   // The server comes back empty, with a new replication id and the settings that it last saved.
   void restart();
-  // A replica takes over at the same address. It may lack the writes after this offset.
+  // A replica takes over at the same address. It may lack the writes from `kept_offset` on.
   void fail_over(std::uint64_t kept_offset);
   // Simulates a slot migration to a new master. That master owns no slots yet, so CLUSTER SLOTS
   // does not list it.

@@ -44,8 +44,8 @@ class RestoreTrial {
     return cluster;
   }
 
-  // Retries the commands until they succeed. Returns the last reply as text, or its last element if
-  // it is an array. REQUIRES: the commands are idempotent.
+  // Retries the commands until they succeed, and returns the last reply as text. For an array
+  // reply, returns only the last element. REQUIRES: the commands are idempotent.
   std::string insist(Cluster& cluster, const Talk::Commands& commands) {
     for (const Instant end = world_.deadline();; world_.run_for(std::chrono::milliseconds(100))) {
       Talk talk(cluster.any_node(world_.rng()));

@@ -220,8 +220,8 @@ void check_searches(World& world) {
                                              [&] { ScanningClient(world, tags, database).run(); }};
   if (world.rng().chance(0.2)) clients.emplace_back([&] { evict_scanned_keys(world); });
   if (world.rng().chance(0.4)) return promise.run(std::move(clients));
-  // In the other runs, avoid the extra faults of Promise::run(). A search fails if any shard is
-  // down, so those faults leave few results to check.
+  // Most runs do without Promise::run(), because it injects extra faults. A search fails if any
+  // shard is down, so those faults leave few results to check.
   clients.emplace_back([&] { world.recover(); });
   world.run_together(std::move(clients));
 }

@@ -137,8 +137,8 @@ class MoveProbes {
       throw Violation("a shard lacks a function whose loading was acknowledged");
   }
 
-  // Checks that a ONCE request is not executed again when it is retried at the slot's new owner.
-  // Sometimes the session is closed at the old owner only, to simulate that it has expired there.
+  // Checks that a ONCE request is not executed again when it is retried at the slot's new owner. At
+  // random, the check first closes the session at just the old owner, to simulate an expiry there.
   void repeat_across_move() {
     const std::string key = fresh_key();
     const auto session = answer(world_.any_shard(), {"SESSION", "OPEN"});
@@ -190,8 +190,8 @@ class MoveProbes {
       throw Violation("a starting node has answered " + talk.error());
   }
 
-  // Isolates a slot's old owner before it learns that the move has ended. It must not return the
-  // stale value.
+  // Isolates a slot's old owner before that shard learns that the move has ended. Checks that the
+  // old owner does not answer a read with its stale value.
   void read_at_former_owner() {
     const std::string key = fresh_key();
     const ShardId from = moves_.owner_of(key), to = world_.other_than(from);

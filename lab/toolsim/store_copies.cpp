@@ -49,7 +49,8 @@ std::string find_wrong_owner(const std::vector<kv::ShardState>& shards) {
   return {};
 }
 
-// Returns the state at the restore point `until` of each shard whose archive covers that point.
+// Returns each shard's state at the restore point `until`. Omits a shard whose archive does not
+// cover that point.
 std::vector<kv::ShardState> shards_at(tools::Environment& environment, const std::string& until) {
   tools::StoreArchive archive(environment, kStoreArchive);
   std::vector<tools::Cut> cuts;

@@ -13,7 +13,8 @@ class StoreCopies {
 
   // Begins a backup, unless the last one still runs.
   void back_up();
-  // Begins a backup, and suspends it a few times. Each time, `move` moves a slot.
+  // Begins a backup, and suspends it a few times. During each suspension it calls `move`, which
+  // should move a slot.
   void back_up_around(const std::function<void()>& move);
   void suspend_archiver(Duration time) { archiver_.suspend_until(world_.now() + time); }
   // Ends the tools, and checks what they have written.

@@ -1,5 +1,5 @@
-// A shard loses its majority under write load. `backup --without-quorum` saves its surviving nodes
-// while they run, and the backup is restored into a new cluster.
+// A shard loses its majority under write load. `backup --without-quorum` takes a backup from the
+// surviving nodes while they run. The backup is then restored into a new cluster.
 
 #include <fmt/format.h>
 

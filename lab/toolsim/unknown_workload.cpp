@@ -54,7 +54,7 @@ class DoubtingWriter {
 
  private:
   struct Append {
-    // The connection that sent the write. One made by reconnect_after_close() counts as the same.
+    // The number of the connection that sent the write. reconnect_after_close() keeps the number.
     std::uint64_t connection = 0;
     bool is_acknowledged = false;
     std::string ended_by = {};  // if set, the reason why this write must never execute
@@ -71,8 +71,8 @@ class DoubtingWriter {
     return client_.node().cluster->process(client_.node().node).incarnation() != incarnation_;
   }
 
-  // Starts a new sequence of ordered requests. Earlier writes are not guaranteed to take effect
-  // before the requests that follow.
+  // Starts a new sequence of ordered requests. Forgets the `abandoned` writes, because they may now
+  // execute even after later requests.
   void begin_order(std::vector<std::size_t>& abandoned) {
     ++connection_;
     incarnation_ = client_.node().cluster->process(client_.node().node).incarnation();
@@ -94,9 +94,9 @@ class DoubtingWriter {
     client_.reconnect_to_same_node();
   }
 
-  // Pipelines a few appends, and returns the numbers of those that got UNKNOWN or no reply. If
-  // `timeout` is set, it may mix in commands that stall the pipeline. The appends behind those may
-  // then still be in the node's input buffer when the client gives up.
+  // Pipelines a few appends, and returns the numbers of those that got UNKNOWN or no reply. With a
+  // `timeout`, commands that stall the pipeline are mixed in at random. So some appends may still
+  // be in the node's input buffer when the client gives up.
   std::vector<std::size_t> append(std::optional<Duration> timeout = {}) {
     Talk::Commands pipeline;
     std::vector<std::size_t> positions;

@@ -51,7 +51,7 @@ class WaitingScene {
     world_.run_for(kSettling);
   }
 
-  // The script adds one job to the list and the stream, however often it is repeated.
+  // Adds one job to the list and the stream. The script is idempotent, because insist() may retry.
   void add_job() {
     const std::string script =
         "if redis.call('xlen', KEYS[1]) > 0 then return end "
@@ -142,7 +142,7 @@ class WaitingScene {
   Rng rng_;
   std::string tag_;
   Cluster& owner_;
-  std::list<std::pair<std::string, Talk>> waiters_;  // with the names of their commands
+  std::list<std::pair<std::string, Talk>> waiters_;  // each blocked client's command and connection
 };
 
 void check_waiting(World& world) {

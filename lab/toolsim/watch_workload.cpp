@@ -18,9 +18,10 @@ class WatchTrial {
   explicit WatchTrial(World& world) : world_(world) {}
 
   void run() {
-    // Often give `watch` a very short feed, so that it falls behind and must notice the missed
-    // changes. Always do so if shards are added later, because `shard add` would reject the feed
-    // that `watch` creates by default.
+    // Often give `watch` a very short feed, so that the tool falls behind and must notice the gap.
+    //
+    // This feed is also needed if shards are added later. The feed that `watch` itself creates on a
+    // single shard has no hash tag, so `shard add` would reject it.
     if (world_.rng().chance(0.6) || world_.plan().late_shards > 0) {
       options_.feed = "changes{key}";
       world_.insist(
@@ -110,7 +111,7 @@ class WatchTrial {
   bool is_ready_ = false;
 };
 
-// Some stores get their second shard only while they are watched.
+// In some runs, the store starts with one shard, and the second is added while `watch` runs.
 void prepare_for_watch(Plan& plan, Rng& rng) {
   prepare_for_tool(plan, rng);
   if (plan.shards == 2 && rng.chance(0.5)) plan.late_shards = 1;

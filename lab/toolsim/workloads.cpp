@@ -49,8 +49,8 @@ const Workload* find_workload(std::string_view name) {
   return found == kWorkloads.end() ? nullptr : *found;
 }
 
-// Adds the workload to the plan. It turns off low limits, small memory and caches, because they
-// would reject the workload's writes, evict its keys or drop its sessions.
+// Adds the workload to the plan. Also turns off the plan's low limits, small memory and caches,
+// which would reject the workload's writes, evict its keys or drop its sessions.
 void add_workload(Plan& plan, const Workload& workload) {
   Rng rng(plan.seed ^ 0x546f6f6c);
   plan.workloads.push_back(workload);

@@ -26,13 +26,16 @@ void add_workload(Plan& plan, const Workload& workload);
 
 inline constexpr std::string_view kNoWorkload = "none";
 
-// Returns the plan for a seed. Unless the arguments say otherwise, even seeds have shards, and
-// seeds that end in 2, 3, 8 or 9 have a workload. Another tenth of all seeds run the workload
-// `search`, and a few run `bucket`. The plan gets at least Workload::shards_min shards.
+// Returns the plan for a seed. Unless the arguments say otherwise:
+// - Even seeds have shards.
+// - Seeds that end in 2, 3, 8 or 9 rotate through the ordinary workloads.
+// - Some other seeds run `search` (a tenth of all seeds), `reads` or `bucket`.
+// The plan gets at least Workload::shards_min shards.
 Plan plan_of_seed(std::uint64_t seed, std::string_view workload = {},
                   std::optional<std::size_t> shards = {});
 
-// Prepares a plan for a tool that runs again and again while the faults last.
+// Adapts a plan for testing a tool: removes the clients, doubles the duration, and adds faults such
+// as killing the tool.
 void prepare_for_tool(Plan& plan, Rng& rng);
 
 }  // namespace holdfast::sim

@@ -47,7 +47,7 @@ class TidyCheck(Check):
         return findings
 
     def findings(self, code: int, output: str) -> str:
-        # clang-tidy can't check a unit that does not compile. So report an error even if it is in an unselected file.
+        # Report compile errors in any file, even one that is not being linted, because they stop the whole check.
         if code:
             return super().findings(code, output)
         # Keep only the warnings in this unit's files. clang-tidy also reports a warning elsewhere, despite its filter,

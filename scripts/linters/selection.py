@@ -50,7 +50,7 @@ def all_files(root: Path) -> list[Path]:
 
 
 def choose(root: Path, paths: list[Path]) -> dict[Path, list[str]]:
-    """Returns the linters of each file in `paths`, or of all files if it is empty. The keys are relative to `root`."""
+    """Maps each file in `paths`, relative to `root`, to its linters. An empty `paths` selects all files."""
     for path in paths:
         if not path.exists() or not path.resolve().is_relative_to(root):
             raise Error(f"{path} is no file or folder of this repository")

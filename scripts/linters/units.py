@@ -49,8 +49,8 @@ def read_compilations(build: Path) -> dict[Path, Compilation]:
 def compilation_of(file: Path, compilations: dict[Path, Compilation]) -> Compilation:
     if known := compilations.get(file.resolve()):
         return known
-    # The build has no flags for a header, or for a source that it omits. Use those of the sources in the nearest
-    # folder, and pick the longest list.
+    # The file is a header, or a source that the build omits. So borrow the flags of a source in the nearest folder,
+    # choosing the source with the most flags.
     for folder in file.resolve().parents:
         if near := [how for source, how in compilations.items() if source.is_relative_to(folder)]:
             break

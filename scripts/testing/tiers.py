@@ -91,7 +91,8 @@ class Plan:
         return self.stages[-1]
 
     def test_modules(self, name: str, command: str, built: Stage) -> Stage:
-        return self.compute(name, command, built, yields=False)  # modules.py chooses each test's priority
+        # This stage needs no `yields`, because modules.py sets the CPU priority of each test itself.
+        return self.compute(name, command, built, yields=False)
 
     def begin_with_text_checks(self) -> None:
         self.first_stages = [*text_checks("layers", "format", "docs"), Stage("lint", "scripts/lint --no-tidy")]
@@ -127,8 +128,8 @@ class Plan:
     def add_upgrade_and_tidy(self, preset: str, programs: Stage) -> None:
         """Adds the tests of an upgrade from the last release, and clang-tidy."""
         self.packages.append("--lint")
-        # Start the next build once the last stage with servers has ended. It may overlap with the earlier builds,
-        # because they use just one core near their end.
+        # Make the build below wait for the last stage with servers, instead of the last CPU-bound stage. Overlapping
+        # with an earlier build is fine, because a build uses just one core near its end.
         self._last_computing = self._last_with_servers
         release = self.compute("build the last release", "tests/upgrade/earlier.py", yields=False)
         self.serve("upgrade", stores(preset, self._shapes, ["upgrade"]), programs, release)

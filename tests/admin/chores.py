@@ -60,8 +60,8 @@ def damage_log(node):
 def await_value_after_loss(shape, node, value):
     """Waits until GET k at `node` returns `value`, after the test has made the cluster lose a write.
 
-    A shard stops serving if other shards know that it has lost a write. This function then makes it serve again with
-    `shard replace --accept-loss`.
+    A shard that has lost a write stops serving if other shards know of the loss. This function then resumes the shard
+    with `shard replace --accept-loss`.
     """
     def has_it():
         reply = node.ask("GET", "k")

@@ -194,16 +194,17 @@ def test_LeaderThatLacksACommittedWrite_IsReportedAndTheWriteIsKeptAside(shape, 
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
-    # Repeat the write, so that many entries are lost. With its old disk, node 1 may lead the same term number again.
-    # Raft compares only indexes and terms, so it notices the loss only if the lost entries outnumber the new ones.
+    # Repeat the write, so that many entries are lost. With its old disk, `forgetful` may lead the same term again, and
+    # write new entries with the indexes and terms of the lost ones. Raft can't tell such entries apart, so it notices
+    # the loss only if the lost entries outnumber the new ones.
     for _ in range(50):
         witness.ask("SET", "k", "acknowledged")
     await_equal_replicas(shape)
     term = witness.status()["term"]
     witness.suspend()
     put_disk_back(forgetful)
-    # Force elections until node 1's term is higher than node 2's. Otherwise node 2 might see a second leader for its
-    # current term when it resumes, and would stop because that breaks a safety rule of Raft.
+    # Force elections until `forgetful` has a higher term than `witness`. Otherwise `witness` might resume and see a
+    # second leader for its current term. That breaks a safety rule of Raft, so `witness` would stop.
     while forgetful.status().get("term", 0) <= term:
         forgetful.kill()
         absent.kill()

@@ -31,9 +31,9 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
     copy_disk(forgetful)
     forgetful.start()
     cluster.tool.must("put", "k", "acknowledged")
-    # Repeat the write, so that many entries are lost. Back on its old disk, `forgetful` may lead the same term again,
-    # and write new entries with the same indexes and terms as the lost ones. Raft can't tell those apart, so it notices
-    # the loss only if there are more lost entries than new ones.
+    # Repeat the write, so that many entries are lost. Back on its old disk, `forgetful` may lead the same term again.
+    # Its new entries then reuse the indexes and terms of lost entries, and look the same to Raft. So Raft notices the
+    # loss only if there are more lost entries than new ones.
     for _ in range(50):
         witness.ask("SET", "k", "acknowledged")
     await_value(witness, "acknowledged")
@@ -41,7 +41,7 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
     forgetful.kill()
     assert witness.stop() == 0
     put_disk_back(forgetful)
-    # Force elections until the term is so high that `witness`, which has the lost writes, can't win one.
+    # Raise the term by forcing elections, so that `witness`, which has the lost writes, can't become the leader.
     while forgetful.status().get("term", 0) <= before["term"] + 1:
         cluster.kill()
         forgetful.start()

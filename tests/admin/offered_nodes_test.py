@@ -16,7 +16,7 @@ def port_of(node):
 
 
 def offers(asked, node):
-    """Returns whether CLUSTER SLOTS lists `node`, its health in CLUSTER SHARDS, and its flags in CLUSTER NODES."""
+    """Returns how `asked` reports `node`: (is in CLUSTER SLOTS, health in CLUSTER SHARDS, flags in CLUSTER NODES)."""
     slots, shards, lines = (asked.ask("CLUSTER", question) for question in ("SLOTS", "SHARDS", "NODES"))
     health = {fields(one)["port"]: fields(one)["health"] for shard in shards for one in fields(shard)["nodes"]}
     flags = [line.split()[2] for line in lines.splitlines() if f":{port_of(node)}@" in line]
@@ -75,6 +75,6 @@ def test_ReplicaReceivesASnapshot_IsNotOfferedAndSendsReadersAway(shape):
         reader.must("READONLY")
         assert reader.do("STRLEN", "k").startswith("LOADING")
         reader.must("CLUSTER", "SLOTS")
-        # CLUSTER SLOTS has marked `reader` as a cluster client. Without shards, it is now redirected to the leader.
-        # With shards, it gets LOADING, because the node can't know who owns the slot until it has caught up.
+        # CLUSTER SLOTS has marked `reader` as a cluster client, so an unsharded store now redirects it to the leader. A
+        # sharded store replies LOADING, because a node that has not caught up can't know who owns the slot.
         assert reader.do("STRLEN", "k").startswith("LOADING" if shape.has_shards else f"MOVED 7629 {leader.address}")

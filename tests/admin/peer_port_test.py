@@ -108,7 +108,7 @@ def test_NodeWithTheIdOfAnother_IsRefused(peer):
 
 
 def test_IntactMessage_IsAccepted(peer):
-    peer.assert_service()  # commits some entries, which must survive MESSAGE
+    peer.assert_service()  # so that the node has committed entries when MESSAGE arrives
     with peer.greeting(MESSAGE):
         wait_until("the later term", lambda: peer.node.status()["term"] >= LATER_TERM)
     peer.assert_service()

@@ -28,8 +28,8 @@ class Archive:
     def begin(self, *options):
         """Starts the archiver, and waits until it has caught up.
 
-        In the shape `moving`, it lets one move of all slots be archived. The slots then stay at `shape.cluster` for the
-        rest of the test.
+        In the shape `moving`, also waits until all slots have moved once, so that the archive contains a move. The
+        slots then stay at `shape.cluster` for the rest of the test.
         """
         self.follow(*options)
         self.catch_up()

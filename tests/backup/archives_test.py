@@ -75,16 +75,16 @@ class Archives:
         assert archive.keys_at("--until", re.search(r"--until ('[^']+'|\S+)", found)[1].strip("'")) == 1
 
     def test_CommandsAndKeys_AreFoundInTransactionsAndScripts(self, tool, shape, archive):
-        # Search the archives of all shards. The requests below span slots or change users, so they are logged by shard
-        # 1 and not by `shape.cluster`, whose archive is searched by default.
+        # Search the archives of all shards, and not just that of `shape.cluster`. The requests below span slots or
+        # change users, so they are in the log of the home shard.
         archive.part = Path("archive")
         client = shape.connect(db=shape.whole_db)
         known = do(client, "SCRIPT LOAD 'return redis.call(\"FlushAll\")'")
         archive.begin()
         client.must("FUNCTION", "LOAD", "#!lua name=l\n"
                     "redis.register_function('wipe', function() return redis.call('flushall') end)")
-        # A transaction or script can't run FLUSHALL on several shards. So connect to the shard port of shard 1, where
-        # commands affect only that shard.
+        # A transaction or script can't run FLUSHALL on several shards. So connect to the home shard at its shard port,
+        # where commands affect only that shard.
         if shape.has_shards:
             home = shape.clusters[0].leader()
             client = home.connect(port=home.ports["shard"], db=shape.whole_db)

@@ -56,9 +56,9 @@ class Commands:
         return sum(report["keys"] for report in reports_in(self.run("verify", name, "--json", input=backup).stdout))
 
     def restored(self, like, *words, nodes=None, **options):
-        """Creates a store with `holdfast restore WORDS`, and starts it. It has the topology of the Shape `like`.
+        """Creates a store with `holdfast restore WORDS`, and starts it. The Shape `like` gives the topology.
 
-        `nodes` overrides the number of nodes. With shards, it applies only to the last shard.
+        `nodes` overrides the number of nodes. With shards, only the last shard gets that many nodes.
         """
         nodes = nodes or len(like.cluster)
         name = like.name if like.has_shards else {1: "single", 3: "follower"}[nodes]

@@ -1,7 +1,7 @@
 """Tests backups, exports, archives and restores. The tests need redis-server, redis-tools and a C compiler.
 
-Each WORD on the command line selects a test class, or a single test as CLASS.TEST. Set $REDIS_SERVER to use another
-program in place of redis-server.
+In `tests/backup/run WORD…`, each WORD selects a test class, or a single test as CLASS.TEST. Set $REDIS_SERVER to use
+another program in place of redis-server.
 """
 
 import os

@@ -34,8 +34,8 @@ def is_killed(process, after_s):
 def kill_later_and_later(attempt):
     """Calls `attempt(delay)` with growing delays, to spread kills over the whole run of a command.
 
-    `attempt` must start the command, kill it after the delay, and return False if it had already finished. That ends
-    the series. The series is repeated until at least two kills have hit a running command.
+    `attempt` must start the command, and kill it after the delay. If the command finishes first, `attempt` must return
+    False, which ends the series. The series is repeated until at least two kills have hit a running command.
     """
     kills = []
 

@@ -1,4 +1,4 @@
-"""Tests the command lines of the benchmarks. scripts/bench must still accept the flags of all earlier releases."""
+"""Tests the command line of scripts/bench, which must still accept the flags of all earlier releases."""
 
 import json
 import subprocess

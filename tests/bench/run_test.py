@@ -1,4 +1,4 @@
-"""Tests scripts/bench with very short runs. They cover its workloads, bench_relay, WAITAOF and error handling."""
+"""Tests the workloads and error handling of scripts/bench, and bench_relay and WAITAOF, with very short runs."""
 
 import dataclasses
 import json

@@ -16,7 +16,7 @@ ONE_SHAPE = not_in("follower", *WITH_SHARDS, reason="it is about the bucket")
 
 
 def hold_third_part(s3):
-    """Blocks part 3 of a multipart upload. Returns two events: one signals its arrival, and the other unblocks it."""
+    """Blocks part 3 of a multipart upload. Returns two events: one is set when the part arrives, one releases it."""
     arrived, released = threading.Event(), threading.Event()
 
     def hold(request):

@@ -38,7 +38,7 @@ def test_ioredis_in_cluster_mode_adds_up_the_nodes_to_the_right_number(shape):
               'await cluster.get("k");'
               'const counts = await Promise.all(cluster.nodes().map((node) => node.pubsub("NUMSUB", "sum")));'
               'console.log(counts.reduce((sum, [, count]) => sum + count, 0)); process.exit(0);')
-    # Keep all slots at `shape.cluster`. ioredis asks only nodes that have slots, so a move would change the sum.
+    # Pause slot moves. ioredis asks only the nodes that have slots, so a move would change the sum.
     with shape.at_rest():
         wait_until("the sum", lambda: int(nodejs.evaluate(script)) == len(shape.cluster))
 

@@ -34,7 +34,7 @@ def await_alone(client):
 def test_CommandThatHoldfastLacks_IsLoggedOnce(shape):
     """An unsupported command is logged only once, so that a client can't fill the disk by repeating it.
 
-    The log is written in the background but in order, so once PSYNC appears, all lines about FAILOVER are there too.
+    Log messages are written in the background, but in order. So once PSYNC appears, all FAILOVER lines are there too.
     """
     for reply in shape.connect().do_all(["FAILOVER", "FAILOVER", "FAILOVER", "PSYNC"]):
         assert reply.startswith("ERR unknown command")

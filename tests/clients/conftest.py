@@ -8,7 +8,7 @@ import pytest
 
 @pytest.fixture
 def new_shape(new_shape, shape_name):  # without the unused `shape_name`, pytest would not vary the shape
-    """Overrides the harness's fixture to give the nodes 0, 1 and 2 I/O threads, round-robin."""
+    """Overrides the harness's fixture to vary the number of I/O threads from node to node, between 0 and 2."""
     def make(*options, **setup):
         shape = new_shape(*options, **setup)
         for position, node in enumerate(shape.nodes):

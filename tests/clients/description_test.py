@@ -28,7 +28,7 @@ class Info:
             assert shape.connect().must_all([greeting, "INFO"])[-1].count("\nmodule:") == 3
 
     def test_ClientMayBeHangfire_NamesDifferUnlessModulesAreAskedFor(self, shape):
-        """INFO must repeat no field name for a StackExchange.Redis client, because the job library Hangfire would fail.
+        """The job library Hangfire fails on duplicate field names in INFO. So StackExchange.Redis clients get none.
 
         The server recognizes such a client by its library name, by its client name, or by its ECHO of a GUID. The ECHO
         is needed because old versions send no library name, and an application may override both names.
@@ -215,7 +215,7 @@ class Nchan:
         assert program, "scripts/setup --tests installs nginx"
         nginx = Process([program, "-p", folder, "-c", "nginx.conf", "-e", "stderr"])
         cleanup.callback(nginx.stop)  # uses SIGTERM, because nginx's workers would survive a SIGKILL of their master
-        # Wait until Nchan has connected to the store, because it may never answer a request that arrives earlier.
+        # Wait until Nchan has connected to the store. Nchan may never answer a request that arrives before that.
         nginx.await_log("store: ready")
         return f"http://{address}"
 

@@ -193,7 +193,7 @@ def test_Read_NeverSeesAKeyThatIsDue(shape):
     client, leader = shape.redis(), shape.cluster.leader().redis()
     for _ in range(300):
         leader.set("brief", "v", px=2)
-        # PTTL must go from a positive value straight to -2 (no such key). It uses the leader's clock, so 0 would mean
+        # PTTL must go from a positive value straight to -2 (no such key). PTTL uses the leader's clock, so 0 would mean
         # that the key has expired but is still visible.
         while (left := client.pttl("brief")) != -2:
             assert left > 0

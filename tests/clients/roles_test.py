@@ -25,7 +25,7 @@ def ask_for_role(client):
 
 
 def misled(node, port, *first):
-    """Returns a connection to which the node has reported itself as a replica."""
+    """Connects, sends the commands `first`, and returns the connection once the node claims to be a replica."""
     client = node.connect(port=port)
     client.must_all(first)
     wait_until("a replica", lambda: ask_for_role(client) == "slave")
@@ -84,7 +84,8 @@ def test_NodeThatWasCutOff_TellsTheLibraryThatItIsAMasterAgain(shape):
     node = shape.cluster.followers()[0]
     assert node.ask("RAFT", "CUT", *(other.id for other in shape.cluster if other is not node)) == "OK"
     client = node.connect()
-    client.must_all([LIBRARY, "CLIENT NO-EVICT ON"])  # NO-EVICT keeps the partitioned node from disconnecting us
+    # Without NO-EVICT, the partitioned node would disconnect this client.
+    client.must_all([LIBRARY, "CLIENT NO-EVICT ON"])
     wait_until("a replica", lambda: client.info("replication")["role"] == "slave")
     assert node.ask("RAFT", "HEAL") == "OK"
     assert read_until_closed(client) == []

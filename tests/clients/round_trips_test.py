@@ -1,4 +1,4 @@
-"""Tests which reads go through the Raft log. A read should bypass it, unless logging saves a round trip."""
+"""Tests that read-only transactions bypass the Raft log, and that reads keep their place among pipelined writes."""
 
 from harness import Error
 from harness.marks import not_in

@@ -8,8 +8,8 @@ Further tests check that random ACL rules allow the same commands on both server
 not it has loaded a snapshot, and that large inputs get the same replies.
 
   --commands N      the number of random commands (200,000); 0 leaves out all but the large inputs. A store with shards
-                    gets a tenth of them in database 0, with a hash tag, and another tenth in its whole databases
-  --seed S          chooses the random commands (1)
+                    gets a tenth of them in database 0, with a hash tag, and another tenth in the unsharded databases
+  --seed S          the seed for the random commands (default: 1)
   --elements N      the size of large collections, transactions and scripts (100,000); 0 leaves them out
   --redis8 PROGRAM  also compare with this redis-server of version 8 ($HOLDFAST_REDIS8)
   --valkey PROGRAM  also compare with this valkey-server of version 9 ($HOLDFAST_VALKEY)

@@ -32,7 +32,7 @@ EXAMPLES = f"""
     FEED CREATE @changes {{t}}fed; SET @fed v; XLEN @changes; FEED LIST; FEED DROP @changes
     FUNCTION DUMP; FUNCTION RESTORE bad; SCRIPT SHOW 0; CLUSTER COUNTKEYSINSLOT 1; CLUSTER GETKEYSINSLOT 1 1
 """
-# The commands of sessions and of `holdfast import` are left out, because they decide themselves how they are executed.
+# Not tested: the commands of sessions and of `holdfast import`, which each have their own way of being executed.
 LEFT_OUT = ("once", "session", "import|")
 
 # These replies are random, or depend on the time or on earlier batches. Only their types must agree.
@@ -90,7 +90,7 @@ CALL = b"return redis.pcall(unpack(ARGV))"
 class Forms:
     """Each method sends a command in a different form, such as inside a script, and returns the command's reply.
 
-    If a command is not allowed in their script, in_script() and in_reading_script() fall back to alone().
+    in_script() and in_reading_script() fall back to alone() for a command that such a script may not call.
     """
 
     def __init__(self, connection):

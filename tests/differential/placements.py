@@ -42,7 +42,7 @@ class OneSlot(Anywhere):
         return [tagged(args) for args in batch if args[0].lower() != b"select"]
 
     def is_rightly_refused(self, args, reply, redis):
-        """Tells whether `reply` is an error that a store with shards must give, as for keys in different slots.
+        """Tells whether `reply` is an error that a store with shards must give, such as CROSSSLOT.
 
         Some random commands are deliberately malformed, so a word without the hash tag may end up as a key. Therefore
         this asks Redis which words are keys.

@@ -9,8 +9,8 @@ from harness.wire import Connection, parse
 # The names of the reference servers. OLD is Redis 7.0 on Debian 12 and Redis 8.0 on Debian 13. In both cases, it is
 # sent only the commands that 7.0 has.
 OLD, REDIS, VALKEY = "Debian's Redis", "Redis 8", "Valkey 9"
-# This command is sent before each SORT, to work around a bug in Redis 7.0. Without it, SORT fails if an earlier command
-# had an out-of-range number.
+# In Redis 7.0, a bug makes SORT fail if an earlier command had an out-of-range number. Sending this command before each
+# SORT avoids the bug.
 BEFORE_SORT = [b"GEORADIUS_RO", b"none", b"0", b"0", b"1", b"m"]
 
 

@@ -81,7 +81,7 @@ def test_NewerServersAgree_HoldfastRepliesAlike(panel):
 
 
 def test_ServerDescribesItself_TypesAreThoseOfRedis(panel, protocol):
-    """Fails on any difference from Debian's Redis, and on a difference that both Redis 8 and Valkey 9 show."""
+    """Fails if Holdfast differs from Debian's Redis, or differs from both Redis 8 and Valkey 9 in the same way."""
     found = {name: shapes.compare((server, panel.holdfast), protocol) for name, server in panel.references.items()}
     lines = found[OLD] + [line for line in found.get(REDIS, []) if line in found.get(VALKEY, [])]
     assert not lines, "\n".join(lines)

@@ -17,7 +17,7 @@ OF_A_STATE = ["loading_*", "master_sync_*", "master_link_*", "slave[0-9]*"]
 
 
 def fields_in(text):
-    """Returns the name, the value and the section of each line."""
+    """Returns the name, the value and the section of each field in an INFO reply."""
     return [(*line.split(":", 1), section.split()[0]) for section in text.split("# ")[1:]
             for line in section.splitlines() if ":" in line]
 
@@ -114,8 +114,8 @@ def test_FieldsExpireAndScriptsAreEvicted_EachNodeCountsThem(holdfast):
 
     with Cluster(holdfast, 2) as cluster:
         leader, follower = cluster.leader_first()
-        # A node does not count expirations and evictions while it may be replaying old entries. It starts counting once
-        # it has opened its internal session for writes. This write ensures that the follower has done so.
+        # This write makes the follower open its internal session for writes. Until then, a node counts no expirations
+        # and evictions, because it may be replaying old entries.
         follower.connect().must("SET", "k", "v")
         client = leader.connect()
         for key, fields in (("partly", ["a", "b"]), ("wholly", ["a", "b", "c"])):

@@ -18,7 +18,7 @@ def is_left_out(test):
 
 
 def pytest_collection_modifyitems(items):
-    """Drops the tests of a page in the shapes that the page excludes with a `not_in` mark.
+    """Drops each test whose page has a `not_in` mark for the test's shape.
 
     The harness does not do this, because it sees only marks on test functions, and a page is a parameter.
     """

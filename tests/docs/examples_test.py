@@ -12,7 +12,7 @@ from docs.shell import FAILED, Shell, ports_of_the_pages
 from harness import ROOT, STEADY
 from harness.marks import WITH_SHARDS, not_in, shapeless
 
-# These pages are not tested: they are generated, and their only commands are benchmarks.
+# These generated pages are not tested, because the only shell commands in them run benchmarks.
 GENERATED = ("benchmarks.md", "commands.md", "settings.md")
 LOG_LINES = 15
 

@@ -2,11 +2,13 @@
 
 usage: python3 -m docs.stage SHAPE
 
-It shares the network namespace and the working directory of the page's test. With shards, the three nodes of shard 2
-listen on the ports of the README's quick start, and the keys are at shard 3. Shard 1 has the port 7010.
+The program runs in the network namespace and the working directory of the page's test. With shards:
+- Shard 1, the home shard, has the port 7010.
+- The three nodes of shard 2 listen on the ports of the README's quick start.
+- Shard 3 has the keys.
 
 The test controls slot moves with lines on stdin: `move` waits until all slots have moved, and `rest` pauses the moves.
-The program echoes each line when it has carried it out.
+The program confirms each finished command by echoing its line.
 """
 
 import contextlib

@@ -3,8 +3,8 @@
 //   clerk_driver HOST:PORT…
 //
 // Each line of standard input is a call, and gets one line as its answer: `+` and the result, `_`
-// for a missing key, or `-` and an error. One Clerk executes `put KEY VALUE`, `append KEY VALUE`
-// and `get KEY`. The other calls are those of class FirstRelease.
+// for a missing key, or `-` and an error. The calls `put KEY VALUE`, `append KEY VALUE` and
+// `get KEY` go to a single client::Clerk. All other calls go to class FirstRelease below.
 
 #include <chrono>
 #include <cstdlib>

@@ -71,10 +71,10 @@ def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
         return leader.log().count(f"node {small.id} did not get the snapshot")
 
     def drops_its_log_between_two_attempts():
-        """Takes a snapshot. Returns true if the leader compacted its log, and no transfer to `small` failed meanwhile.
+        """Makes the leader take a snapshot. Returns whether its log shrank, with no failed transfer during this call.
 
-        The leader can compact only between attempts to send its snapshot. The pause between attempts doubles each time,
-        so eventually a whole call of this function fits into one pause.
+        The leader keeps trying to send a snapshot to `small`, and can compact its log only between two attempts. The
+        pause doubles after each failure, so eventually a whole call of this function fits into one pause.
         """
         before = failures()
         return log_bytes_after_a_snapshot(leader) < TAIL_BYTES + 2 * VALUE_BYTES and failures() == before

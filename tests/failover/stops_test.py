@@ -1,4 +1,4 @@
-"""Nodes are stopped with SIGTERM and restarted, while clients write."""
+"""Tests stopping nodes with SIGTERM and restarting them, while clients write."""
 
 from admin.chores import await_equal_replicas, needs_others
 from failover.clients import Appenders, Pipeliners

@@ -15,7 +15,7 @@ using Sent = std::vector<std::string>;
 constexpr std::uint16_t kSlotOfFirst = 10, kSlotOfSecond = 9000;
 constexpr ShardId kFirst{1}, kSecond{2};
 
-// Records what is forwarded, as "request at shard".
+// Records what is forwarded. For example, "3 at 2" means that request 3 was sent to shard 2.
 struct FakeRouter final : Router {
   FakeRouter() { give(kSlotOfSecond, kFirst, kSecond); }
   void give(std::uint16_t slot, ShardId from, ShardId to) {

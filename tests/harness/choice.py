@@ -22,7 +22,7 @@ def in_shapes(tests: list[Any], shapes: tuple[str, ...]) -> list[Any]:
 def in_one_shape(tests: list[Any]) -> list[Any]:
     """Keeps one shape of each test. The choice is seeded with the test's name, so it is the same in every run.
 
-    The shape `moving` is not reproducible, so it is chosen only if `tests` has the test in no other shape.
+    The shape `moving` is not reproducible, so it is chosen only if the test has no other shape to choose from.
     """
     variants = defaultdict(list)
     for test in tests:

@@ -16,7 +16,7 @@ from .waiting import PATIENCE_S, wait_until
 
 
 class Server(Process):
-    """A process with a RESP port. Leaving a `with` block kills it, and closes the clients of connect() and redis()."""
+    """A process with a RESP port. Leaving a `with` block kills the process, and closes the clients opened for it."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -59,7 +59,7 @@ class Shape(Servers):
 
     @property
     def tool(self) -> Program:
-        """The `holdfast` program, configured with the endpoints of `entry` and then of the rest of its cluster."""
+        """The `holdfast` program, given the addresses of all nodes in the cluster of `entry`, with `entry` first."""
         cluster = self.cluster_of(self.entry)
         return cluster.tool_at(*sorted(cluster, key=lambda node: node is not self.entry))
 

@@ -20,7 +20,10 @@ def test_FileIsListed_OnlyItsExceptionsAreLight():
 
 
 def test_EachLineForPython_NamesSomethingThatExists():
-    """Finds stale names in tests/heavy.txt. A test that a `!` line makes light would turn heavy if renamed."""
+    """Finds stale names in tests/heavy.txt.
+
+    A line that begins with `!` marks a test as light. If that test were renamed, it would silently become heavy.
+    """
     for line in (line for line in weights.patterns() if ".py" in line):
         file, *names = line.removeprefix("!").partition("[")[0].split("::")
         text = (TESTS / file).read_text()

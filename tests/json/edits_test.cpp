@@ -51,8 +51,8 @@ class RandomEditor {
     return value;
   }
 
-  // Makes the same random changes in `model` and in `edits`, and compares the values that it
-  // visits.
+  // Makes the same random changes in `model` and in `edits`. Along the way, checks that `value`
+  // matches `model`.
   void change(PlainValue& model, const Value& value, Edits& edits) {
     if (value.is_string()) return extend(model, value, edits);
     if (!value.is_container()) return;

@@ -212,7 +212,8 @@ def test_full_disks_stay_in_the_service_and_deleting_helps(release):
     release.fill()
     for number in range(12):
         release.redis(0, "-x", "SET", f"large:{number}", stdin=os.urandom(500_000).hex())
-    assert release.holdfast("snapshot")[0] == 0  # leaves one node with a short log and a large snapshot
+    # Only the node that gets this command makes a snapshot. That node then has a short log and a large snapshot.
+    assert release.holdfast("snapshot")[0] == 0
 
     # Fills all volumes, as another program on the same disks might, and tells whether each node reports a full disk.
     def is_full_everywhere():

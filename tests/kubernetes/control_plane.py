@@ -1,6 +1,6 @@
 """Runs a Kubernetes control plane: etcd, the API server and the controller manager.
 
-Their ports can be fixed, because each test has its own network namespace.
+They use hard-coded ports, which is safe because each test has its own network namespace.
 
 This file and kubelet.py need only the standard library, so that a script can use them without the harness.
 """

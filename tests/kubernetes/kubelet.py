@@ -145,7 +145,7 @@ class Kubelet:
             try:
                 self.start(pod)
             except FileNotFoundError:
-                pass  # like the kubelet, this waits for a Secret, ConfigMap or claim that is missing
+                pass  # a Secret, ConfigMap or claim is missing; retry later, as the real kubelet does
 
     def report(self, pod, phase, is_ready):
         if pod.status == (phase, is_ready):

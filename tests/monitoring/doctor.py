@@ -50,7 +50,7 @@ def is_only_slow(done):
 
 
 def keeper(shape):
-    """Returns the node that executes the requests that a client sends to `shape.entry` for database 0.
+    """Returns the node at which requests for database 0 are executed, if the client is connected to `shape.entry`.
 
     The result is valid only while no slots move.
     """

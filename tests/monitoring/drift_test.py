@@ -37,7 +37,7 @@ def configured(new_shape):
 
 @pytest.fixture
 def secrets(tmp_path):
-    """Returns a function that writes secrets to files. Its result is the configuration lines that name them."""
+    """Returns a function that writes secrets to files, and gives back the configuration lines for those files."""
     def line(name, text):
         (tmp_path / text).write_text(text + "\n")
         return f"{name} = '{tmp_path / text}'"
@@ -82,8 +82,8 @@ def await_writes(node):
 def setting(node, name="maxmemory-policy"):
     """Returns the value of a setting, after the settings from the node's configuration file have been committed.
 
-    To wait for that commit, it sends a write through the same node. Settings go through the log of shard 1, so the
-    write must too. It therefore uses database 1, which is stored at that shard.
+    A write through the same node waits for that commit, provided that both go through the same log. Settings go through
+    the log of shard 1, so the write uses database 1, which is stored at that shard.
     """
     wait_until("a write", lambda: node.ask("SET", "k", "v", db=1) == "OK")
     return node.ask("CONFIG", "GET", name)[1]

@@ -17,7 +17,7 @@ SHOP = {"username": "shop", "password": "secret"}
 
 
 def prepare(shape):
-    """Creates the user `shop`, loads the script, and returns its SHA-1."""
+    """Creates the user `shop`, loads the script, and returns the script's SHA-1."""
     return shape.connect().must_all(["ACL SETUSER shop on >secret ~* +@all", ("SCRIPT", "LOAD", SCRIPT)])[1]
 
 

@@ -1,6 +1,6 @@
 """Tests `holdfast import`, `export` and `compare` with real servers.
 
-A WORD on the command line names the Redis or Valkey server program to test with. The default is redis-server.
+The optional command-line argument (WORD) names the Redis or Valkey server program. The default is redis-server.
 """
 
 import subprocess

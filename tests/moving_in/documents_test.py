@@ -145,7 +145,7 @@ def test_OtherEncoding_IsRefusedByNameOrSkipped(one_node, word, value):
 
 @at_one_node
 def test_BadDocument_IsNamedAndNothingIsImported(one_node):
-    # A CBOR array of 16,384 times `false`. It fits the value size limit as CBOR, but exceeds it as JSON text.
+    # A CBOR array of 16,384 `false` values. It is within the value size limit as CBOR, but not as JSON text.
     falses = b"\x99\x40\x00" + b"\xf4" * 0x4000
     for content, version in ((b"[" + LONGEST + b"]", 3), (falses, 4), (b"{", 3), (b"[" * 200 + b"]" * 200, 3)):
         assert "'odd'" in one_node.refused(snapshot(GREETING, document(b"odd", content, version)))

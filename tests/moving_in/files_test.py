@@ -53,7 +53,7 @@ class Expiries:
     def test_PassedDeadlines_TakeEffectWhenTheInputHasEnded(self, target, client):
         past = int(time.time() * 1000) - 1000
         expiring_hash = b"\x18" + string(b"h") + struct.pack("<Q", past) + b"\2\1\1a\0011\1\1b\0011"
-        # COPY and MOVE below start from this database, because with shards they can't take a key out of database 0.
+        # Selects the source database for COPY and MOVE below. With shards, they can't take a key out of database 0.
         whole = f"SELECT {target.shape.whole_db}"
         commands = encoded(
             "PERSIST greeting", "HPERSIST h FIELDS 1 a", f"SET login in PXAT {past}", f"PEXPIREAT login {LATER} GT",

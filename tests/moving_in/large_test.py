@@ -8,8 +8,10 @@ from moving_in.workload import LATER
 
 LIMIT = "--memory-limit=128mb"  # limits a reply to 4 MB
 ELEMENTS = [b"%02d" % number + b"x" * 100_000 for number in range(45)]
-# Each type has a triple: a function that returns the command to add one element, further commands that set up the key,
-# and a command that makes a small change, which `holdfast compare` must detect.
+# Each type has a triple:
+# 1. A function that returns the command to add one element.
+# 2. Further commands that set up the key.
+# 3. A command that makes a small change, which `holdfast compare` must detect.
 TYPES = {
     "list": (lambda n, text: ["RPUSH", "{k}", text], [], "LMOVE {k} {k} LEFT RIGHT"),
     "set": (lambda n, text: ["SADD", "{k}", text], [], "SPOP {k}"),

@@ -80,7 +80,7 @@ class RedisCluster(contextlib.ExitStack):
 
 
 def tagged_writes(dice: random.Random, tag: str) -> list[Any]:
-    """Returns writes to one slot whose result is wrong if one of them is lost or repeated."""
+    """Returns writes to the slot of `tag`. A lost or repeated write shows in the resulting data."""
     a, b, c, d = (f"{{{tag}}}{name}" for name in "abcd")
     return ["MULTI", ["DECR", a], ["INCR", b], "EXEC", ["EVAL", SCRIPT, 2, b, c, dice.random()],
             ["SET", d, 0, "PX", dice.randrange(1, 200), "NX"], ["INCR", d], ["INCR", f"{{{tag}}}acknowledged"]]

@@ -119,7 +119,8 @@ class Sending:
         with target.piped() as (tool, pipe):
             pipe.write(b"INCR n\n")
             wait_until("the command", lambda: client.do("GET", "n"))
-            # The import's session id lies between `first` and a newly opened one. One shard's ids are 32 apart.
+            # Close the import's session, whose id lies between `first` and the id of a session opened now. A shard
+            # assigns session ids in steps of 32.
             ids = range(first + 32, client.do("SESSION", "OPEN"), 32)
             assert b"OK" in client.do_all([["SESSION", "CLOSE", number] for number in ids])
             pipe.write(b"INCR n\n")

@@ -34,7 +34,7 @@ class Sentinel(Source):
 
 
 class Proxy:
-    """A TCP proxy for `port`. At the first request that contains `word`, it calls `action` before forwarding it."""
+    """A TCP proxy for `port`. Calls `action` before forwarding the first request that contains `word`."""
 
     def __init__(self, port: int, word: bytes = b"", action: Callable[[], Any] = lambda: None) -> None:
         self.port = free_port()

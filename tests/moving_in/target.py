@@ -39,7 +39,7 @@ class Target(contextlib.ExitStack):
     In the shape `moving`, slot moves are paused by default, because slots can't move while `import --follow` is active.
     run() lets them move for each command that is expected to succeed:
     - Normally, they move during the command.
-    - If the command has --follow or an import is active, they move once afterwards, if the import has ended by then.
+    - With --follow or during an import, they stay in place. If the command ends the import, they then move once.
     """
 
     def __init__(self, shape, folder):
@@ -47,7 +47,7 @@ class Target(contextlib.ExitStack):
         shape.start()
         self.shape = shape
         self.folder = folder
-        self.home = shape.clusters[0]  # the first shard decides when an import begins and ends
+        self.home = shape.clusters[0]  # the home shard, which decides when an import begins and ends
         self.client = shape.connect(binary=True)
         self._rest = self.enter_context(contextlib.ExitStack())
         self._rest.enter_context(shape.at_rest())
@@ -66,7 +66,7 @@ class Target(contextlib.ExitStack):
         return self.home.leader().ask("IMPORT", "STATUS")
 
     def start(self, *words, via=None):
-        """Starts a `holdfast` command in the background. If the Proxy `via` is given, the command connects to it."""
+        """Starts a `holdfast` command in the background. The command connects through the Proxy `via`, if given."""
         tool = self.shape.tool.having(HOLDFAST_ENDPOINTS=via.address) if via else self.shape.tool
         return self.enter_context(tool.start(*words))
 

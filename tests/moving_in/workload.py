@@ -60,8 +60,8 @@ def large_values(size: int) -> list[Any]:
 def fill(source: Source, size: int = 5000, db: int = 0, whole_db: int = 0) -> None:
     """Fills the source with keys, mostly in database `db`.
 
-    Commands that copy or move keys between databases run in database `whole_db`. For a sharded target that must not
-    be 0, because the target rejects these commands there.
+    Commands that copy or move keys between databases run in database `whole_db`. A sharded target rejects these
+    commands in database 0, so it needs a nonzero `whole_db`.
     """
     client = source.client
     client.must("SELECT", db)

@@ -69,8 +69,9 @@ inline std::size_t exchange_frames(ChannelProcess& a, ChannelProcess& b, int tur
   return count;
 }
 
-// Two processes whose frames are lost, duplicated and reordered as step() directs. Each message
-// carries its sender's session number and a sequence number, so a CHECK can catch a wrong delivery.
+// Connects two processes by a link on which step() loses, duplicates and reorders frames. Each
+// message carries its sender's session number and a sequence number, so a CHECK can catch a wrong
+// delivery.
 class UnreliableChannel {
  public:
   UnreliableChannel() {

@@ -8,8 +8,8 @@
 namespace holdfast::node {
 namespace {
 
-// Holds the requests that one node forwards, and the replicated state of the shard that receives
-// them.
+// Has both ends of forwarding: the sending node's requests (`requests_`), and the receiving shard's
+// replicated state (`shard_`).
 class ForwardedWrites : public testing::Test {
  protected:
   void open() {

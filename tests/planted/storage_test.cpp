@@ -6,8 +6,8 @@
 namespace holdfast::storage {
 namespace {
 
-// These bugs show only if the power fails just while the log switches to another file. That is rare
-// in a simulation of a whole cluster, so this test drives the log directly.
+// These bugs show only if the power fails during the log's switch to another file. That is rare in
+// a simulation of a whole cluster, so this test drives the log directly.
 TEST(PlantedInLog, BugsOfReusedFiles_AreFoundByPowerCuts) {
   if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
   for (const Bug bug : {Bug::kOldRecordsAccepted, Bug::kReusedHeaderNotSynced}) {

@@ -33,7 +33,7 @@ def expect_whole(store, answers, slots=HALVES):
 
 
 def expect_restored(store, answers):
-    """Checks the recorded replies except the revisions of change feeds, which a restore changes by adding an event."""
+    """Checks the recorded replies. Skips the revisions of change feeds, because a restore adds an event to a feed."""
     changed = [["REVISION", f"{tag}changes"] for tag in TAGS]
     expect_whole(store, [answer for answer in answers if answer[0] not in changed])
 

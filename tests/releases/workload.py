@@ -12,8 +12,7 @@ YEAR_2100_MS = "4102444800000"
 NEWER_DUMP = "\x00\x01vP\x00\x5e\x22\x07\x23\x87\x6a\xed\x3a"
 TAGS = ("{b}", "{a}")  # hash tags that belong to shards 1 and 2
 MOVING = range(4096)  # the slots that move from shard 1 to shard 2, including the slot of TAGS[0]
-# For each recorded phase of a slot move: the last move entry in the logs of shards 1 and 2, as move_entries() returns
-# it.
+# Maps each recorded phase of a slot move to what move_entries() returns in that phase, for shards 1 and 2.
 PHASES = {"copying": ("start", "stage"), "released": ("release", "seal")}
 
 

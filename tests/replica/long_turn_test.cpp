@@ -9,8 +9,8 @@
 namespace holdfast::replica {
 namespace {
 
-// Submits five small writes, one log entry each. Returns the largest number that a single
-// event-loop turn answers.
+// Submits five small writes, one log entry each. Returns the largest number of writes that are
+// answered in a single event-loop turn.
 std::size_t most_writes_in_a_turn(Duration between_readings) {
   Config config;
   config.raft.id = NodeId(1);

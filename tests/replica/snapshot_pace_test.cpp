@@ -100,8 +100,8 @@ TEST_F(SnapshotPace, LogIsSlow_GivesWayAndStillEnds) {
   EXPECT_LT(time, 400ms);
 }
 
-// Once the log has grown a lot, a snapshot must run at its usual rate even if syncs are slow. If it
-// stayed throttled, it would later need the disk's whole bandwidth to finish in time.
+// Once the log has grown a lot, a snapshot must run at its usual rate even if syncs are slow.
+// Otherwise it would later need the disk's whole bandwidth to finish before the next one is due.
 TEST_F(SnapshotPace, LogIsSlowButHasGrown_CopiesAtTheUsualRate) {
   stall_log();
   begin_snapshot();

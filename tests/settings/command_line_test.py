@@ -109,7 +109,7 @@ class CommandLine:
         expect(holdfast.run("log", "--from=-1", folder), 2, "--from")
 
     def test_PeerPortForOtherMachines_NeedsAProof(self, holdfast, folder):
-        """The server must refuse a peer port on 0.0.0.0 if peers have no way to authenticate, such as a cluster secret.
+        """The server must refuse a peer port on 0.0.0.0 unless peers authenticate, as with a cluster secret.
 
         The data directory can't be created, so that the server exits even if it wrongly accepts the address.
         """

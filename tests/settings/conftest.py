@@ -16,7 +16,7 @@ from settings.configured import Configured, ConfiguredEntry
 def folder(cleanup):
     """A temporary directory.
 
-    Unlike `tmp_path`, its path is short enough for a Unix socket, and a chmod makes it accessible to other users.
+    Unlike `tmp_path`, its path is short enough for a Unix socket, and a test can open it to other users with chmod.
     """
     return pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
 

@@ -44,7 +44,7 @@ def cluster(holdfast):
 
 
 def differences(commands, outcome):
-    """Yields each command line that behaves differently when an argument is a command's name and not the word PLAIN.
+    """Runs each command with PLAIN as an argument, and then with a command's name instead. Yields the differences.
 
     Trying every name for every argument would need thousands of processes. So each argument gets only two values: the
     name of its own command, and one other name, chosen round-robin. Each command also gets one argument too many, which

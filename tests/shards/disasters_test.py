@@ -127,8 +127,8 @@ class Stopping:
         write(store, keys, "late")
         token = plain(store[lost]).execute_command("REVISION", keys[lost])
         wait_until("it is back", lambda: row_of(lost, store[other])["leader"])
-        # An ACL change makes both shards report their state. The other shard thus learns how far this shard's log has
-        # got, and can later detect that it is back at an older state.
+        # An ACL change makes both shards report their state. Shard `other` thus learns how far the log of shard `lost`
+        # has got, and can detect the rollback below.
         plain(store[1]).execute_command("ACL", "SETUSER", "late")
         lose(store, lost)
         shutil.rmtree(node.data)

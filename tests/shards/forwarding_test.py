@@ -51,7 +51,8 @@ def test_ShardRestartsBeforeItsFirstSnapshot_StalledSubscriberMissesNoEvent(hold
     assert subscriber.read()[2] == keys[0]
     node.suspend()
     # Restart the owner twice while the subscriber's node is suspended. The first restart breaks the stream of
-    # notifications between them. After the second, the owner has to recover the undelivered DEL event from its log.
+    # notifications, so the next DEL event is not delivered. After the second restart, the owner must recover that event
+    # from its log.
     for key in keys[1:]:
         owner.kill()
         owner.start()

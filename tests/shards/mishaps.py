@@ -46,7 +46,8 @@ def put_back(store, numbers, folder):
         shutil.copytree(lose(store, number)[1].data, folder / f"early-{number}")
         store[number].start()
         wait_until("it is back", lambda: all(row_of(number, shard)["leader"] for shard in store))
-    # An ACL change makes all shards report how far their logs have got. That later exposes the old disks as outdated.
+    # An ACL change makes the shards tell each other how far their logs have got. The copied logs end earlier, so the
+    # rollback below will be detected.
     plain(store[1]).execute_command("ACL", "SETUSER", "late")
     for number in numbers:
         node = lose(store, number)[1]

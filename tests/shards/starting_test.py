@@ -1,4 +1,4 @@
-"""Tests a tool that connects to a restarted node before the node has learned from its log that it is in a shard."""
+"""Tests a tool against a restarted node that has not yet replayed enough of its log to know its shard."""
 
 from harness import STEADY
 from harness.marks import shapeless

@@ -55,7 +55,7 @@ TEST_P(LostWrites, NodeThatStoppedInOrder_SetsThemAside) {
   cluster.crash(others[0], true);
   cluster.process(others[0]).replace_disk(std::move(*earlier));
   cluster.crash(others[0], false);  // releases the file lock in the cloned disk
-  // Restart and crash the witness once more, to check that its commit index survives both.
+  // The witness must keep its commit index even across an extra restart and crash.
   start({witness});
   cluster.crash(witness, true);
   start(others);

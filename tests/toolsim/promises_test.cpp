@@ -10,7 +10,7 @@ struct WeaknessOfOldRules {
   const char* name;
   const char* workload;
   const char* complaint;
-  // The first seed to try. If few seeds expose the weakness, start close to one, to save time.
+  // The first seed to try. To save time, set it just below a seed that exposes the weakness.
   std::uint64_t first_seed = 1;
 };
 

@@ -62,8 +62,8 @@ TEST_F(ToolInWorld, Killed_DestructorsRunButChangeNothing) {
   EXPECT_EQ(client::number_in(world_.insist({"EXISTS", "key"})), 0);
 }
 
-// The connection survives while the node is paused, because its kernel still answers TCP
-// keepalives. It times out only after the machine has lost power.
+// The connection survives while the node is paused, because the node's kernel still answers TCP
+// keepalives. The connection times out only after the machine has lost power.
 TEST_F(ToolInWorld, SilentConnection_FailsAfterTwentySecondsOnlyIfTheMachineIsGone) {
   ToolProcess& tool = world_.tools().start([](tools::Environment& environment, const auto&) {
     link_to_first_node(environment).receive(1h);

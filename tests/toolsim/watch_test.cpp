@@ -61,7 +61,7 @@ class IdleWatch : public testing::Test {
   }
 
   // Checks that `watch` renews its feed every five seconds, even while `disturb` is called
-  // repeatedly. The feed is dropped first, so that a renewal becomes visible by recreating it.
+  // repeatedly. To observe a renewal, the test drops the feed, which the renewal then recreates.
   void expect_renewal_despite(const std::function<void()>& disturb) {
     world_.insist({"FEED", "DROP", feed_});
     repeat(1s, disturb);

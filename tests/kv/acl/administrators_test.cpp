@@ -16,8 +16,8 @@ const std::string kSavedPassword = "#" + std::string(64, '2');
 
 class Administrators : public testing::Test {
  protected:
-  // Turns on the permission checks, which the state machine skips in a batch without a
-  // MemoryBudget.
+  // Sets a MemoryBudget, because the state machine checks permissions only in batches of requests
+  // that have one.
   Administrators() { machine.memory = MemoryBudget(); }
 
   Reply change(const std::string& name, const Words& rules) {

@@ -6,9 +6,8 @@
 #include "base/checksum.hpp"
 #include "kv/machine.hpp"
 
-// Tests replies in which Redis 8 and Valkey 9 differ from Redis 7.0. They are spelled out here,
-// because the test that compares with real servers covers them only if those versions are
-// installed.
+// Tests replies in which Redis 8 and Valkey 9 differ from Redis 7.0. The expected replies are
+// hard-coded, because the comparison with real servers needs those versions to be installed.
 
 namespace holdfast::kv {
 namespace {

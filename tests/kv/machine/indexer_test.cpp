@@ -64,7 +64,8 @@ TEST_F(IndexerTest, WritesDuringTinySteps_AnswerIsRightOrLoading) {
 }
 
 // Each turn writes two documents, and gives the indexer too small a budget to keep up. A search
-// must still finish. It must see whole turns only, including all those before its start.
+// must still finish. It must see all documents written before its start, and both or neither of the
+// documents of each later turn.
 TEST_F(IndexerTest, WritesThatOutrunTheIndex_SearchSeesAMomentSinceItsStart) {
   machine.run({"FT.CREATE", "i", "SCHEMA", "n", "NUMERIC", "t", "TEXT"});
   settle();

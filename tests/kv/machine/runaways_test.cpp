@@ -25,8 +25,7 @@ class RunawayScripts : public testing::Test {
     first.insert(first.end(), rest.begin(), rest.end());
     return first;
   }
-  // Makes twelve failing calls, and returns how many were not throttled. `call` gets the call's
-  // number.
+  // Runs call("1") to call("12"), which must all fail. Returns how many were not throttled.
   static int full_runs_of(const std::function<Reply(const std::string&)>& call) {
     int full = 0;
     for (int i = 1; i <= 12; ++i) {

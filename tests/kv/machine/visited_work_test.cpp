@@ -87,7 +87,7 @@ class VisitedWork : public testing::Test {
 };
 
 TEST_F(VisitedWork, CommandThatVisitsMuchAndRepliesLittle_PaysOnlyUnderTheNewRules) {
-  // The numbers are the charges of Holdfast 0.4.0.
+  // Each number is the work that Holdfast 0.4.0 charged for the command.
   const std::vector<std::pair<Words, std::int64_t>> cases{
       {{"XAUTOCLAIM", "x", "1", "c", "3600000", "0"}, 1387},
       {{"XPENDING", "x", "1", "IDLE", "3600000", "-", "+", "1", "c"}, 8674},
@@ -120,8 +120,8 @@ TEST_F(VisitedWork, OneDeletionOfManyIdsInManyGroups_IsRefusedBeforeItBegins) {
   EXPECT_EQ(machine.read({"XLEN", "x"}), n(1000));
 }
 
-// A trimmed sorted set may keep its lookup index and erased members in memory. A replica that has
-// loaded the set from a snapshot has neither, and must still charge the same work.
+// After trimming, a sorted set may still have its lookup index and its erased members in memory. A
+// replica that has loaded the set from a snapshot has neither, but must charge the same work.
 TEST_F(VisitedWork, TrimmedSortedSet_CostsTheSameAfterASnapshot) {
   machine.raise_rules();
   for (const char* kept : {"100", "500"}) {

@@ -168,7 +168,7 @@ class BusyKey : public TwoShards {
 
   void run(const std::string& pattern) { source.run_all(commands(pattern)); }
 
-  // Runs the command in a script that is then undone, because it accesses a key of another slot.
+  // Runs the command in a script. The script then reads a key of another slot, and so is undone.
   void undo(const std::string& pattern) {
     Words words = commands(pattern).front();
     words.insert(words.begin(),

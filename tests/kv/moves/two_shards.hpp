@@ -45,7 +45,7 @@ class TwoShards {
     return move_words(
         BeginMove{{kHomeShard, step, 0}, 1, span, source.state().rules(), source.now_ms});
   }
-  // Returns the command that carries the next chunk. It is empty if the copy round is complete.
+  // Returns the command that carries the next chunk, or no words if the copy round is complete.
   Words next_chunk(std::size_t bytes) {
     const std::string records = copier->next_chunk(keys(), source.state().kept_scripts(), bytes);
     sent_bytes += records.size();

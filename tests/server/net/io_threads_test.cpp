@@ -69,8 +69,8 @@ class IoThreadsTest : public testing::Test {
     return visitor;
   }
 
-  // Runs the event loop until `condition` holds. It blocks between turns, so a lost wake-up fails
-  // the test.
+  // Runs the event loop until `condition` holds. The loop sleeps between turns, so a lost wake-up
+  // fails the test.
   template <class Condition>
   [[nodiscard]] bool reaches(Condition condition) {
     while (!condition()) {

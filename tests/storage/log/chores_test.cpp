@@ -177,7 +177,7 @@ TEST(LogChoresCrash, DiskIsFullAtEachStepOfANewSegment_NoAcknowledgedEntryIsLost
   at_each_step_of_a_new_segment([](BusyLog& log, sim::VirtualDisk& disk, std::uint64_t step) {
     disk.fail_operation(step, IoError::Kind::kNoSpace);
     if (!log.commit() && log.wal().sync()) ++log.last;
-    // Append a vote, which is so small that a faulty log could still put it into the old segment.
+    // A vote is small enough to fit into the old segment, so it tests that nothing more goes there.
     const bool has_voted = log.wal().append(vote(2, 1)) && (log.wal().sync() || log.wal().sync());
     EXPECT_NE(has_voted, log.wal().failed());
     disk.kill_process();

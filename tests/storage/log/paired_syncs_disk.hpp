@@ -8,8 +8,8 @@
 
 namespace holdfast::storage {
 
-// A thread-safe virtual disk that counts sequential syncs, as a measure of a caller's latency. Two
-// syncs that run concurrently after expect_pair() count as one.
+// A thread-safe virtual disk that measures a caller's latency, as the number of syncs that it waits
+// for one after another. Two syncs that run concurrently after expect_pair() count as one.
 class PairedSyncsDisk final : public Disk {
  public:
   // Makes the next two file syncs wait for each other.

@@ -67,7 +67,7 @@ TEST(SegmentReuseCrash, PowerFailsAtEachStep_NoAcknowledgedEntryIsLostAndNoOldOn
 }
 
 TEST_F(SegmentReuse, LogIsIdle_SparesGo) {
-  // Nodes delete their spare segments at different times. This node, 3, waits for 20 idle checks.
+  // Node 1 deletes its spares after 10 idle checks, node 2 after 15, and this node 3 after 20.
   rest(15);
   EXPECT_EQ(spares(), 4);
   rest(5);
