@@ -182,10 +182,8 @@ constexpr auto kHuntsInLocalReads = std::to_array<Hunt>({
     {Bug::kGrantOutlastsPromises, 100},
     {Bug::kTransferKeepsLeases, 50, "reads"},
     {Bug::kLocalReadIgnoresEntries, 50, "reads"},
-    {Bug::kLocalReadIgnoresScripts, 200},
     {Bug::kLocalReadIgnoresTime, 50, "reads"},
     {Bug::kLocalReadOvertakesRead, 50, "reads"},
-    {Bug::kLocalSearchIgnoresEntries, 100, "search"},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInLocalReads, testing::ValuesIn(kHuntsInLocalReads),
@@ -313,6 +311,23 @@ TEST(PlantedLeaseCountsFromGrant, IsFoundByIsolationsInASlowNetwork) {
     repeat_faults(plan, rng, 2s, {{FaultKind::kIsolation, {}, 1s}});
     return true;
   });
+}
+
+// These bugs show only while a follower has a write that another node has already acknowledged, but
+// does not know that it is committed. Delays that vary widely make that time long.
+bool search_with_uneven_delays(Plan& plan, Rng& /*rng*/) {
+  plan = plan_of_seed(plan.seed, "search", 1);
+  plan.conditions = {.delay_max = 40ms};
+  plan.duration = 30s;
+  return use_only_local_reads(plan);
+}
+
+TEST(PlantedLocalReadIgnoresScripts, IsFoundBySearchesWithUnevenDelays) {
+  expect_found_with(Bug::kLocalReadIgnoresScripts, search_with_uneven_delays);
+}
+
+TEST(PlantedLocalSearchIgnoresEntries, IsFoundBySearchesWithUnevenDelays) {
+  expect_found_with(Bug::kLocalSearchIgnoresEntries, search_with_uneven_delays);
 }
 
 // The voters change while one of them has not promised anything for a while.
