@@ -110,9 +110,10 @@ void ConsumerGroups::erase(std::string_view name) {
   if (--size_ == 0) runs_ = {};
 }
 
-// Hands the trees of all groups to `garbage`, which frees them later. A group must not be changed,
-// because a copy of the stream may share it. So `garbage` gets the trees from a clone, which refers
-// to the same tree nodes. This object then drops its own references.
+// Hands the trees of all groups to `garbage`, which frees them later. ConsumerGroup::discard()
+// takes the trees out of its group, but a copy of the stream may still share that group. So this
+// function discards a clone, which refers to the same tree nodes, and then drops its own
+// references.
 void ConsumerGroups::discard(Garbage& garbage) {
   // This work is not counted: whether discard() is called depends on the stream's memory usage,
   // which may differ between replicas.

@@ -81,7 +81,8 @@ struct Block : collection::Shared {
   const collection::Ref<NameFilter>& names() const {
     return reinterpret_cast<const collection::Ref<NameFilter>*>(this + 1)[words];
   }
-  // Appends the checksum of each member name that is in the leaf's Bloom filter.
+  // Scans the leaf's text again for the labels (member names, as `"name":`) from which its Bloom
+  // filter was built, and appends their checksums.
   // REQUIRES, for this function and the next two: is_leaf().
   void append_labels(std::vector<std::uint64_t>& checksums) const;
   std::string_view text() const {

@@ -57,9 +57,10 @@ bool FieldIndex::try_recall(DocumentId id, FieldValues& old) const {
   return true;
 }
 
-// Updates the postings when a field's value changes from `old` to `now`, one batch of terms per
-// call. In general, all old terms are removed first, and then the new ones are added. But if the
-// old terms fit into one batch, only their differences from the first new batch are written.
+// Updates the postings when a field's value changes from `old` to `now`. Successive calls remove
+// the old terms batch by batch, and then add the new terms batch by batch. The last old batch and
+// the first new batch share a call. If that is the very first call, it skips the postings that are
+// equal in both batches. Later batches of new terms are always written in full.
 void FieldIndex::update_terms(Change& change, const FieldValues& old, const FieldValues& now,
                               std::uint64_t& work) {
   const bool is_text = field_.type == FieldType::kText;

@@ -41,7 +41,9 @@ std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, 
 std::uint64_t elements_at(const Keyspace& keyspace, std::string_view key);
 std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key);
 std::uint64_t work_of_values(const EstimatedCall& call);  // treats every argument as a key
-// Returns an upper bound on the COUNT option in the words of SCAN or a similar command.
+// Returns an upper bound on the COUNT option of SCAN or a similar command. It is only a bound
+// because the options are not parsed: the result is the largest number after any word "count", and
+// at least the default of 10.
 std::uint64_t scan_count(Args words);
 // The work to visit `count` keys, and to match them against a pattern among the arguments.
 std::uint64_t work_of_keys(const EstimatedCall& call, std::uint64_t fixed, std::uint64_t count);

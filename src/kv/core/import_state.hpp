@@ -86,8 +86,8 @@ struct DeadlineShift {
   }
 };
 inline constexpr DeadlineShift kKeyShift{4'000'000'000'000'000'000, 4'000'000'000'000'000'000};
-// Hash fields need a smaller shift than keys, because their expiry times have only 46 bits. This
-// shift works for deadlines up to the year 2286.
+// The expiry times of hash fields must fit into 46 bits, so a smaller number is added to them than
+// to those of keys. This works for deadlines up to the year 2286.
 inline constexpr DeadlineShift kFieldShift{60'000'000'000'000, 10'000'000'000'000};
 
 }  // namespace holdfast::kv

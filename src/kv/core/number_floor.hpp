@@ -19,9 +19,10 @@ inline constexpr std::uint64_t kShortFloorEnd = 95'000'000'000'000;
 // factor, the cluster prefers the short floor (see floor_after()).
 inline constexpr std::uint64_t kShortNumbersIdFactor = std::uint64_t{1} << 25;
 
-// Returns the long floor, which exceeds every number that any cluster can have handed out by
-// `cluster_ms`. From January 2024 until 2092, this floor rises faster than a database can use up
-// revisions. It always stays below 2^53, the limit of exact integers in Lua and JavaScript.
+// Returns the "long floor": a starting value for revisions and other counters, above any value that
+// they can have reached in any cluster by `cluster_ms`. From January 2024 until 2092, this floor
+// rises faster than a database's revision counter can. It always stays below 2^53, the limit of
+// exact integers in Lua and JavaScript.
 std::uint64_t floor_at(std::uint64_t cluster_ms);
 
 // The highest number that a cluster is known to have given out, and when.

@@ -205,8 +205,9 @@ bool Indexer::has_read(std::uint32_t database, const QueuedIndex& index, std::ui
   return is_current(database, index) || index.read_turn() >= turn;
 }
 
-// Also returns nullopt if the index has not caught up to the last change of the index definitions.
-// Otherwise a search could use a new alias, but find documents from before that alias existed.
+// A lagging index is usable only if it has caught up both to `turn` and to the last change of the
+// index definitions. Without the second condition, a search through a new alias could return
+// documents as they were before that alias existed.
 std::optional<IndexedMoment> Indexer::moment_of(std::uint32_t database, const QueuedIndex& index,
                                                 std::uint64_t turn) const {
   if (is_current(database, index)) return present(database);

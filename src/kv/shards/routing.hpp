@@ -66,7 +66,9 @@ class Forwarders {
   // Otherwise a write could be delayed while its slot moves away and back, and then overwrite newer
   // writes that the other shard has acknowledged.
   void close_all();
-  Refusal check(const Routing& routing) const;  // checks the epoch and refusals_max
+  // Refuses a request if it was forwarded in an epoch other than its node's current epoch, or if
+  // refusals() exceeds `routing.refusals_max`. Otherwise returns an empty Refusal.
+  Refusal check(const Routing& routing) const;
   void note_executed(const Routing::Source& source);
 
   // The number of requests in the log that have got a Refusal.

@@ -48,8 +48,9 @@ Feed& Feeds::append(Feed feed) {
 
 Feed& Feeds::add(FeedSettings settings, Databases& databases) {
   Keyspace& keyspace = databases[settings.database];
-  // An expired key with the stream's name may still be stored. Erase that key first, so that other
-  // feeds report its expiry. After append(), they would ignore the key as a feed's stream.
+  // An expired key with the stream's name may still be stored, and other feeds must report its
+  // expiry. Feeds never report changes to a key that is a feed's stream, so erase the old key
+  // before append() registers its name as a stream.
   keyspace.erase(settings.stream);
   Feed& feed = append(Feed{std::move(settings), above_dropped_, 0});
   collection::Stream stream;

@@ -12,9 +12,9 @@ namespace holdfast::kv {
 // key of its slot is deleted.
 std::uint64_t version_of(const Keyspace& keyspace, std::string_view key);
 
-// Like version_of(), but a missing key's version records when the key was seen missing, as a
-// keyspace revision. may_have_changed() can then check whether this very key has existed since.
-// WATCH uses this function if the rules have feature::kWatchOfMissingKeys.
+// Like version_of(), but the version of a missing key encodes the keyspace's current revision.
+// may_have_changed() can then check whether the key has existed since that revision, and ignore
+// deletions of other keys. WATCH uses this function once feature::kWatchOfMissingKeys is enabled.
 std::uint64_t exact_version_of(const Keyspace& keyspace, std::string_view key);
 
 // Whether a key may have changed since version_of() or exact_version_of() returned `version`. Adds

@@ -10,7 +10,9 @@ class MoveMeter {
  public:
   explicit MoveMeter(Context& node) : node_(node) {}
 
-  void begin_plan(std::uint64_t id);  // `id` is zero if this node does not lead
+  // Restarts the measurement for a new plan of slot moves. `id` is the id of kv::Moves::plan, or
+  // zero if this node is not the leader.
+  void begin_plan(std::uint64_t id);
   void begin_step(SlotSpan span);
   void chunk_confirmed(std::size_t bytes);
   void step_moved();

@@ -23,10 +23,10 @@ Testimony Testimony::decode(std::string_view bytes) {
   return in.ok() ? testimony : Testimony();
 }
 
-// Each mark identifies a committed entry. Returns true if both entries can't be in the same log:
+// Each mark identifies a committed entry. Returns true if the two entries prove diverged logs:
 // - the marks name different leader processes for the same term, or
-// - the mark with the later term does not have the higher index, or
-// - this node's log (`terms`) has another term at `heard.index`.
+// - one mark has a later term than the other, but a lower or equal index, or
+// - `heard` is older, and its term differs from the term at its index in this node's log (`terms`).
 bool contradicts(const kv::CommitMark& own, std::span<const raft::TermRun> terms,
                  const kv::CommitMark& heard) {
   CHECK(heard.cluster == own.cluster && heard.generation == own.generation);

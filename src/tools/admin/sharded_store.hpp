@@ -39,9 +39,10 @@ class ShardedStore {
   // ports.
   ShardMap look_when_connected(Cluster& cluster) const;
 
-  // Like look_at_present(), but throws unless the contacted cluster is a current shard of its
-  // store. With `allows_unlisted`, the cluster may also be a home shard (shard 1) restored from a
-  // backup. No store lists such a cluster yet, but `shard add` can build a new store on it.
+  // Like look_at_present(), but throws if the contacted cluster is not a member of the store: it
+  // has not been added yet, has been replaced, or is a home shard (shard 1) that the other shards
+  // don't list. `allows_unlisted` permits the last case for a home shard restored from a backup,
+  // because `shard add` can build a new store on it.
   ShardMap look_from_member(bool allows_unlisted = false) const;
 
   // Sends an idempotent command to any node of the shard.

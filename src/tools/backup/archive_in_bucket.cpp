@@ -20,9 +20,9 @@
 namespace holdfast::tools {
 namespace {
 
-// The newest log file is part of the object `archive`, so each commit uploads the whole file again.
-// The file becomes a separate object once its size reaches kLogObjectBytes, or once the repeated
-// uploads add up to kResentBytesMax.
+// The newest log file is stored inside the S3 object named `archive`, so the archiver uploads the
+// whole file again whenever it adds entries. The file becomes a separate S3 object once its size
+// reaches kLogObjectBytes, or once the repeated uploads add up to kResentBytesMax.
 constexpr std::uint64_t kLogObjectBytes = 1 << 20;
 constexpr std::uint64_t kResentBytesMax = 4 << 20;
 // One write_head() removes at most this many objects, so that removals don't delay new entries.

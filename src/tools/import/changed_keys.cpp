@@ -48,7 +48,7 @@ void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
   if (name == "persist" || name == "expireat" || name == "pexpireat") {
     // Give the key's next JSON command a Change of its own. Example: JSON.SET, EXPIREAT, JSON.SET.
     // In Valkey, the second JSON.SET removes the expiry. If both JSON.SETs shared one Change, the
-    // cluster would execute EXPIREAT last, and keep the expiry.
+    // target would execute EXPIREAT last, and keep the expiry.
     const auto latest = latest_.find({keyspaces_[selected_], std::string(args[1])});
     if (latest != latest_.end()) latest->second->covers_later_commands = false;
   } else if (name == "move" || call.has(kv::flag::kMovesValue)) {
@@ -59,7 +59,7 @@ void ChangedKeys::add_other(const Place& place, const kv::Call& call) {
     note(place, database, key, false);
     if (name == "copy") note(place, selected_, args[1], false);
   } else {
-    // Fetch the keys from the source if the command may give a different result in the cluster:
+    // Fetch the keys from the source if the command may give a different result in the target:
     //  - EXPIRE: Redis 6 replicates the relative TTL, not the absolute time.
     //  - A script: Redis 6 sometimes replicates the script itself, not its writes.
     //  - RESTORE: each JSON module parses the payload in its own way.

@@ -37,7 +37,7 @@ class ChangedKeys : public Destination {
     std::uint32_t database = 0;  // the database that holds the key right after the command
     std::uint32_t keyspace = 0;  // an id of the database's contents, which SWAPDB preserves
     std::string key;
-    // True if the Change covers a JSON command. Such a command is withheld from the cluster, which
+    // True if the Change covers a JSON command. Such a command is withheld from the target, which
     // gets the fetched value instead. Other commands, such as RENAME, are sent unchanged, and need
     // a fetch only if the key holds a JSON document.
     bool is_withheld = false;

@@ -11,7 +11,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// The parser's limits are generous, because the cluster decides which commands are too large.
+// The parser's limits are generous, because the target decides which commands are too large.
 resp::RequestLimits limits_of(const CommandFormat& format, bool has_text) {
   return {.bulk_bytes_max = static_cast<std::int64_t>(format.argument_bytes_max),
           .line_bytes_max = has_text ? format.argument_bytes_max : 1 << 20,

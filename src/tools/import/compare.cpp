@@ -16,7 +16,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A master of the source, or a shard of the cluster.
+// A master of the source, or a shard of the target.
 struct ComparedServer {
   ComparedServer(Link connection, std::size_t position, SlotSet own)
       : link(std::move(connection)), index(position), slots(std::move(own)) {}
@@ -28,7 +28,7 @@ struct ComparedServer {
   SourceInfo about;  // set only for a master of the source
 };
 
-// Compares the source with the cluster. They are read at different moments, so a key may expire or
+// Compares the source with the target. They are read at different moments, so a key may expire or
 // be written in between. A mismatch is therefore read again, and reported only if the source's
 // value stayed the same meanwhile.
 class Comparison {
@@ -98,7 +98,7 @@ class Comparison {
     for (const std::uint32_t database : databases) compare_database(database);
   }
 
-  // Compares all keys of one source database. In the cluster, database 0 is spread over all shards,
+  // Compares all keys of one source database. In the target, database 0 is spread over all shards,
   // and every other database is stored at shard 1.
   void compare_database(std::uint32_t database) {
     database_ = database;
@@ -183,7 +183,7 @@ class Comparison {
                              [&](const std::string& key) { return summary_of(read(master, key)); });
       await_import(master, shard);
       Words changed;
-      // Read each key from the cluster first, and then from the source. If the source's value still
+      // Read each key from the target first, and then from the source. If the source's value still
       // equals `before`, no concurrent write can explain a difference.
       for (std::size_t i = 0; i < keys.size(); ++i) {
         const DumpedKey copy = read(shard, keys[i]);
@@ -274,7 +274,7 @@ class Comparison {
 int compare(Environment& environment, const Server& server, Cluster& cluster,
             const Options& options) {
   SourceView source = look_at_source(environment, server, options);
-  connect(cluster);  // fail at once if the cluster is down, without the usual retries
+  connect(cluster);  // fail at once if the target is down, without the usual retries
   TargetShards shards(environment, cluster);
   shards.hold_slots(environment);
   const int exit_code = Comparison(environment, source, shards, options.databases).run();

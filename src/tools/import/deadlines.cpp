@@ -147,7 +147,7 @@ void HeldDeadlines::hold_in_payload(std::size_t at, std::optional<unsigned> vers
   if (!kv::rdb::has_field_expiries(static_cast<unsigned char>(payload[0]))) return;
   const auto entry = version ? kv::load_rdb_value({}, payload, *version, kBytesMax)
                              : kv::load_dump({}, payload, kBytesMax);
-  if (!entry) return;  // the cluster will reject the malformed payload
+  if (!entry) return;  // the target will reject the malformed payload
   auto& hash = *kv::find_in<collection::Hash>(entry->edit());
   const collection::Hash old = hash.clone();
   old.visit(0, old.count(), [&](const collection::Hash::Field& field) {

@@ -23,7 +23,7 @@ struct DeadlineArgument {
 std::optional<DeadlineArgument> find_deadline(const kv::Call& call);
 
 // Keeps keys and hash fields from expiring during an import, because a later command of the input
-// may extend their TTL. Stopping the cluster's clock would affect other clients. So each deadline
+// may extend their TTL. Stopping the target's clock would affect other clients. So each deadline
 // is "held" instead: it is shifted into the far future (kv::DeadlineShift), until release() shifts
 // it back.
 class HeldDeadlines : public Destination {

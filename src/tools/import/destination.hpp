@@ -70,7 +70,7 @@ inline constexpr const char* kHowToLeaveOut =
     ". --leave-out-unsupported goes on without it; --skip-unsupported also skips writes that fail";
 
 // A callback for data that Holdfast can't store. It returns true to skip the data and continue. If
-// it returns false for a command, the command is sent unchanged, so that the cluster rejects it.
+// it returns false for a command, the command is sent unchanged, so that the target rejects it.
 using LeaveOut = std::function<bool(const Place&, const std::string& what)>;
 
 // Takes the commands of an import in their order. MULTI is always followed by its EXEC.
@@ -84,11 +84,11 @@ class Destination {
   }
 };
 
-// The limits and abilities of the cluster that gets the commands.
+// The limits and abilities of the target: the Holdfast cluster that gets the commands.
 struct Target {
   std::size_t value_bytes_max = 64 << 20;
   std::uint32_t databases = kv::kDatabasesMax;
-  // False if the cluster is too old for the IMPORT commands, or the user may not run them.
+  // False if the target is too old for the IMPORT commands, or the user may not run them.
   bool takes_import_commands = true;
 };
 

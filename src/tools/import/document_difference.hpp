@@ -5,7 +5,7 @@
 
 namespace holdfast::tools::importing {
 
-// How a key of the source differs from that of the cluster.
+// How a key of the source differs from that of the target.
 struct KeyDifference {
   std::string text = {};  // a phrase to follow the key's name; empty if the keys are equal
   // The JSON path of the first double that differs only in its last digit. Such a difference is

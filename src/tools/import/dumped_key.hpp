@@ -39,7 +39,7 @@ class KeyReader {
   bool is_exact_ = false;
 };
 
-// Describes how a key differs between the source and the cluster. Expiries may differ by
+// Describes how a key differs between the source and the target. Expiries may differ by
 // `tolerance_ms`. Ignores encodings, and the stream state that Redis does not replicate: delivery
 // times, delivery counts and idle consumers.
 KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,

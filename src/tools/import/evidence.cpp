@@ -35,7 +35,7 @@ bool has_fitting_master(const ImportRecord& record, const SourceView& source, co
 // that data, as after a restart.
 bool may_replace_copy(const Position& stored, const Source& source, const SourceInfo& about,
                       bool has_moved) {
-  // Without a stored position, either nothing was copied yet, or the cluster's release is too old
+  // Without a stored position, either nothing was copied yet, or the target's release is too old
   // to store a position.
   // - With one master, either may be true. So assume that an empty source has lost its data.
   // - With several masters (slots() is not empty), nothing was copied yet, because old releases
@@ -46,7 +46,7 @@ bool may_replace_copy(const Position& stored, const Source& source, const Source
     if (!about.is_replica()) return false;
     throw LinkLost("the source is a replica that has not got as far as the cluster yet");
   }
-  // The source lacks some writes that the cluster has copied. There are two possible causes:
+  // The source lacks some writes that the target has copied. There are two possible causes:
   // - The source is a promoted replica. Accept it, because the applications now use it too.
   // - The source has restarted from a file. Reject it.
   //
@@ -148,13 +148,13 @@ Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const Source
   const auto refusal = [&](const std::string& reason) {
     return Failure(reason + ", so nothing was changed. " + record.how_to_start_over());
   };
-  // Check whether the cluster has imported from this source before. A switch-over leaves its source
+  // Check whether the target has imported from this source before. A switch-over leaves its source
   // read-only ("fenced"). So any fenced source is assumed to be the earlier one, whatever its
   // address and replication id.
   const auto is_fenced = [](const auto& master) { return master.about.is_fenced == true; };
   if (record.has_followed(source) ||
       (remembers && std::ranges::any_of(source.masters, is_fenced))) {
-    // After a switch-over, even an empty cluster may be in use, for example as a drained queue. So
+    // After a switch-over, even an empty target may be in use, for example as a drained queue. So
     // import again only if the user has undone the switch-over (`is_reopened`): the source accepts
     // writes again, and still has the same replication id.
     const bool is_reopened =

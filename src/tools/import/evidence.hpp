@@ -7,9 +7,9 @@
 #include "tools/import/source.hpp"
 #include "tools/import/target_shards.hpp"
 
-// Decides whether an import may delete the cluster's data. A supervisor such as systemd may rerun a
+// Decides whether an import may delete the target's data. A supervisor such as systemd may rerun a
 // command at any time, and the rerun must not delete the data again. So each flag works only once:
-// - --replace applies only to a source that is new to the cluster.
+// - --replace applies only to a source that is new to the target.
 // - --start-over, for a known source, needs the last import's number, which each import changes.
 namespace holdfast::tools::importing {
 
@@ -48,7 +48,7 @@ struct ImportRecord {
   std::string how_to_start_over() const;
 
   std::string phase;
-  std::string url;  // empty if the cluster remembers no import
+  std::string url;  // empty if the target remembers no import
   std::uint64_t number;
   std::vector<Master> masters;  // at least one
   // Whether the shard runs a Holdfast release that remembers past imports. Only those releases
@@ -69,12 +69,12 @@ bool is_store_empty(TargetShards& shards, const DatabaseChoice& databases, Attem
 
 enum class Plan : std::uint8_t {
   kResume,
-  kFill,  // copy the source into an empty cluster
+  kFill,  // copy the source into an empty target
   kReplace,
   kNothing,  // the import from this source has already ended with a switch-over
 };
 
-// Decides what --follow does with the cluster's data. Throws Failure if the cluster must not import
+// Decides what --follow does with the target's data. Throws Failure if the target must not import
 // from this source.
 Plan plan_import(const ImportRecord& record, bool is_cluster_empty, const SourceView& source,
                  const Options& options);

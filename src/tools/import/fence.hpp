@@ -12,10 +12,10 @@ namespace holdfast::tools::importing {
 // impossibly high. Unlike CLIENT PAUSE, that never times out. Keys still expire, and sentinels
 // start no failover.
 //
-// A switch-over opens the cluster for writes only while the source is fenced. Two concurrent
+// A switch-over opens the target for writes only while the source is fenced. Two concurrent
 // switch-overs A and B must not leave both sides writable, like this:
-//  1. A sets the fence, and loses its connection to the cluster.
-//  2. B finds the fence, and opens the cluster.
+//  1. A sets the fence, and loses its connection to the target.
+//  2. B finds the fence, and opens the target.
 //  3. A gives up, and lifts the fence.
 // To prevent this, switch-overs recognize each other's connections to the source by their client
 // name. Before step 2, B waits for A to disconnect, or kills A's connection. A never reconnects, so
@@ -37,7 +37,7 @@ class Fence {
   void raise();
   // Before Redis 7, scripts ignore min-replicas-to-write. So stop_scripts() makes such a server a
   // read-only replica of a master that does not exist (port 0). That also cuts the import's
-  // replication link, so call it only after the cluster has caught up.
+  // replication link, so call it only after the target has caught up.
   bool has_unchecked_scripts() const { return has_unchecked_scripts_; }
   void stop_scripts();
   // Runs CONFIG REWRITE, so that a server with a configuration file rejects writes after a restart

@@ -17,7 +17,7 @@ bool is_lasting_refusal(const std::string& error) {
   return code == resp::ErrorCode::kNoPermission || code == resp::ErrorCode::kUnknownCommand;
 }
 
-// Maps the cluster's database `selected` back to the source's database number, as the inverse of
+// Maps the target's database `selected` back to the source's database number, as the inverse of
 // OneDatabase::select(). If only one database is imported, `selected` may just mean "a skipped
 // database". Any skipped number will then do, so the result is 0, or 1 if 0 is the imported one.
 std::uint32_t selected_at_source(const DatabaseChoice& choice, std::uint32_t selected) {

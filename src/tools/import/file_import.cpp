@@ -18,7 +18,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// If a pipe delivers nothing for this long, the buffered commands are sent to the cluster.
+// If a pipe delivers nothing for this long, the buffered commands are sent to the target.
 constexpr int kPipeWaitMs = 2;
 // The first checking pass over a file skips arguments longer than this, instead of buffering them.
 // Their length field might be corrupt.

@@ -119,7 +119,7 @@ void OneDatabase::add_transfer(const Place& place, const kv::Call& call, Args ar
 }
 
 // Handles a command that is not tied to a database. With --target-database, the functions of other
-// applications in the cluster must survive. So in that case FUNCTION FLUSH is dropped, and FUNCTION
+// applications in the target must survive. So in that case FUNCTION FLUSH is dropped, and FUNCTION
 // RESTORE replaces only libraries of the same name.
 void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args,
                              Destination& next) const {
@@ -135,11 +135,12 @@ void OneDatabase::add_global(const Place& place, const kv::Call& call, Args args
   }
 }
 
-// Sends a SELECT to the cluster. If the source has selected the imported database (`is_ours`), this
+// Sends a SELECT to the target. If the source has selected the imported database (`is_ours`), this
 // selects the target database. Otherwise it selects a different database, which gets no commands.
 //
-// The second case serves --follow, where the cluster remembers the selected database. If a resumed
-// import finds that this is not the target, it skips all commands up to the source's next SELECT.
+// The second case serves --follow, where the target remembers the selected database. If a resumed
+// import finds a database other than target() selected, it skips all commands up to the source's
+// next SELECT.
 void OneDatabase::select(const Place& place, bool is_ours, Destination& next) const {
   const std::uint32_t ours = target();
   const std::uint32_t other = ours == 0 ? 1 : 0;
@@ -230,7 +231,7 @@ bool LiveFeeds::is_feed(std::uint32_t database, std::string_view key, bool is_re
 }
 
 // Drops the commands that would overwrite a change feed's stream with an imported stream. Other
-// conflicts, such as a SET or EXPIRE on the feed's key, are passed on for the cluster to report.
+// conflicts, such as a SET or EXPIRE on the feed's key, are passed on for the target to report.
 std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t database) {
   if (feeds_.empty()) return std::nullopt;
   const kv::Call call = kv::parse_call(args);
@@ -244,7 +245,7 @@ std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t d
     for (std::size_t at = head.size(); at + width <= args.size(); at += width) {
       const bool is_of_feed = is_feed(database, args[at], true);
       if (is_of_feed && (!restores || is_stream_payload(args[at + 2]))) continue;
-      // The cluster will reject a feed's key. Send that key separately, so the other keys succeed.
+      // The target will reject a feed's key. Send that key separately, so the other keys succeed.
       auto& words = is_of_feed ? commands.emplace_back(head.begin(), head.end()) : commands[0];
       for (const std::string_view word : args.subspan(at, width)) words.push_back(word);
     }

@@ -18,7 +18,7 @@ std::optional<std::uint32_t> target_database_of(const kv::Call& call);
 // Which source database to import, and into which database. If `source` is unset, all are imported.
 struct DatabaseChoice {
   std::optional<std::uint32_t> source = {};
-  // If this is set, the import leaves the cluster's functions and other databases alone.
+  // If this is set, the import leaves the target cluster's functions and other databases alone.
   std::optional<std::uint32_t> target = {};
   // True if --target-database was given without --source-database. Data in a source database other
   // than 0 is then an error.
@@ -33,8 +33,8 @@ struct DatabaseChoice {
 // Keeps only the commands for the chosen source database, and sends them to the target database.
 class OneDatabase {
  public:
-  // `selected` is given when an import resumes. It is the database that the import had last
-  // selected in the cluster.
+  // `selected` is given when an import resumes. It is the database number in the last SELECT that
+  // the import executed at the target.
   explicit OneDatabase(DatabaseChoice choice = {}, std::optional<std::uint32_t> selected = {})
       : choice_(choice),
         is_selected_(!choice.source || (selected ? *selected == target() : choice.source == 0U)) {}
@@ -56,7 +56,7 @@ class OneDatabase {
   bool is_selected_;
 };
 
-// Implements --only-missing: imports only the keys that the cluster lacks. A string uses SET … NX.
+// Implements --only-missing: imports only the keys that the target lacks. A string uses SET … NX.
 // Any other value is built under a temporary name and moved by RENAMENX, so it arrives whole or not
 // at all.
 // REQUIRES: all commands for one key are consecutive, as in an export or a translated snapshot.
@@ -87,7 +87,7 @@ class OnlyMissing : public Destination {
 // Keeps an import from overwriting the stream of a change feed (FEED CREATE) with an older copy.
 class LiveFeeds {
  public:
-  // Asks the cluster for its feeds.
+  // Asks the target for its feeds.
   LiveFeeds(Environment& environment, Cluster& cluster);
 
   // Returns the commands that take the place of this one, or nullopt if it stays as it is.

@@ -13,7 +13,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // Builds IMPORT BEGIN. Its IF clause makes it fail unless the shard is still in the state of
-// `record`. Older clusters don't support that clause.
+// `record`. Older targets don't support that clause.
 Words import_begin_words(TargetShards& shards, std::size_t shard, const ImportRecord& record,
                          const SourceView& source, Plan plan, const Options& options) {
   Words words{"IMPORT", "BEGIN", source.url};
@@ -30,7 +30,7 @@ Words import_begin_words(TargetShards& shards, std::size_t shard, const ImportRe
   return words;
 }
 
-// Puts the cluster into import mode, and runs a task for each master, and one for the switch-over.
+// Puts the target into import mode, and runs a task for each master, and one for the switch-over.
 class FollowedImport {
  public:
   FollowedImport(Environment& environment, const Server& server, TargetShards& shards,
@@ -155,7 +155,7 @@ void FollowedImport::begin() {
 }
 
 // Begins the import once the snapshots of all masters have been verified. Beginning earlier could
-// delete the cluster's old data for a snapshot that can't be imported.
+// delete the target's old data for a snapshot that can't be imported.
 void FollowedImport::maybe_begin(const Reports& reports) {
   const auto is_verified = [](const auto& report) { return report.verified.has_value(); };
   if (!std::ranges::all_of(reports, is_verified) || has_begun()) return;
@@ -212,7 +212,7 @@ int FollowedImport::finish_switch() {
   try {
     if (switch_) std::exchange(switch_, nullptr)->join();
   } catch (const LinkLost& lost) {
-    throw Failure(lost.what());  // a LinkLost would be mistaken for a broken stream
+    throw Failure(lost.what());
   }
   return switch_code_;
 }
@@ -236,7 +236,7 @@ void FollowedImport::tend_switch() {
 }
 
 // The fallback for a source that rejects PSYNC, as hosted services do: a one-time copy with SCAN.
-// It never deletes the cluster's data, because without a snapshot there is no way to check first
+// It never deletes the target's data, because without a snapshot there is no way to check first
 // that the source's data can be imported.
 int copy_hosted_server(Environment& environment, SourceView& source, TargetShards& shards,
                        const Options& options, const NoSnapshot& refusal, bool may_scan) {
@@ -245,8 +245,8 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
       code == resp::ErrorCode::kUnknownCommand || code == resp::ErrorCode::kNoPermission;
   Cluster& home = shards.home();
   if (is_hosted && may_scan) {
-    // Begin and end an empty import, only so that the cluster remembers this source. Otherwise a
-    // rerun with --replace would delete the cluster's data if the source allows PSYNC by then. For
+    // Begin and end an empty import, only so that the target remembers this source. Otherwise a
+    // rerun with --replace would delete the target's data if the source allows PSYNC by then. For
     // a remembered source, --replace deletes nothing.
     const ImportRecord record(home);
     if (record.has_memory && !record.is_active()) {

@@ -13,9 +13,9 @@ namespace holdfast::tools::importing {
 struct Options {
   bool allows_truncated = false;
   bool skips_unsupported = false;    // skip data that Holdfast can't store
-  bool skips_failed_writes = false;  // --follow goes on after a write that the cluster refuses
-  bool only_missing = false;         // don't overwrite keys that the cluster already has
-  bool replaces = false;             // --follow may delete what the cluster has; see evidence.hpp
+  bool skips_failed_writes = false;  // --follow goes on after a write that the target refuses
+  bool only_missing = false;         // don't overwrite keys that the target already has
+  bool replaces = false;             // --follow may delete what the target has; see evidence.hpp
   std::uint64_t starts_over = 0;     // --start-over N: the data of import N may be deleted
   bool copies_users = false;
   bool only_named_node = false;      // of a Redis Cluster, read only the node in the source's URL
@@ -51,20 +51,20 @@ void load_snapshot(Environment& environment, const File& file, Translator& trans
 int copy_server(Environment& environment, const Server& source, Cluster& cluster,
                 const Options& options);
 
-// Copies the source, and then replicates its writes to the cluster until the import is ended. If
+// Copies the source, and then replicates its writes to the target until the import is ended. If
 // `switches` is set, this process runs switch_over() as soon as it has caught up.
 int follow(Environment& environment, const Server& source, Cluster& cluster, const Options& options,
            bool switches);
 
-// Makes the source reject writes, waits until the cluster has caught up, and ends the import.
+// Makes the source reject writes, waits until the target has caught up, and ends the import.
 // Another task or process must be running follow().
 //
-// If the outcome is unknown (exit code 4), the source stays read-only, because the cluster may
+// If the outcome is unknown (exit code 4), the source stays read-only, because the target may
 // already accept writes. Any other failure leaves the source unchanged.
 int switch_over(Environment& environment, const Server& source, Cluster& cluster,
                 const Options& options = {});
 
-// Ends an import whose process has died, so that the cluster accepts writes and expires keys again.
+// Ends an import whose process has died, so that the target accepts writes and expires keys again.
 int end_import(Environment& environment, Cluster& cluster);
 
 // Compares all keys, functions and indexes, and prints the differences.
@@ -87,7 +87,7 @@ int switch_over(Environment& environment, const Server& source, TargetShards& sh
 // too, so that they accept writes from clients. Returns shard 1's record.
 ImportRecord open_remaining_shards(TargetShards& shards);
 // Handles a rerun of the tool after the import has ended, without changing data. Succeeds if the
-// cluster was switched over from this source, and the source still rejects writes.
+// target was switched over from this source, and the source still rejects writes.
 int confirm_switch_over(Environment& environment, const Server& source, TargetShards& shards,
                         const Options& options);
 

@@ -155,7 +155,7 @@ void Importer::add_command(const Place& place, Args args) {
   if (ends_write) stop_on_failure([this] { pipeline_.add(std::exchange(open_, {})); });
 }
 
-// Whether the command creates an index or alias that the cluster already has in identical form.
+// Whether the command creates an index or alias that the target already has in identical form.
 // Such a command must not count as an error, because an import may be run twice.
 bool Importer::is_repeated_definition(const kv::Call& call) {
   if (call.row == nullptr || !call.is_valid() || call.once || tied_from_) return false;
@@ -189,7 +189,7 @@ void Importer::greet(Cluster::Node& node) {
     node.link.demand({"SELECT", std::to_string(selected_.highest)});
     node.link.demand({"SELECT", "0"});
   }
-  // If the cluster runs an old release, use no session, and so no batches in transactions. Old
+  // If the target runs an old release, use no session, and so no batches in transactions. Old
   // releases don't roll back a transaction at a limit, so a failed batch could not be retried.
   if (session_.id.empty() && !kv::has(node.status.number("rules"), kv::feature::kImport)) {
     session_.is_possible = false;

@@ -60,7 +60,7 @@ class Importer : public Destination, Pipeline::Guard {
     std::string word = "0";
     Place place = {};
     std::optional<std::uint32_t> number = 0;
-    std::uint32_t highest = 0;  // the highest database known to exist in the cluster
+    std::uint32_t highest = 0;  // the highest database known to exist in the target
   } selected_;
   struct {
     std::string id = {};

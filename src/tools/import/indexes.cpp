@@ -217,7 +217,7 @@ Words compare_indexes(Environment& environment, Link& source, Link& node,
   Words aliases;
   for (const auto& name : copied.defined.aliases() | std::views::keys)
     aliases.push_back(name.second);
-  // Old versions of RediSearch omit some options from FT.INFO. Take those from the cluster's index,
+  // Old versions of RediSearch omit some options from FT.INFO. Take those from the target's index,
   // so that they don't show up as differences.
   const auto find_field = [&](const std::string& index, const std::string& name) {
     const auto* found = copied.defined.find(databases.target_of(0), index);

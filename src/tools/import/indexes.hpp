@@ -8,7 +8,7 @@
 #include "tools/import/index_description.hpp"
 #include "tools/import/input.hpp"
 
-// Copies the definitions of search indexes from a running source to the cluster. The definitions
+// Copies the definitions of search indexes from a running source to the target. The definitions
 // are queried with commands, because their format in RDB snapshots keeps changing.
 namespace holdfast::tools::importing {
 
@@ -36,16 +36,16 @@ std::optional<kv::IndexDefinitions> indexes_to_import(Environment& environment, 
 // Sends the commands that create `indexes`. Expects `next` in database 0, and leaves it there.
 void create_indexes(const std::optional<kv::IndexDefinitions>& indexes, Destination& next);
 
-// Sends the commands that change the cluster's indexes from `present` to `wanted`, ignoring
-// aliases. The SELECT commands use the cluster's database numbers, not the source's.
+// Sends the commands that change the target's indexes from `present` to `wanted`, ignoring
+// aliases. The SELECT commands use the target's database numbers, not the source's.
 void replace_indexes(const kv::IndexDefinitions& present, const kv::IndexDefinitions& wanted,
                      const DatabaseChoice& databases, Destination& next);
 
-// Whether the cluster has exactly the index or alias that this valid FT.CREATE or FT.ALIASADD
+// Whether the target has exactly the index or alias that this valid FT.CREATE or FT.ALIASADD
 // makes.
 bool has_same_index(Cluster& cluster, std::uint32_t database, Args creation);
 
-// Describes each difference between the indexes and aliases of a source and those of the cluster.
+// Describes each difference between the indexes and aliases of a source and those of the target.
 Words compare_indexes(Environment& environment, Link& source, Link& node,
                       const DatabaseChoice& databases);
 

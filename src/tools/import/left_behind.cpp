@@ -15,7 +15,7 @@ namespace holdfast::tools::importing {
 namespace {
 
 // A setting on which applications rely. `usual` is its default. The import tells the user if the
-// source's value differs both from the default and from the cluster's value.
+// source's value differs both from the default and from the target's value.
 struct ReliedSetting {
   const char* name;
   const char* usual;
@@ -29,7 +29,7 @@ constexpr auto kReliedSettings = std::to_array<ReliedSetting>({
     {"timeout", "0"},
 });
 
-// The users and settings of the source or of the cluster.
+// The users and settings of the source or of the target.
 struct Setup {
   explicit Setup(Link& server) : acl_list(server.call({"ACL", "LIST"})) {
     for (const ReliedSetting& setting : kReliedSettings) {

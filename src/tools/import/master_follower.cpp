@@ -78,7 +78,7 @@ class MasterFollower {
   const Target& target_;
   const Options& options_;
   FollowBoard& board_;
-  std::optional<StoreWriter> writer_;  // set once the cluster is in import mode
+  std::optional<StoreWriter> writer_;  // set once the target is in import mode
   // The number that IMPORT BEGIN returned at each shard. If a shard later reports another number,
   // another process has taken over the import.
   std::vector<std::uint64_t> owners_;
@@ -108,7 +108,7 @@ Plan MasterFollower::await_begin(const SourceInfo& about) {
 }
 
 // Reads the shards' records, and throws if this process no longer owns the import. It blocks while
-// the cluster is down, so that no snapshot is requested from the source meanwhile.
+// the target is down, so that no snapshot is requested from the source meanwhile.
 ImportRecords MasterFollower::read_own_records() {
   ImportRecords records = read_records(shards_, kUntilItServes);
   for (std::size_t shard = 0; shard < owners_.size(); ++shard) {
@@ -145,7 +145,7 @@ void MasterFollower::wait_for_source(const LinkLost& lost) {
 }
 
 // Returns the source's current state. Throws Failure if the source may have lost data that the
-// cluster has, in which case a new snapshot must not replace the cluster's copy.
+// target has, in which case a new snapshot must not replace the target's copy.
 SourceInfo MasterFollower::check_source() {
   const ImportRecords records = read_own_records();
   Link link = source_.connect();
@@ -229,7 +229,7 @@ Options MasterFollower::with_indexes(const File& snapshot) {
   return options;
 }
 
-// Receives a snapshot, verifies it, and only then replaces the cluster's data with it. Returns
+// Receives a snapshot, verifies it, and only then replaces the target's data with it. Returns
 // false if another process has begun to copy meanwhile; the caller must then check the source
 // again.
 bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
@@ -281,7 +281,7 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   Instant checked_at = begin;
   Instant heard_at = begin;
   for (Instant stepped_at = begin - 1s;; environment_.stop_if_interrupted()) {
-    // Send an empty write every second as a heartbeat. It shows the cluster that this process and
+    // Send an empty write every second as a heartbeat. It shows the target that this process and
     // its source are alive, and it fails if the import has been ended.
     if (environment_.now() - stepped_at >= 1s) {
       if (board_.is_switching || environment_.now() - heard_at < stretched(kSourceSilenceUsual)) {
@@ -310,7 +310,7 @@ void MasterFollower::apply_stream(ReplicaLink& replica, const Position& position
   }
 }
 
-// Throws if a cache in the cluster is so full that it would evict keys after the import. The
+// Throws if a cache in the target is so full that it would evict keys after the import. The
 // switch-over would be refused in that case, and the user should learn that early. Eviction itself
 // is off during --follow.
 void MasterFollower::check_caches() {

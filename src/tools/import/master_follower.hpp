@@ -44,7 +44,7 @@ class FollowBoard {
   std::optional<Begun> begun_;
 };
 
-// Copies one master and then applies its writes, retrying when the source or the cluster fails.
+// Copies one master and then applies its writes, retrying when the source or the target fails.
 // `master` is an index into the import's list of masters. Exits only by an exception, which is
 // ImportEnded on success.
 [[noreturn]] void follow_master(Environment& environment, Source source, std::size_t master,

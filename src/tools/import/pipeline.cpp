@@ -178,7 +178,7 @@ void Pipeline::receive(Link& link) {
 
 // After a step has failed, cancels all later steps, so that their writes can be sent in new steps.
 // A step whose transaction is still open gets a DISCARD. If a step's EXEC was already sent, the
-// cluster rejects that step anyway, because the preceding step is missing.
+// target rejects that step anyway, because the preceding step is missing.
 void Pipeline::take_back_steps(Link& link) {
   std::string out;
   for (Step& step : std::exchange(steps_, {})) {
@@ -191,7 +191,7 @@ void Pipeline::take_back_steps(Link& link) {
 }
 
 // Marks all steps as unsent after the connection is lost. Their writes are not regrouped, because
-// the cluster recognizes a retry within a session only if the transaction is identical.
+// the target recognizes a retry within a session only if the transaction is identical.
 void Pipeline::forget_connection() {
   is_in_doubt_ = !doubtful_writes().empty();
   for (Step& step : steps_) step = {.writes = step.writes, .is_bare = step.is_bare};

@@ -12,9 +12,9 @@ namespace holdfast::tools::importing {
 
 // Sends the writes of an import in order, each exactly once. A Write is a command or a transaction.
 // The pipeline batches many writes into a Step, which is sent as one transaction. It keeps each
-// step until the cluster has acknowledged it, and retries it at another node after a failure.
+// step until the target has acknowledged it, and retries it at another node after a failure.
 //
-// A Guard keeps a retried step from being executed twice. If the cluster also checks the order of
+// A Guard keeps a retried step from being executed twice. If the target also checks the order of
 // the steps, several can be in flight. Otherwise only the next step's commands are sent ahead, and
 // its EXEC waits until the previous step is acknowledged.
 class Pipeline {
@@ -45,7 +45,7 @@ class Pipeline {
   struct Step {
     std::size_t writes = 0;
     bool is_bare = false;    // sent without a transaction, and so not protected against duplicates
-    bool is_closed = false;  // completely sent, so the cluster may have executed it
+    bool is_closed = false;  // completely sent, so the target may have executed it
     // The command behind each request sent, or null for one that the pipeline adds, such as MULTI.
     std::vector<Command*> sent = {};
     std::size_t answered = 0;
@@ -67,7 +67,7 @@ class Pipeline {
     // Called when the connection is lost. Throws Failure if the import can't go on with a new one.
     virtual void check_repeatable(bool /*is_oldest_step_bare*/) {}
     virtual bool joins(const Write& /*write*/) { return true; }
-    // Returns the command that opens a step, by which the cluster checks the order of the steps.
+    // Returns the command that opens a step, by which the target checks the order of the steps.
     // The result is empty if the order is not checked. `first` is the number of the step's first
     // write, counted from 1.
     virtual Words first_command(std::uint64_t /*first*/, Writes /*writes*/) { return {}; }
@@ -127,7 +127,7 @@ class Pipeline {
   std::size_t step_writes_max_ = kStepWritesMax;
   std::size_t stale_replies_ = 0;  // replies to cancelled steps, which must be skipped
   bool is_in_doubt_ = false;
-  bool is_ordered_ = false;  // the cluster checks the steps' order, so several may be in flight
+  bool is_ordered_ = false;  // the target checks the steps' order, so several may be in flight
 };
 
 }  // namespace holdfast::tools::importing

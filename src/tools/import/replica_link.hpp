@@ -29,7 +29,7 @@ struct NoSnapshot : Failure {
 
 // A replica's connection to a Redis server. The server drops a replica that does not read, so a
 // background task buffers the replication stream in a temporary file while the snapshot is loaded
-// or the cluster is down. The functions throw LinkLost.
+// or the target is down. The functions throw LinkLost.
 class ReplicaLink {
  public:
   ReplicaLink(Environment& environment, Link source)
@@ -51,7 +51,7 @@ class ReplicaLink {
   std::string take(std::chrono::milliseconds time);
   // Like take(), but consumes nothing, and starts `skipped` bytes further into the stream.
   std::string peek(std::uint64_t skipped, std::chrono::milliseconds time);
-  // Tells the source that the cluster has stored the stream up to this offset.
+  // Tells the source that the target has stored the stream up to this offset.
   void acknowledge(std::uint64_t offset);
 
   struct Lag {

@@ -10,7 +10,8 @@
 namespace holdfast::tools::importing {
 
 // Translates the commands of one replication stream into equivalent Holdfast commands for the
-// StoreWriter. For module commands, it queries the source.
+// StoreWriter. Some module commands can't be replayed as they are, so this class also queries the
+// source for JSON documents, Bloom filter defaults and search index definitions.
 class ReplicatedWrites : public Destination {
  public:
   // REQUIRES: writer.begin_stream() has been called.

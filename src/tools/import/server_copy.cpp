@@ -86,7 +86,7 @@ std::vector<std::uint32_t> databases_to_copy(Environment& environment, Link& sou
 }
 
 // Rejects a copy if an import with --follow from this source has already ended. Clients may have
-// written to the cluster since then, and the source's stale values would overwrite that.
+// written to the target since then, and the source's stale values would overwrite that.
 void refuse_after_following(TargetShards& shards, const SourceView& source,
                             std::optional<std::uint32_t> target) {
   const ImportRecord record(Fields::of_pairs(shards.home().call({"IMPORT", "STATUS"})));
@@ -101,8 +101,8 @@ void refuse_after_following(TargetShards& shards, const SourceView& source,
       record.how_to_start_over());
 }
 
-// Warns if the cluster has keys that the copy may overwrite. This is no error, because users repeat
-// a copy to refresh a cluster, just as they repeat the import of a file.
+// Warns if the target has keys that the copy may overwrite. This is no error, because users repeat
+// a copy to refresh a target, just as they repeat the import of a file.
 void warn_of_replacing(Environment& environment, TargetShards& shards,
                        std::optional<std::uint32_t> target) {
   const std::string field = (target ? "db" + std::to_string(*target) : "") + ":keys=";

@@ -181,7 +181,7 @@ Link connect(Cluster& cluster) {
   return std::move(cluster.take_node().value().link);
 }
 
-// Whether the cluster has enabled `feature`. Waits up to 5 s for that, because a new cluster
+// Whether the target has enabled `feature`. Waits up to 5 s for that, because a new cluster
 // enables its newest features only after its first election.
 bool has_feature(Environment& environment, Link& node, kv::Feature feature) {
   const auto end = environment.now() + stretched(std::chrono::seconds(5));

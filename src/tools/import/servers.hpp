@@ -11,7 +11,7 @@
 #include "tools/common/terminal.hpp"
 #include "tools/import/destination.hpp"
 
-// Queries that an import sends to its source and to the cluster.
+// Queries that an import sends to its source and to the target.
 namespace holdfast::tools::importing {
 
 using client::Server;
@@ -45,20 +45,20 @@ Words libraries_in(const resp::Value& reply);
 // Selects the database, and passes all its keys to `take` in batches. A key may appear twice.
 void scan(Link& link, std::uint32_t database, const std::function<void(const Words& keys)>& take);
 
-// Connects to the cluster, trying each node once. Prefers the leader, which need not forward
+// Connects to the target, trying each node once. Prefers the leader, which need not forward
 // commands.
 Link connect(Cluster& cluster);
 
 bool has_feature(Environment& environment, Link& node, kv::Feature feature);
-// Asks a node for its limits. This works even if the cluster has no leader.
+// Asks a node for its limits. This works even if the target has no leader.
 Target examine_target(Environment& environment, Link& node);
 // check_limits() throws Failure if a part of the input exceeds the node's limits.
 struct LargestParts;
 void check_limits(Link& node, const Target& target, const LargestParts& largest);
-// If `error` comes from one of the cluster's limits, appends the option that sets this limit.
+// If `error` comes from one of the target's limits, appends the option that sets this limit.
 std::string with_remedy(const std::string& error);
 
-// Detects evictions during an import, which leave the copy incomplete. The cluster evicts only from
+// Detects evictions during an import, which leave the copy incomplete. The target evicts only from
 // caches, which are sets of keys that the operator has declared evictable; see docs/memory.md.
 class EvictionCheck {
  public:
@@ -66,9 +66,9 @@ class EvictionCheck {
   EvictionCheck(Environment& environment, Cluster& cluster);
 
   // Throws Failure if keys were evicted since construction. Also throws if a cache is full:
-  // --follow postpones evictions, but they would happen after the switch-over. If the cluster has
+  // --follow postpones evictions, but they would happen after the switch-over. If the target has
   // caches, the check takes about a second and queries all nodes.
-  // REQUIRES: the cluster has acknowledged the import's writes.
+  // REQUIRES: the target has acknowledged the import's writes.
   void check();
 
  private:
@@ -80,7 +80,7 @@ class EvictionCheck {
   std::map<std::string, std::uint64_t> before_;  // by address
 };
 
-// Throws Failure if one of the cluster's caches is so full that it will evict keys after the
+// Throws Failure if one of the target's caches is so full that it will evict keys after the
 // switch-over. This normally takes only one INFO request.
 void require_room_in_caches(Environment& environment, Cluster& cluster, Attempts attempts);
 

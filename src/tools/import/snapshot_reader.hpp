@@ -17,14 +17,16 @@ struct StoredKey {
   unsigned version = 0;          // the RDB format version
 };
 
-// The largest key, value and database number in an input, to be checked against the cluster's
+// The largest key, value and database number in an input, to be checked against the target's
 // limits.
 struct LargestParts {
   std::string longest_key;
   std::uint64_t longest_value = 0;  // bytes of a string or an element
   std::string place_of_longest_value;
   std::uint64_t highest_database = 0;
-  bool has_documents = false;  // the input has JSON documents or Bloom filters
+  // Whether the input needs kv::feature::kDocuments. Despite its name, that feature covers Bloom
+  // filters as well as JSON documents.
+  bool has_documents = false;
 
   void note_key(std::string_view key) {
     if (key.size() > longest_key.size()) longest_key = key;

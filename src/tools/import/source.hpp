@@ -49,7 +49,7 @@ struct SourceInfo {
 // that has lost its master.
 SourceInfo ask_about(Link& server);
 
-// Returns the URL, without a password, under which the cluster records a source.
+// Returns the URL, without a password, under which the target records a source.
 std::string url_of_source(const Server& named, const std::string& sentinel_master);
 
 // A server to import from. The address that the user gives may name the server itself, a sentinel

@@ -159,8 +159,8 @@ SourceCluster::Layout SourceCluster::ask_node(Link& node) {
   return layout;
 }
 
-// Asks the nodes in turn, and prefers one that reports cluster_state:ok. A node that reports the
-// cluster as down may be partitioned, and may still list an old master.
+// Asks the source's nodes in turn, and prefers one that reports cluster_state:ok. A node that
+// reports its Redis Cluster as down may be partitioned, and may still list an old master.
 SourceCluster::Layout SourceCluster::ask(Environment& environment) {
   std::optional<Layout> doubtful;
   std::exception_ptr failure;

@@ -97,7 +97,7 @@ Pipeline::Verdict StepWriter::settle(const Pipeline::Step& step, Pipeline::Write
   const std::uint64_t confirmed = pipeline_.confirmed();
   if (code == kImportEnded) throw ImportEnded("the import was ended");
   if (code == kImportTaken) throw Failure("another `holdfast import` has taken over");
-  // The cluster has already executed a batch whose reply was lost. The error says how many writes
+  // The target has already executed a batch whose reply was lost. The error says how many writes
   // it has stored, so continue from there.
   if (code == kImportAt) {
     const auto stored = parse_unsigned<std::uint64_t>(resp::error_detail(failed.error, 0));

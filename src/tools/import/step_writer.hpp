@@ -9,7 +9,7 @@
 
 namespace holdfast::tools::importing {
 
-// The import has ended, so the cluster accepts no more writes from this process.
+// The import has ended, so the target accepts no more writes from this process.
 struct ImportEnded : Failure {
   using Failure::Failure;
 };
@@ -29,14 +29,14 @@ class StepWriter : Pipeline::Guard {
   // Sets the replication id for the following writes. Pass an empty id while a snapshot is copied;
   // each command is then a separate write. Discards commands added since the last end_write().
   void use_stream(const std::string& id);
-  // Until the next use_stream(), each batch tells the cluster which snapshot its data comes from.
+  // Until the next use_stream(), each batch tells the target which snapshot its data comes from.
   void name_snapshot(const Position& position, const DatabaseChoice& databases);
   void add(Pipeline::Command command, Args args);
   // Groups the commands added since the last call into one atomic write. `offset` and `database`
   // are the replication stream's offset and selected database after that write.
   void end_write(std::uint64_t offset, std::uint32_t database);
   void send() { pipeline_.send_all(); }
-  // Returns when the cluster has stored all writes.
+  // Returns when the target has stored all writes.
   void flush() { pipeline_.flush(); }
 
   const std::string& stream() const { return stream_; }

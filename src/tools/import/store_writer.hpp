@@ -25,7 +25,7 @@ class StoreWriter : public Destination {
   StoreWriter(Environment& environment, TargetShards& shards, const ImportRecords& begun,
               std::size_t master, SlotSet slots, const Target& target, bool skips_errors);
 
-  // Deletes the data that the cluster has from this master. The commands added until end_copy()
+  // Deletes the data that the target has from this master. The commands added until end_copy()
   // rebuild it from `snapshot`.
   void begin_copy(const Position& snapshot, const DatabaseChoice& databases);
   void end_copy(const Position& snapshot);
@@ -37,7 +37,7 @@ class StoreWriter : public Destination {
   // Call this for each command that bypasses add(), so that the user is still warned about commands
   // with keys in several slots.
   void note_request(Args args);
-  // Adds the commands that make the cluster's indexes equal to `wanted`.
+  // Adds the commands that make the target's indexes equal to `wanted`.
   void set_indexes(const kv::IndexDefinitions& wanted, const DatabaseChoice& databases);
   // Groups the commands added since the last call into one write. `offset` is where that write ends
   // in the replication stream.

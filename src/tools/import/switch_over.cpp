@@ -53,13 +53,13 @@ std::string describe_positions(const Positions& positions) {
                                : fmt::format("at all {} masters", positions.size());
 }
 
-// Transfers the right to write from the source to the cluster:
+// Transfers the right to write from the source to the target:
 // 1. Make all masters reject writes (see Fence), and then read their final offsets.
 // 2. Wait until all shards have reached these offsets.
 // 3. Open the home shard (shard 1) for writes. This is the commit point: now any process may open
 //    the other shards.
 //
-// A CLIENT PAUSE before step 1 lets writers wait rather than fail while the cluster catches up. The
+// A CLIENT PAUSE before step 1 lets writers wait rather than fail while the target catches up. The
 // switch-over stays safe even if that pause times out.
 class SwitchOver {
  public:
@@ -89,7 +89,9 @@ class SwitchOver {
   SourceView& source_;
   TargetShards& shards_;
   std::deque<Fence> fences_;  // one for each master
-  bool may_be_open_ = false;  // the cluster may accept writes, now or after a delayed IMPORT END
+  // True if it is possible that the target already accepts writes, or that it will once a delayed
+  // IMPORT END arrives. The source must then stay read-only.
+  bool may_be_open_ = false;
 };
 
 Positions SwitchOver::source_positions() {
@@ -109,7 +111,7 @@ bool SwitchOver::reaches(const Positions& positions, Instant end) {
   }
 }
 
-// Waits until the cluster lags only slightly behind the source, so that the source's writers need
+// Waits until the target lags only slightly behind the source, so that the source's writers need
 // to be paused only briefly.
 void SwitchOver::await_small_lag() {
   const Instant end = environment_.now() + 60s;
@@ -132,7 +134,7 @@ void SwitchOver::require_same_servers() {
   }
 }
 
-// Makes all masters reject writes, and waits for the cluster to catch up. Returns the positions
+// Makes all masters reject writes, and waits for the target to catch up. Returns the positions
 // after the last writes that the source will ever acknowledge.
 Positions SwitchOver::stop_writers(Instant end) {
   Positions last;
@@ -162,7 +164,7 @@ Positions SwitchOver::stop_writers(Instant end) {
 
 // Opens the home shard for writes with IMPORT END, which can't be undone. If the outcome is
 // unknown, the command is retried. The source must then stay read-only, or else both the source and
-// the cluster might accept writes.
+// the target might accept writes.
 void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   const Words words = import_end_words(last);
   Cluster& home = shards_.home();
@@ -178,8 +180,8 @@ void SwitchOver::open_home_shard(const Positions& last, Instant end) {
   } catch (const Failure& failure) {
     may_be_open_ = true;
     if (home.group().may_be_executed()) throw;
-    // A refused IMPORT END normally proves that the cluster still rejects writes. But the error
-    // kImportBehind may also mean that `holdfast import --end` has already opened the cluster. In
+    // A refused IMPORT END normally proves that the target still rejects writes. But the error
+    // kImportBehind may also mean that `holdfast import --end` has already opened the target. In
     // that case active_import() throws, so `may_be_open_` stays true.
     if (failure.error().code == resp::ErrorCode::kImportBehind) active_import(shards_, until(end));
     may_be_open_ = false;

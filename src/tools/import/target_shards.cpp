@@ -10,7 +10,7 @@
 namespace holdfast::tools::importing {
 namespace {
 
-// Returns the shard map, or nullopt for an unsharded cluster. A starting or lagging node has a
+// Returns the shard map, or nullopt for an unsharded target. A starting or lagging node has a
 // stale map, so IMPORT STATUS is sent first: as a linearizable read, it waits for the node to catch
 // up.
 std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts attempts) {

@@ -10,7 +10,7 @@
 
 namespace holdfast::tools::importing {
 
-// The target shards of an import, with the home shard (shard 1) at index 0. An unsharded cluster
+// The target shards of an import, with the home shard (shard 1) at index 0. An unsharded target
 // counts as one shard. Not thread-safe: give each task its own instance, made from layout().
 class TargetShards {
  public:

@@ -136,7 +136,7 @@ void Translator::add_document(const Place& place, Args args) {
   next_.add(place, words);
 }
 
-// Splits a BF.LOADCHUNK, because Redis's chunks of up to 16 MiB may exceed the cluster's limit.
+// Splits a BF.LOADCHUNK, because Redis's chunks of up to 16 MiB may exceed the target's limit.
 void Translator::add_filter_chunk(const Place& place, Args args) {
   const std::uint64_t end = parse_unsigned<std::uint64_t>(args[2]).value_or(0);
   const std::size_t size = std::min(target_.value_bytes_max, kPartBytesMax);
@@ -149,7 +149,7 @@ void Translator::add_filter_chunk(const Place& place, Args args) {
 }
 
 // Removes LIMIT from an XADD or XTRIM that trims exactly ("="). Redis replicates approximate
-// trimming ("~") as "=" but keeps the LIMIT, and the cluster would reject that combination.
+// trimming ("~") as "=" but keeps the LIMIT, and the target would reject that combination.
 void Translator::add_trimming(const Place& place, Args args) {
   Views words(args.begin(), args.begin() + 2);
   bool is_exact = false;
@@ -264,7 +264,7 @@ void Translator::add_part(const StoredKey& key, const ValuePart& part) {
   const std::string rounding = describe_rounding(key.name, *text);
   if (!rounding.empty() && rounded_keys_.insert(key.name).second) environment_.notice(rounding);
   if (!is_cbor_document(part.bytes)) return add_value(key, part);
-  // The document is in the binary format CBOR, so convert it to JSON text here. If the cluster
+  // The document is in the binary format CBOR, so convert it to JSON text here. If the target
   // decoded it, low-precision floats (JSON.SET … FPHA) would get more digits than the source shows.
   std::string as_text;
   kv::put_rdb_collection(kv::to_content(json::Document::parse(*text).value()), as_text);
@@ -275,7 +275,7 @@ void Translator::add_value(const StoredKey& key, const ValuePart& part) {
   constexpr std::uint64_t kBatchBytes = 128 << 10;
   constexpr std::uint32_t kBatchKeys = 500;
   const std::uint64_t bytes = std::max<std::uint64_t>(part.bytes.size(), part.unpacked);
-  // Leave a margin below the cluster's size limit. A later stage (HeldDeadlines) rewrites the
+  // Leave a margin below the target's size limit. A later stage (HeldDeadlines) rewrites the
   // expiries of hash fields, which may make the value larger.
   const std::uint64_t room = part.bytes.size() / 4;
   const bool fits = target_.takes_import_commands &&

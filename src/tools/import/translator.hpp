@@ -30,7 +30,7 @@ class Translator : public Destination, public SnapshotSink {
   // Adds a key with the payload of DUMP. Returns false if its checksum is wrong.
   bool add_dumped(StoredKey key, std::string_view payload);
   // Sends the current batch of keys. If a large value has been sent only in part, deletes its key
-  // from the cluster.
+  // from the target.
   void flush();
   // Whether the input's current database is one that is imported.
   bool is_selected() const { return database_.is_selected(); }

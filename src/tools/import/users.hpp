@@ -19,8 +19,8 @@ UserRules users_in_file(Environment& environment, std::string_view bytes, TextKi
 // Returns the quoted names of the users that are in both maps with different passwords or rights.
 Words differing_users(const UserRules& wanted, const UserRules& present);
 
-// Creates each of `users` that the cluster lacks. Returns all users that the cluster had before the
-// call. Throws Failure if the cluster refuses to create a user.
+// Creates each of `users` that the target lacks. Returns all users that the target had before the
+// call. Throws Failure if the target refuses to create a user.
 UserRules create_users(Environment& environment, const UserRules& users, Cluster& cluster);
 // Calls create_users() with the users of a file, and prints the outcome. Throws Failure if an
 // existing user has different rules, unless `only_missing` is set.

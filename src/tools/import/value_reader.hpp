@@ -41,7 +41,7 @@ struct ValuePart {
 };
 
 // Finds the end of a value without decoding it, and splits a large one into parts, each of which is
-// a valid value itself. The cluster joins them; see IMPORT APPEND.
+// a valid value itself. The target joins them; see IMPORT APPEND.
 class ValueReader {
  public:
   using TakePart = std::function<void(const ValuePart&)>;
