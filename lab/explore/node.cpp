@@ -63,8 +63,8 @@ class NodeDriver {
     while (true) {
       take(node_.core.take_effects(kNow));
       if (node_.writing.size() <= bounds_.writes) return;
+      ++outcome_.forced_writes;  // counted first, so that the script has the write if a CHECK fails
       finish_write(true);
-      ++outcome_.forced_writes;
     }
   }
 

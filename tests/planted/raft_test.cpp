@@ -169,8 +169,9 @@ TEST_P(Planted, IsFoundByTheExplorer_AndItsScriptShowsIt) {
   EXPECT_TRUE(failure.empty() || is_check) << failure;
   plant(Bug::kNone);
   const std::string without = replay(script);
-  EXPECT_EQ(without.empty(), is_check)
-      << "the script must fit correct code, unless a CHECK fails: " << without;
+  // Correct code must behave differently: it passes the CHECK, or departs from the script.
+  EXPECT_FALSE(without.contains("CHECK failed")) << without;
+  EXPECT_NE(without, failure);
 }
 
 INSTANTIATE_TEST_SUITE_P(Raft, Planted, testing::ValuesIn(kHunts), [](const auto& hunt) {
