@@ -158,11 +158,9 @@ std::uint64_t SnapshotSender::next_chunk(const Transfer& transfer) const {
 std::uint64_t SnapshotSender::bytes_per_second() const {
   constexpr std::uint64_t kRaisedRateMax = 1 << 30;
   constexpr std::uint32_t kDoublingsMax = 10;
-  std::uint32_t doublings = 0;
-  for (const auto& [peer, transfer] : transfers_)
-    doublings = std::max(doublings, transfer.times_overtaken);
+  const std::uint32_t doublings = std::min(times_overtaken(), kDoublingsMax);
   const std::uint64_t rate = config_.snapshot_bytes_per_second;
-  return std::max(rate, std::min(rate << std::min(doublings, kDoublingsMax), kRaisedRateMax));
+  return std::max(rate, std::min(rate << doublings, kRaisedRateMax));
 }
 
 // The budget can always grow to the size of one chunk, so that a low rate means fewer chunks, not
@@ -241,9 +239,10 @@ std::size_t SnapshotSender::count() const {
       transfers_, [](const auto& transfer) { return !transfer.second.paused_until; }));
 }
 
-bool SnapshotSender::is_overtaken() const {
-  return std::ranges::any_of(
-      transfers_, [](const auto& transfer) { return transfer.second.times_overtaken > 0; });
+std::uint32_t SnapshotSender::times_overtaken() const {
+  std::uint32_t most = 0;
+  for (const auto& [peer, transfer] : transfers_) most = std::max(most, transfer.times_overtaken);
+  return most;
 }
 
 std::string SnapshotSender::trouble() const {

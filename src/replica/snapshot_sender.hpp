@@ -47,7 +47,8 @@ class SnapshotSender {
   const std::vector<storage::SnapshotId>& pinned() const { return pinned_; }
   std::uint64_t accepted() const { return accepted_; }  // offers that peers have answered
   std::size_t count() const;                            // transfers that are not pausing
-  bool is_overtaken() const;      // the log has grown faster than a peer received its snapshot
+  // How often the log has grown faster than a peer received its snapshot; the maximum of all peers.
+  std::uint32_t times_overtaken() const;
   std::string trouble() const;    // about the peer with the most failures; empty if there are none
   Instant next_deadline() const;  // for step(); Instant::max() if there is nothing to wait for
 

@@ -88,14 +88,18 @@ void Snapshots::maybe_trim_log(Instant now) {
 }
 
 // A higher rate does not help a peer whose disk is slow. So after the log has overtaken a snapshot,
-// more of it is kept, until the peer has also got the entries after its snapshot.
+// more of it is kept, until the peer has also got the entries after its snapshot. From the third
+// time on, the amount doubles each time, as far as the disk allows.
 std::size_t Snapshots::log_bytes_for_peers() {
-  constexpr std::size_t kFactorForSlowPeer = 4;
+  constexpr std::uint32_t kDoublingsMin = 2, kDoublingsMax = 10;
   const std::size_t state_bytes = machine_.state_bytes();
   const std::size_t usual = maker_.limits().bytes_for_peers(state_bytes);
-  has_slow_peer_ = sender_.is_overtaken() || (has_slow_peer_ && core_.log().bytes() > usual);
-  if (!has_slow_peer_) return usual;
-  return std::min(kFactorForSlowPeer * usual, maker_.limits().bytes_max(state_bytes));
+  if (const std::uint32_t times = sender_.times_overtaken(); times > 0) {
+    log_doublings_ = std::clamp(std::max(times, log_doublings_), kDoublingsMin, kDoublingsMax);
+  } else if (core_.log().bytes() <= usual) {
+    log_doublings_ = 0;
+  }
+  return std::min(usual << log_doublings_, maker_.limits().bytes_max(state_bytes));
 }
 
 Instant Snapshots::next_deadline() const {

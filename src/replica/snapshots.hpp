@@ -108,7 +108,7 @@ class Snapshots {
   bool is_ahead_of_core_ = false;  // the state has entries that the core has yet to hand out
   storage::SnapshotId newest_;     // number zero: there is none
   std::optional<storage::SnapshotId> broken_;  // can't be read; deleted when the next one is made
-  bool has_slow_peer_ = false;                 // see log_bytes_for_peers()
+  std::uint32_t log_doublings_ = 0;            // see log_bytes_for_peers()
   Instant next_save_;                          // see maybe_save_later_entries()
   Duration save_pause_{};
 };

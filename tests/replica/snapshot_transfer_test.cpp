@@ -68,6 +68,30 @@ TEST_F(SnapshotMadeOften, LogGrowsFasterThanPeerReceives_LogIsNotKeptForThePeer)
   EXPECT_EQ(warnings.size(), 1u);
 }
 
+// Kills: a fixed limit for the kept log, with which a slow transfer fails for ever (seed 9100746).
+TEST_F(SnapshotMadeOften, TransferFailsAgainAndAgain_LogIsKeptLongerEachTime) {
+  const std::string value(1000, 'v');
+  const std::vector<std::string_view> set{"SET", "k", value};
+  std::uint64_t writes = 0;
+  const auto writes_until_failure = [&] {
+    const std::uint64_t before = writes;
+    node->link_reset(now, kOther);  // ends the pause after the last failure
+    for (warnings.clear(); warnings.empty() && writes < 1000;) {
+      receive_rejection();
+      pass(milliseconds(1));
+      receive_ack(0);
+      node->submit_write(now, {1, ++writes}, kv::parse_logged_call(set));
+      pass_making();
+    }
+    EXPECT_EQ(warnings.size(), 1u);
+    return writes - before;
+  };
+  std::vector<std::uint64_t> lasted;
+  for (int attempt = 0; attempt < 5; ++attempt) lasted.push_back(writes_until_failure());
+  EXPECT_GT(lasted[3], lasted[2] * 3 / 2);
+  EXPECT_GT(lasted[4], lasted[3] * 3 / 2);
+}
+
 // Kills: one late heartbeat makes the leader drop the log that the peer needs after the transfer.
 TEST_F(SnapshotSent, PeerIsSilentForASecond_LogIsKeptForIt) {
   receive_rejection();
