@@ -84,8 +84,8 @@ class Declarations {
   bool restore(std::string_view encoded);
 
  private:
-  // What has happened since the setting last got a value, for example by CONFIG SET: nothing, a
-  // restart of the node, or a change of the node's declared value.
+  // Records whether a node has restarted, or has changed its declared value, since the setting was
+  // last assigned, for example by CONFIG SET.
   enum class Since : std::uint8_t { kNothing, kRestart, kChange };
   struct Line {
     std::string value;

@@ -10,9 +10,9 @@
 
 namespace holdfast::node {
 
-// What a node tells a peer about the peer's own shard. It lets the peer detect that its shard has
-// lost data or was replaced. A Testimony is sent in each report and hello, even to a peer whose
-// connection is refused. It comes from committed state, but may be outdated.
+// A Testimony tells a peer what the sender knows about the peer's shard. With it, the peer can
+// detect that its shard has lost data or was replaced. Each report and hello carries a Testimony,
+// even if the peer's connection is refused. The content is committed state, but may be outdated.
 struct Testimony {
   std::uint64_t catalog_version = 0;  // zero: the sender knows nothing
   std::uint64_t cluster = 0;          // the receiver's cluster id, per the sender's catalog

@@ -26,8 +26,8 @@ class InputEnd {
 
   std::uint64_t size_ = 0;
   std::string tail_;  // the last few bytes
-  // Where the last command and the one before it begin: the offset just after the '*', or zero if
-  // there is no such command.
+  // Holds the start offsets of the last command and of the command before it. Each offset points
+  // just after the '*', and is zero if there is no such command.
   std::array<std::uint64_t, 2> commands_{};
 };
 
