@@ -24,8 +24,7 @@ std::string command_text(const kv::Call& call) {
 }
 
 std::string request_text(const LoggedRequest& request) {
-  std::string text = fmt::format("node {} #{}", request.source.value(), request.seq);
-  if (request.call.sender) text += ", user " + readable(request.call.sender->name);
+  std::string text = origin_text(request.source, request.seq, request.call);
   if (!request.is_transaction()) return text + ":" + command_text(request.call);
   text += ": MULTI;";
   for (const kv::Call& call : request.commands) {

@@ -31,6 +31,22 @@ struct Content {
   boost::json::object json;
 };
 
+std::string printable_name(const kv::Sender& sender) {
+  return with_escapes(sender.name, "\"\\");
+}
+
+// Returns the user who sent `call`. Returns nothing for a node's own command, and for a batch that
+// was written before the log had users.
+std::optional<std::string> user_of(const kv::CommandBatch& batch, const kv::Call& call) {
+  if (call.sender) return printable_name(*call.sender);
+  const bool names_users = batch.memory.has_value();
+  if (!names_users || call.row == nullptr) return std::nullopt;
+  // Internal commands begin with '|'. Those that stand for a client's command need its permission.
+  const bool is_from_client = !call.row->name.starts_with('|') ||
+                              call.has(kv::flag::kTransaction) || call.row->checked_as != nullptr;
+  return is_from_client ? std::optional<std::string>(kv::kDefaultUser) : std::nullopt;
+}
+
 void add_commands(const kv::CommandBatch& batch, Content& content, boost::json::array& commands) {
   Reader in(batch.commands);
   std::vector<std::string_view> args;
@@ -39,7 +55,7 @@ void add_commands(const kv::CommandBatch& batch, Content& content, boost::json::
     if (!in.ok()) return;
     const kv::Call placed = kv::parse_logged_call(args);
     content.text +=
-        fmt::format("\n           node {} #{}:", batch.source.value(), batch.first_seq + i);
+        fmt::format("\n           {}:", origin_text(batch.source, batch.first_seq + i, placed));
     if (placed.database != 0) content.text += fmt::format(" database {}:", placed.database);
     boost::json::array words;
     for (const std::string_view arg : kv::without_passwords(placed.outer(), placed.words)) {
@@ -53,6 +69,7 @@ void add_commands(const kv::CommandBatch& batch, Content& content, boost::json::
                                               {"seq", batch.first_seq + i},
                                               {"database", placed.database},
                                               {"args", std::move(words)}});
+    if (const auto user = user_of(batch, placed)) commands.back().as_object()["user"] = *user;
   }
 }
 
@@ -132,6 +149,11 @@ std::string readable(std::string_view bytes) {
   std::string text = with_escapes(bytes.substr(0, kArgumentShown), "\"\\");
   if (bytes.size() > kArgumentShown) text += fmt::format("… ({} bytes)", bytes.size());
   return text;
+}
+
+std::string origin_text(NodeId source, std::uint64_t seq, const kv::Call& call) {
+  return fmt::format("node {} #{}{}", source.value(), seq,
+                     call.sender ? ", user " + printable_name(*call.sender) : "");
 }
 
 std::string entry_as_json(Index index, const raft::Entry& entry, ShardId shard,

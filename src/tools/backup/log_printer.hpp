@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/slot.hpp"
+#include "kv/core/call.hpp"
 #include "storage/log/scan.hpp"
 
 namespace holdfast::tools {
@@ -23,6 +24,8 @@ using TextSink = std::function<void(const std::string&)>;
 
 // Returns the bytes as LogPrinter shows an argument.
 std::string readable(std::string_view bytes);
+// Says who sent a request, as in "node 1 #7, user ann". The user `default` is left out.
+std::string origin_text(NodeId source, std::uint64_t seq, const kv::Call& call);
 // The entry of a shard also has its `name` for --until.
 std::string entry_as_json(Index index, const raft::Entry& entry, ShardId shard = {},
                           const std::string& name = {});
