@@ -143,7 +143,7 @@ class Plan:
     def add_full(self) -> None:
         self.packages.append("--libraries")
         self._shapes = "--shapes=all"
-        for name in ("minio", "weed"):  # S3 servers, without which some tests in tests/buckets are skipped
+        for name in ("minio", "weed", "radosgw"):  # S3 servers, without which some tests in tests/buckets are skipped
             os.environ.setdefault(f"HOLDFAST_{name.upper()}", shutil.which(name) or "")
         programs = self.add_heavy("release", "")
         sim = f"build/release/holdfast-lab sim --first {random.randrange(10**5, 10**9)}"

@@ -1,8 +1,8 @@
 """Tests backups and archives in S3 buckets, with S3 servers that run on the loopback interface.
 
-Most tests use the fake server of stand_in.py. The tests in real_server_test.py need MinIO or SeaweedFS, and are skipped
-unless $HOLDFAST_MINIO names the program `minio` or $HOLDFAST_WEED names the program `weed`. `scripts/test --full` looks
-for both programs in the PATH.
+Most tests use the fake server of stand_in.py. The tests in real_server_test.py need MinIO, SeaweedFS or Ceph. They are
+skipped unless $HOLDFAST_MINIO, $HOLDFAST_WEED or $HOLDFAST_RADOSGW names the program `minio`, `weed` or `radosgw`.
+`scripts/test --full` looks for these programs in the PATH.
 """
 
 import os

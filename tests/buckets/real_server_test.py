@@ -1,4 +1,4 @@
-"""Tests the backup tools against real S3-compatible servers: MinIO and SeaweedFS."""
+"""Tests the backup tools against real S3-compatible servers: MinIO, SeaweedFS and Ceph."""
 
 import os
 
@@ -7,14 +7,14 @@ import pytest
 from backup.commands import endpoints, says
 from backup.load import Load, assert_has_each_once
 from buckets.chores import ARCHIVE, BACKUP, Archive, fill
-from buckets.real_servers import Minio, SeaweedFs
+from buckets.real_servers import Ceph, Minio, SeaweedFs
 from harness import Shape, wait_until
 from harness.marks import shapeless
 
 pytestmark = shapeless("each test has the store that it needs")
 
 
-@pytest.fixture(params=[Minio, SeaweedFs])
+@pytest.fixture(params=[Minio, SeaweedFs, Ceph])
 def server(request, tmp_path):
     if not os.environ.get(request.param.variable):
         pytest.skip(f"${request.param.variable} names no program")
