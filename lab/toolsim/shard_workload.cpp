@@ -104,13 +104,25 @@ class MoveProbes {
       const ShardId shard = rng_.chance(0.6) ? moves_.owner_of(kPipelineKey) : world_.any_shard();
       Talk talk(world_.cluster(shard).any_node(rng_));
       std::uint64_t last = 0;
+      bool was_owner = false;
       for (int left = 200; left > 0 && talk.is_open(); --left) {
         if (rng_.chance(0.003)) talk.send({{"SHARD", "ONLY"}});
         if (is_moving()) talk.send({{"INCR", kPipelineKey}});
         world_.run_for(rng_.between(0ms, 20ms));
-        while (const auto reply = talk.receive(0ms)) check_increment(*reply, last);
+        was_owner = was_owner || moves_.owner_of(kPipelineKey) == shard;
+        while (const auto reply = talk.receive(0ms)) {
+          check_increment(*reply, last);
+          if (!was_owner) check_not_overtaken(*reply);
+        }
       }
     }
+  }
+
+  // Epochs keep forwarded writes in order, so none of them may fail because a later one came first.
+  static void check_not_overtaken(const resp::Value& reply) {
+    if (client::is_error(reply, resp::ErrorCode::kClusterDown) &&
+        client::error_in(reply)->contains("came first"))
+      throw Violation("a client got " + *client::error_in(reply));
   }
 
   void check_increment(const resp::Value& reply, std::uint64_t& last) {

@@ -27,6 +27,7 @@ struct FakeRouter final : Router {
   const kv::SlotMap& owners() const override { return map; }
   std::uint64_t owners_version() const override { return version; }
   std::uint64_t refusals(ShardId /*shard*/) const override { return 7; }
+  std::uint64_t epochs_opened(ShardId /*shard*/) const override { return epochs; }
   bool is_in_doubt(ShardId shard) const override { return in_doubt.contains(shard); }
   bool must_read_through_log() const override { return false; }
   bool prepare(std::uint64_t /*client*/, ShardId shard, bool /*is_stale_read*/) override {
@@ -51,7 +52,7 @@ struct FakeRouter final : Router {
   void invalidate(std::uint64_t /*client*/, ShardId /*from*/, kv::Args /*keys*/) override {}
 
   kv::SlotMap map;
-  std::uint64_t version = 1;
+  std::uint64_t version = 1, epochs = 1;
   std::set<ShardId> down, in_doubt;
   Sent sent;
   kv::Routing last_routing;
@@ -135,6 +136,18 @@ TEST_F(DispatcherOfConnection, SlotMoves_LaterWriteWaitsUntilTheEarlierOneIsBack
   answer(1, kv::moved_to({kSlotOfFirst, kSecond}));
   EXPECT_EQ(send(), (Sent{"1 at 2", "2 at 2"}));
   EXPECT_EQ(done(), Sent());
+}
+
+TEST_F(DispatcherOfConnection, NewEpochIsOpened_LaterWriteWaitsUntilTheEarlierOneIsBack) {
+  write(1, kSlotOfFirst);
+  EXPECT_EQ(send(), Sent{"1 at 1"});
+  ++router.epochs;
+  write(2, kSlotOfSecond);
+  write(3, kSlotOfFirst);
+  EXPECT_EQ(send(), Sent{"2 at 2"});
+  answer(2, kv::kOk);
+  answer(1, kv::Reply::refused({kv::Refusal::Kind::kEpochClosed}));
+  EXPECT_EQ(send(), (Sent{"1 at 1", "3 at 1"}));
 }
 
 TEST_F(DispatcherOfConnection, LaterWriteOfTheSlotWasExecuted_RefusedOneIsNotRepeated) {

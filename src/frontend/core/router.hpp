@@ -106,6 +106,8 @@ class Router {
   // The number of requests that reached the shard's log but were refused when applied, as far as
   // this node knows. The true count, kv::Forwarders::refusals(), may be higher.
   virtual std::uint64_t refusals(ShardId shard) const = 0;
+  // Rises whenever this node opens an epoch for its writes at the shard; see kv::Forwarders.
+  virtual std::uint64_t epochs_opened(ShardId shard) const = 0;
   // Whether a write that got UNKNOWN at this node may still be executed by the shard.
   virtual bool is_in_doubt(ShardId shard) const = 0;
   // Whether reads at this node's own shard must go through the log. That is the case while a write

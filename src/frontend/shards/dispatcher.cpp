@@ -71,9 +71,12 @@ bool Dispatcher::may_add(const Route& route) const {
 bool Dispatcher::must_follow(const Route& route) const {
   if (under_way_ == 0) return false;
   if (has_refusal_ || version_ != router().owners_version()) return true;
+  const ShardId shard = shard_for(c_, route.slot);
+  const auto line = lines_.find(shard);
+  const bool is_used = line != lines_.end() && line->second.requests > 0;
+  if (is_used && line->second.epochs_opened != router().epochs_opened(shard)) return true;
   if (route.ordering != Route::Ordering::kAfterWrites) return false;
-  const auto line = lines_.find(shard_for(c_, route.slot));
-  return writes_ > (line == lines_.end() ? 0 : line->second.writes);
+  return writes_ > (is_used ? line->second.writes : 0);
 }
 
 bool Dispatcher::follows_doubt(const Route& route) const {
@@ -198,7 +201,11 @@ kv::Routing Dispatcher::note_sent(Dispatch& dispatch) {
   }
   Line& line = lines_[dispatch.shard];
   const bool is_first = line.requests == 0;
-  if (is_first) line = {.refusals = router().refusals(dispatch.shard), .down_since = {}};
+  if (is_first) {
+    line = {.refusals = router().refusals(dispatch.shard),
+            .epochs_opened = router().epochs_opened(dispatch.shard),
+            .down_since = {}};
+  }
   ++line.requests;
   line.writes += dispatch.how.may_write ? 1 : 0;
   writes_ += dispatch.how.may_write ? 1 : 0;

@@ -44,6 +44,8 @@ struct Dispatch {
 // Sends one connection's requests to the shards that own their slots, and retries refused ones.
 // These rules keep the order that Route::Ordering demands:
 //   - All requests in flight were routed by the same slot map, so those for a slot share one path.
+//   - The requests in flight to a shard share one epoch. The shard refuses those of an older epoch,
+//     so a request of a newer one would overtake them.
 //   - After a refusal, nothing is sent until all requests are answered. The refused ones go first.
 //   - A kAfterWrites request waits for the writes in flight at other shards. It need not wait for
 //     writes to the same shard. If that shard refuses such a write, it refuses this request too
@@ -102,7 +104,8 @@ class Dispatcher {
     // must stay in order carries this count (kv::Routing::refusals_max). If the shard's count has
     // risen since, the shard refuses that request too, so it can't overtake a retry.
     std::uint64_t refusals = 0;
-    bool is_ordered = false;  // later requests must not overtake the ones in flight
+    std::uint64_t epochs_opened = 0;  // Router::epochs_opened() when these requests were sent
+    bool is_ordered = false;          // later requests must not overtake the ones in flight
     std::optional<Instant> down_since;
   };
 

@@ -31,6 +31,11 @@ std::uint64_t Forwarder::refusals(ShardId shard) const {
   return shard == state().own ? state().forwarders.refusals() : upstreams_.at(shard).refusals();
 }
 
+std::uint64_t Forwarder::epochs_opened(ShardId shard) const {
+  const auto upstream = upstreams_.find(shard);
+  return upstream == upstreams_.end() ? 0 : upstream->second.epochs_opened();
+}
+
 bool Forwarder::is_in_doubt(ShardId shard) const {
   return shard == state().own ? node_.replica.has_writes_in_doubt()
                               : upstreams_.at(shard).is_in_doubt();

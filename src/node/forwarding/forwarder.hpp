@@ -16,6 +16,7 @@ class Forwarder final : public frontend::Router {
   const kv::SlotMap& owners() const override { return owners_; }
   std::uint64_t owners_version() const override { return owners_version_; }
   std::uint64_t refusals(ShardId shard) const override;
+  std::uint64_t epochs_opened(ShardId shard) const override;
   bool is_in_doubt(ShardId shard) const override;
   bool must_read_through_log() const override { return has_probed_; }
 

@@ -20,6 +20,7 @@ class Upstream {
   // The next four functions implement their namesakes in frontend::Router for this shard.
   bool is_in_doubt() const { return !requests_.has_epoch(); }
   std::uint64_t refusals() const { return refusals_; }
+  std::uint64_t epochs_opened() const { return requests_.epochs_opened(); }
   void forward(replica::RequestKey key, const frontend::FarRequest& request, kv::Routing routing);
   void end_wait(std::uint64_t client);
   // Returns false, and drops the message, if there is no stream.

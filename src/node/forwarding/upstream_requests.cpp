@@ -55,6 +55,7 @@ void UpstreamRequests::opened(Instant now, const kv::Reply& reply) {
     return number == nullptr ? 0 : static_cast<std::uint64_t>(*number);
   };
   epoch_ = number_at(0);
+  ++epochs_opened_;
   has_doubt_ = false;
   const std::uint64_t executed = number_at(1);
   // This node may have used higher sequence numbers before a restart.

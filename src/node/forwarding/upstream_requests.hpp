@@ -23,6 +23,7 @@ class UpstreamRequests {
   explicit UpstreamRequests(Results& results) : results_(results) {}
 
   bool has_epoch() const { return epoch_ != 0; }
+  std::uint64_t epochs_opened() const { return epochs_opened_; }
   // Whether requests may be sent, which normally needs an open epoch. A shard with a full disk
   // can't open an epoch, because that is a write. To keep reads working, requests then go without
   // an epoch, unless an earlier write has an unknown outcome.
@@ -65,6 +66,7 @@ class UpstreamRequests {
   std::deque<Sent> in_doubt_;           // writes and logged reads whose outcome is unknown
   std::uint64_t last_id_ = 0;
   std::uint64_t last_seq_ = 0;
+  std::uint64_t epochs_opened_ = 0;
   std::uint64_t epoch_ = 0;    // zero: none is open
   std::uint64_t opening_ = 0;  // the id of the kv::kOpenForwarding in flight, or zero
   Instant opens_at_;
