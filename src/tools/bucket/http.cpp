@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <tuple>
 #include <utility>
 
 #include "base/patience.hpp"
@@ -35,6 +36,16 @@ std::string head_of(const Request& request) {
   return head + "\r\n";
 }
 
+// Some proxies close the connection without an answer if a request is too large.
+std::string remark_on_size(const Request& request) {
+  constexpr std::size_t kUsualLimitBytes = 1'000'000;
+  if (request.body.size() <= kUsualLimitBytes) return {};
+  return fmt::format(
+      ", while {} bytes were being sent. If only large requests fail, look for a proxy's limit on "
+      "request bodies",
+      request.body.size());
+}
+
 class ResponseReader {
  public:
   ResponseReader() {
@@ -52,8 +63,11 @@ class ResponseReader {
       throw Unanswered("the answer is not HTTP (" + error.message() + ")");
   }
   // Call this when the connection closes. A response that declares no length ends that way, and is
-  // then complete. Any other response was cut off, so this throws Unanswered.
+  // then complete, and a 413 needs no body. For any other response, this throws Unanswered.
   void take_end(const std::string& cause) {
+    if (is_done()) return;
+    if (parser_.is_header_done() && parser_.get().result() == http::status::payload_too_large)
+      return;
     if (!parser_.is_header_done() || !parser_.need_eof()) throw Unanswered(cause);
     boost::beast::error_code error;
     parser_.put_eof(error);
@@ -141,8 +155,14 @@ Response HttpClient::exchange(const Endpoint& endpoint, const tls::Context* tls,
     }
     const auto moved = stream->transfer(arrived, environment_.now() + kHttpLookInterval);
     if (!moved) {
-      reader.take_end(moved.error());
-    } else if (*moved) {
+      // A send fails if the server has answered early and closed. Its answer can still be read.
+      const bool was_sending = stream->has_unsent();
+      if (was_sending) std::ignore = stream->transfer(arrived, environment_.now());
+      reader.take(arrived);
+      reader.take_end(moved.error() + (was_sending ? remark_on_size(request) : ""));
+      return reader.release();
+    }
+    if (*moved) {
       moved_at = environment_.now();
       reader.take(arrived);
     } else if (environment_.now() - moved_at > silence_max) {

@@ -41,6 +41,8 @@ struct Response {
   std::string body = {};
 
   std::string header(const std::string& name) const;  // empty if it is missing
+  bool is_success() const { return status / 100 == 2; }
+  bool is_redirect() const { return status / 100 == 3; }
 };
 
 // No whole response has arrived. The server may have executed the request, or may do so later.

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/patience.hpp"
@@ -30,43 +29,6 @@ constexpr Duration kQuietTime = 2s;  // shorter outages are not reported
 constexpr Duration kRemindInterval = 1min;
 constexpr Duration kRenewalInterval = 5min;
 constexpr Duration kStsSilenceMax = 20s;
-
-bool is_success(const Response& response) {
-  return response.status / 100 == 2;
-}
-
-bool is_passing(const Answer& answer) {
-  constexpr auto kCodes = std::to_array<std::string_view>(
-      {"BadDigest", "ConditionalRequestConflict", "IDPCommunicationError", "IncompleteBody",
-       "InternalError", "OperationAborted", "RequestTimeout", "ServiceUnavailable", "SlowDown",
-       "Throttling", "XAmzContentSHA256Mismatch"});
-  constexpr auto kStatuses = std::to_array<unsigned>({408, 429, 500, 502, 503, 504, 507});
-  return std::ranges::count(kCodes, answer.error) + std::ranges::count(kStatuses, answer.status) >
-         0;
-}
-
-// Returns the S3 error code in the response's body. Some servers send none, so the code is then
-// derived from the HTTP status.
-std::string error_code_of(const Answer& answer) {
-  if (std::string code = answer.xml.text_of("Code"); !code.empty()) return code;
-  if (answer.status == status::kNotFound) return "NoSuchKey";
-  if (answer.status == status::kPreconditionFailed) return "PreconditionFailed";
-  if (answer.status == status::kBadRange) return "InvalidRange";
-  if (answer.status == status::kNotImplemented) return "NotImplemented";
-  return "an error";
-}
-
-std::string advice_for(const Answer& answer, const std::string& own_region) {
-  std::string region = answer.header("x-amz-bucket-region");
-  if (region.empty()) region = answer.xml.text_of("Region");
-  if (!region.empty() && region != own_region) return ". Set AWS_REGION to " + region;
-  if (answer.status / 100 == 3) return ". Redirects are not followed; check region and endpoint";
-  if (answer.error == "RequestTimeTooSkewed") return ". Check this machine's clock";
-  if (answer.error == "NoSuchBucket") return ". Create the bucket first";
-  if (answer.error == "SignatureDoesNotMatch") return ". Check the secret key";
-  if (answer.error == "InvalidObjectState") return ". Restore it from its storage class first";
-  return {};
-}
 
 }  // namespace
 
@@ -109,7 +71,7 @@ Answer Session::call(const Call& call) {
 
 bool Session::is_worth_repeating(Verdict verdict, bool was_refused) const {
   const Duration waited = environment_.now() - effort_.begun_at;
-  if (effort_.is_cleanup) return false;
+  if (effort_.is_cleanup || verdict == Verdict::kHopeless) return false;
   if (verdict == Verdict::kRefused) {
     return (has_answered_ && !was_refused) ||
            (has_written_ && patience.is_stopping && waited < kRefusalTime);
@@ -160,9 +122,10 @@ Session::Verdict Session::attempt(const Call& call, Answer& answer) {
     request.headers["user-agent"] = "holdfast/" + version_number();
     answer = exchange(endpoint, request, call.silence_max);
     const bool is_expected = std::ranges::count(call.expected, answer.error) > 0;
-    const Verdict verdict = is_expected ? Verdict::kDone : judge(endpoint, answer);
-    has_answered_ = has_answered_ || verdict != Verdict::kRefused;
-    if (!answer.error.empty() || !call.is_whole || call.is_whole(answer)) return verdict;
+    const Verdict verdict = is_expected ? Verdict::kDone : judge(endpoint, request, answer);
+    has_answered_ = has_answered_ || verdict == Verdict::kDone || answer.is_transient();
+    if (verdict != Verdict::kDone || is_expected || !call.is_whole || call.is_whole(answer))
+      return verdict;
     effort_.trouble = endpoint.url() + " gives an answer that is cut off, or is not of S3";
     return Verdict::kPassing;
   } catch (const Unanswered& lost) {
@@ -180,32 +143,27 @@ Answer Session::exchange(const Endpoint& endpoint, const Request& request, Durat
     if (!context) throw Trouble(context.error());
     tls_ = std::move(*context);
   }
-  Answer answer;
   try {
-    static_cast<Response&>(answer) = http_.exchange(endpoint, endpoint.has_tls ? &*tls_ : nullptr,
-                                                    request, stretched(silence_max));
+    return Answer::to(request, http_.exchange(endpoint, endpoint.has_tls ? &*tls_ : nullptr,
+                                              request, stretched(silence_max)));
   } catch (const Unanswered& lost) {
     throw Unanswered(fmt::format("{}: {}", endpoint.url(), lost.what()));
   }
-  // Look for an XML error in the body, which even a 2xx response may have. Skip this if the body is
-  // an object's contents, which could be mistaken for such an error.
-  const bool is_object = is_success(answer) && request.method == "GET" && request.query.empty();
-  if (!is_object) answer.xml = Xml::parse(answer.body);
-  if (!is_success(answer) || answer.xml.name == "Error") answer.error = error_code_of(answer);
-  return answer;
 }
 
-Session::Verdict Session::judge(const Endpoint& endpoint, const Answer& answer) {
+Session::Verdict Session::judge(const Endpoint& endpoint, const Request& request,
+                                const Answer& answer) {
   constexpr std::size_t kShownBytesMax = 600;
-  if (answer.error.empty()) return Verdict::kDone;
-  std::string message = answer.xml.text_of("Message");
-  while (message.ends_with('.')) message.pop_back();
-  const std::string said = fmt::format("{} (status {}){}{}", answer.error, answer.status,
-                                       message.empty() ? "" : ": ", message);
-  effort_.trouble = fmt::format(
-      "{} answers {}", endpoint.url(),
-      without_secrets(said + advice_for(answer, settings_.region)).substr(0, kShownBytesMax));
-  return is_passing(answer) ? Verdict::kPassing : Verdict::kRefused;
+  if (answer.error.empty() && !answer.is_foreign) return Verdict::kDone;
+  const auto shortened = [this](const std::string& text) {
+    return without_secrets(text).substr(0, kShownBytesMax);
+  };
+  effort_.trouble = fmt::format("{} answers {}{}", endpoint.url(), shortened(answer.description()),
+                                shortened(answer.advice(request, settings_.region)));
+  if (answer.status == status::kTooLarge) return Verdict::kHopeless;
+  // A redirect at the start means a wrong endpoint. Later, it may lead to a maintenance page.
+  if (answer.is_redirect() && !has_answered_) return Verdict::kRefused;
+  return answer.is_foreign || answer.is_transient() ? Verdict::kPassing : Verdict::kRefused;
 }
 
 // Renews the credentials when that is due. A failure is tolerated while the old ones are valid,
@@ -253,7 +211,7 @@ Session::Verdict Session::renew_credentials() {
                                               {"host", identity.sts.host_header()}},
                                   .body = body},
                                  kStsSilenceMax);
-  if (const Verdict verdict = judge(identity.sts, answer); verdict != Verdict::kDone)
+  if (const Verdict verdict = judge(identity.sts, form, answer); verdict != Verdict::kDone)
     return verdict;
   const Credentials given{answer.xml.text_of("AccessKeyId"), answer.xml.text_of("SecretAccessKey"),
                           answer.xml.text_of("SessionToken")};

@@ -5,24 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "tools/bucket/encodings.hpp"
+#include "tools/bucket/answer.hpp"
 #include "tools/bucket/settings.hpp"
 
 namespace holdfast::tools::bucket {
-
-namespace status {
-inline constexpr unsigned kPartial = 206;
-inline constexpr unsigned kNotFound = 404;
-inline constexpr unsigned kPreconditionFailed = 412;
-inline constexpr unsigned kBadRange = 416;
-inline constexpr unsigned kNotImplemented = 501;
-}  // namespace status
-
-struct Answer : Response {
-  Xml xml = {};
-  std::string error = {};     // S3's code, such as NoSuchKey; empty after a success
-  bool was_repeated = false;  // if true, an earlier attempt may have had an effect
-};
 
 struct Call {
   std::string action;  // a verb for error messages, such as "write"
@@ -71,12 +57,12 @@ class Session {
     Instant attempted_at = {};
     std::optional<Instant> ending_since = {};  // set once the tool is about to exit
   };
-  enum class Verdict : std::uint8_t { kDone, kPassing, kRefused };
+  enum class Verdict : std::uint8_t { kDone, kPassing, kRefused, kHopeless };
 
   void while_waiting();
   Verdict attempt(const Call& call, Answer& answer);
   Answer exchange(const Endpoint& endpoint, const Request& request, Duration silence_max);
-  Verdict judge(const Endpoint& endpoint, const Answer& answer);
+  Verdict judge(const Endpoint& endpoint, const Request& request, const Answer& answer);
   Verdict keep_credentials_fresh();
   Verdict renew_credentials();
   bool is_worth_repeating(Verdict verdict, bool was_refused) const;

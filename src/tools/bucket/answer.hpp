@@ -1,0 +1,39 @@
+#pragma once
+
+#include <string>
+
+#include "tools/bucket/encodings.hpp"
+#include "tools/bucket/http.hpp"
+
+namespace holdfast::tools::bucket {
+
+namespace status {
+inline constexpr unsigned kNoContent = 204;
+inline constexpr unsigned kPartial = 206;
+inline constexpr unsigned kNotFound = 404;
+inline constexpr unsigned kPreconditionFailed = 412;
+inline constexpr unsigned kTooLarge = 413;
+inline constexpr unsigned kBadRange = 416;
+inline constexpr unsigned kNotImplemented = 501;
+}  // namespace status
+
+// A response, interpreted by the rules of S3 and of AWS's token service (STS).
+struct Answer : Response {
+  Xml xml = {};
+  std::string error = {};  // S3's code, such as NoSuchKey; empty after a success
+  // The response lacks the form of S3, as a proxy's does, so it says nothing about any object.
+  // Session::call() never returns such an answer.
+  bool is_foreign = false;
+  bool was_repeated = false;  // if true, an earlier attempt may have had an effect
+
+  static Answer to(const Request& request, Response response);
+
+  // Whether the status or the error code asks the client to try again.
+  bool is_transient() const;
+  // Describes an error or a foreign answer. The text may be long, and may quote secrets.
+  std::string description() const;
+  // Returns ". " and a sentence that says what to do, or "" if there is no advice.
+  std::string advice(const Request& request, const std::string& own_region) const;
+};
+
+}  // namespace holdfast::tools::bucket
