@@ -95,6 +95,12 @@ bool Answer::is_transient() const {
   return std::ranges::count(kCodes, error) + std::ranges::count(kStatuses, status) > 0;
 }
 
+// A redirect at the start means a wrong endpoint. Later, it may lead to a maintenance page.
+bool Answer::is_outage(bool has_worked) const {
+  if (status == status::kTooLarge || (is_redirect() && !has_worked)) return false;
+  return is_foreign || is_transient();
+}
+
 std::string Answer::description() const {
   std::string message = is_foreign ? std::string(headline_of(body)) : xml.text_of("Message");
   while (message.ends_with('.')) message.pop_back();

@@ -10,6 +10,7 @@ namespace holdfast::tools::bucket {
 namespace status {
 inline constexpr unsigned kNoContent = 204;
 inline constexpr unsigned kPartial = 206;
+inline constexpr unsigned kForbidden = 403;
 inline constexpr unsigned kNotFound = 404;
 inline constexpr unsigned kPreconditionFailed = 412;
 inline constexpr unsigned kTooLarge = 413;
@@ -30,6 +31,9 @@ struct Answer : Response {
 
   // Whether the status or the error code asks the client to try again.
   bool is_transient() const;
+  // Whether waiting may help after this error or foreign answer. `has_worked` says whether the
+  // endpoint has answered properly before.
+  bool is_outage(bool has_worked) const;
   // Describes an error or a foreign answer. The text may be long, and may quote secrets.
   std::string description() const;
   // Returns ". " and a sentence that says what to do, or "" if there is no advice.

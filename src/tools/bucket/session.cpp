@@ -1,16 +1,14 @@
 #include "tools/bucket/session.hpp"
 
-#include <absl/strings/str_replace.h>
-#include <absl/time/time.h>
+#include <absl/cleanup/cleanup.h>
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "base/patience.hpp"
-#include "base/text_file.hpp"
 #include "base/version.hpp"
-#include "tools/common/values.hpp"
 
 namespace holdfast::tools::bucket {
 namespace {
@@ -27,15 +25,27 @@ constexpr Duration kFinishTime = 5s;
 constexpr Duration kRefusalTime = 30s;
 constexpr Duration kQuietTime = 2s;  // shorter outages are not reported
 constexpr Duration kRemindInterval = 1min;
-constexpr Duration kRenewalInterval = 5min;
-constexpr Duration kStsSilenceMax = 20s;
+
+// Points out characters that were probably copied along with the keys that a server has rejected.
+std::string remark_on_keys(const Answer& answer, const Credentials& keys) {
+  const bool rejects_keys =
+      answer.error == "InvalidAccessKeyId" || answer.error == "InvalidToken" ||
+      answer.error == "SignatureDoesNotMatch" || answer.error == "AuthorizationHeaderMalformed";
+  const auto is_odd = [](char c) { return !absl::ascii_isgraph(c) || c == '"' || c == '\''; };
+  if (!rejects_keys || std::ranges::none_of(keys.key_id + keys.secret + keys.token, is_odd))
+    return {};
+  return ". The credentials contain a quote, a blank or a character that is not ASCII";
+}
 
 }  // namespace
 
 Session::Session(Environment& environment)
     : environment_(environment),
       settings_(environment.variables),
-      http_(environment, [this] { while_waiting(); }) {}
+      http_(environment, [this] { while_waiting(); }),
+      credentials_(environment, settings_,
+                   CredentialFetcher(environment, std::bind_front(&Session::exchange, this),
+                                     [this] { while_waiting(); })) {}
 
 Answer Session::call(const Call& call) {
   effort_ = {.what = fmt::format("can't {} {}", call.action, call.path.url()),
@@ -55,7 +65,7 @@ Answer Session::call(const Call& call) {
     if (!is_worth_repeating(verdict, was_refused)) give_up();
     if (verdict == Verdict::kRefused) {
       was_refused = true;
-      renewal_due_ = valid_until_ = {};  // reload the credentials, in case they were rotated
+      effort_.needs_new_credentials = true;
     }
     const Instant now = environment_.now();
     if (now >= (mentioned_at ? *mentioned_at + kRemindInterval : effort_.begun_at + kQuietTime)) {
@@ -103,37 +113,70 @@ void Session::while_waiting() {
 }
 
 void Session::give_up() const {
-  throw Trouble(effort_.what + ": " + effort_.trouble);
+  throw Trouble(effort_.what + ": " + effort_.trouble +
+                (effort_.is_awaiting_credentials ? " (while waiting for credentials)" : ""));
 }
 
 Session::Verdict Session::attempt(const Call& call, Answer& answer) {
   effort_.attempted_at = environment_.now();
   try {
-    if (const Verdict verdict = keep_credentials_fresh(); verdict != Verdict::kDone) return verdict;
+    prepare_credentials();
     const Endpoint endpoint = settings_.endpoint_of(call.path.bucket);
-    Request request = call.request;
-    request.path = endpoint.path;
-    if (!request.query.contains("list-type")) request.path += "/" + uri_encoded(call.path.key, "/");
-    if (request.path.empty()) request.path = "/";
-    request.headers["host"] = endpoint.host_header();
-    // Buckets with Object Lock require Content-MD5.
-    if (request.method == "PUT") request.headers["content-md5"] = md5_in_base64(request.body);
-    sign(request, credentials_, settings_.region, environment_.unix_ms());
-    request.headers["user-agent"] = "holdfast/" + version_number();
-    answer = exchange(endpoint, request, call.silence_max);
+    answer = send(endpoint, call);
     const bool is_expected = std::ranges::count(call.expected, answer.error) > 0;
-    const Verdict verdict = is_expected ? Verdict::kDone : judge(endpoint, request, answer);
+    const Verdict verdict = is_expected ? Verdict::kDone : judge(endpoint, call.request, answer);
     has_answered_ = has_answered_ || verdict == Verdict::kDone || answer.is_transient();
     if (verdict != Verdict::kDone || is_expected || !call.is_whole || call.is_whole(answer))
       return verdict;
     effort_.trouble = endpoint.url() + " gives an answer that is cut off, or is not of S3";
     return Verdict::kPassing;
+  } catch (const NoCredentials& failure) {
+    effort_.trouble = credentials_.redacted(failure.what());
+    return failure.is_transient ? Verdict::kPassing : Verdict::kRefused;
   } catch (const Unanswered& lost) {
     effort_.trouble = lost.what();
     if (!effort_.trouble.contains("certificate")) return Verdict::kPassing;
     effort_.trouble += ". --s3-ca-file or AWS_CA_BUNDLE names the authorities to trust";
     return Verdict::kRefused;
   }
+}
+
+void Session::prepare_credentials() {
+  effort_.is_awaiting_credentials = true;
+  const absl::Cleanup at_end = [this] { effort_.is_awaiting_credentials = false; };
+  if (effort_.needs_new_credentials) {
+    credentials_.renew();
+    effort_.needs_new_credentials = false;
+  } else {
+    credentials_.keep_fresh(patience.limit);
+  }
+}
+
+// If the server refuses the request and the secret has another reading, this tries that one too.
+// Any 403 counts, because servers differ in their code for a wrong signature.
+Answer Session::send(const Endpoint& endpoint, const Call& call) {
+  Answer first = sign_and_send(endpoint, call);
+  if (first.status != status::kForbidden || first.is_foreign ||
+      credentials_.current().other_secret.empty())
+    return first;
+  credentials_.swap_secrets();
+  Answer second = sign_and_send(endpoint, call);
+  if (second.error != "SignatureDoesNotMatch" && second.error != first.error) return second;
+  credentials_.swap_secrets();
+  return first;
+}
+
+Answer Session::sign_and_send(const Endpoint& endpoint, const Call& call) {
+  Request request = call.request;
+  request.path = endpoint.path;
+  if (!request.query.contains("list-type")) request.path += "/" + uri_encoded(call.path.key, "/");
+  if (request.path.empty()) request.path = "/";
+  request.headers["host"] = endpoint.host_header();
+  // Buckets with Object Lock require Content-MD5.
+  if (request.method == "PUT") request.headers["content-md5"] = md5_in_base64(request.body);
+  sign(request, credentials_.current(), settings_.region, environment_.unix_ms());
+  request.headers["user-agent"] = "holdfast/" + version_number();
+  return exchange(endpoint, request, call.silence_max);
 }
 
 Answer Session::exchange(const Endpoint& endpoint, const Request& request, Duration silence_max) {
@@ -153,93 +196,13 @@ Answer Session::exchange(const Endpoint& endpoint, const Request& request, Durat
 
 Session::Verdict Session::judge(const Endpoint& endpoint, const Request& request,
                                 const Answer& answer) {
-  constexpr std::size_t kShownBytesMax = 600;
   if (answer.error.empty() && !answer.is_foreign) return Verdict::kDone;
-  const auto shortened = [this](const std::string& text) {
-    return without_secrets(text).substr(0, kShownBytesMax);
-  };
-  effort_.trouble = fmt::format("{} answers {}{}", endpoint.url(), shortened(answer.description()),
-                                shortened(answer.advice(request, settings_.region)));
+  effort_.trouble = fmt::format(
+      "{} answers {}{}", endpoint.url(),
+      credentials_.redacted(answer.description() + answer.advice(request, settings_.region)),
+      remark_on_keys(answer, credentials_.current()));
   if (answer.status == status::kTooLarge) return Verdict::kHopeless;
-  // A redirect at the start means a wrong endpoint. Later, it may lead to a maintenance page.
-  if (answer.is_redirect() && !has_answered_) return Verdict::kRefused;
-  return answer.is_foreign || answer.is_transient() ? Verdict::kPassing : Verdict::kRefused;
-}
-
-// Renews the credentials when that is due. A failure is tolerated while the old ones are valid,
-// because AWS's token service (STS) may be down briefly, or a credentials file may be half written.
-Session::Verdict Session::keep_credentials_fresh() {
-  if (environment_.now() < renewal_due_) return Verdict::kDone;
-  if (environment_.now() >= valid_until_) return renew_credentials();
-  try {
-    if (renew_credentials() == Verdict::kDone) return Verdict::kDone;
-  } catch (const Interrupted&) {
-    throw;
-  } catch (const Failure& failure) {
-    effort_.trouble = failure.what();
-  }
-  environment_.notice("can't renew the credentials for the bucket yet: " + effort_.trouble);
-  renewal_due_ = std::min(environment_.now() + kRemindInterval, valid_until_);
-  return Verdict::kDone;
-}
-
-// Gets new credentials. Rereads the credentials and token files, because Kubernetes and other
-// programs rotate them.
-Session::Verdict Session::renew_credentials() {
-  const Settings fresh(environment_.variables);
-  if (!fresh.web_identity) {
-    credentials_ = fresh.keys;
-    valid_until_ = Instant::max();
-    renewal_due_ = environment_.now() + kRenewalInterval;
-    return Verdict::kDone;
-  }
-  const WebIdentity& identity = *fresh.web_identity;
-  const auto token = read_small_file(identity.token_file);
-  if (!token) throw Trouble("can't read the file of the web identity token: " + token.error());
-  web_token_ = without_edge_blanks(*token);
-  Request form{.method = "POST",
-               .query = {{"Action", "AssumeRoleWithWebIdentity"},
-                         {"RoleSessionName", identity.session_name},
-                         {"Version", "2011-06-15"},
-                         {"WebIdentityToken", web_token_}}};
-  if (!identity.role.empty()) form.query["RoleArn"] = identity.role;
-  const std::string body = form.query_text();
-  const Answer answer = exchange(identity.sts,
-                                 {.method = "POST",
-                                  .path = identity.sts.path + "/",
-                                  .headers = {{"content-type", "application/x-www-form-urlencoded"},
-                                              {"host", identity.sts.host_header()}},
-                                  .body = body},
-                                 kStsSilenceMax);
-  if (const Verdict verdict = judge(identity.sts, form, answer); verdict != Verdict::kDone)
-    return verdict;
-  const Credentials given{answer.xml.text_of("AccessKeyId"), answer.xml.text_of("SecretAccessKey"),
-                          answer.xml.text_of("SessionToken")};
-  absl::Time expiry;
-  if (given.secret.empty() ||
-      (given.key_id + given.token).find_first_of("\r\n") != std::string::npos ||
-      !absl::ParseTime(absl::RFC3339_full, answer.xml.text_of("Expiration"), &expiry, nullptr)) {
-    effort_.trouble = identity.sts.url() + " gives no credentials for the web identity";
-    return Verdict::kPassing;
-  }
-  credentials_ = given;
-  const absl::Duration left =
-      expiry - absl::UnixEpoch() - absl::Milliseconds(environment_.unix_ms());
-  const Duration life = absl::ToChronoMicroseconds(std::min(left, absl::Hours(12)));
-  valid_until_ = environment_.now() + life;
-  renewal_due_ = environment_.now() + life / 2;
-  return Verdict::kDone;
-}
-
-// Redacts the secrets in `text`. They can appear there if a server's error quotes the request.
-std::string Session::without_secrets(std::string text) const {
-  const auto key = settings_.customer_key.find("x-amz-server-side-encryption-customer-key");
-  for (const std::string& secret : {credentials_.secret, credentials_.token, web_token_,
-                                    key == settings_.customer_key.end() ? "" : key->second}) {
-    if (secret.empty()) continue;
-    absl::StrReplaceAll({{secret, "…"}, {uri_encoded(secret), "…"}}, &text);
-  }
-  return text;
+  return answer.is_outage(has_answered_) ? Verdict::kPassing : Verdict::kRefused;
 }
 
 }  // namespace holdfast::tools::bucket

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/bucket/answer.hpp"
+#include "tools/bucket/credential_cache.hpp"
 #include "tools/bucket/settings.hpp"
 
 namespace holdfast::tools::bucket {
@@ -32,7 +33,7 @@ struct Patience {
   std::function<bool()> is_stopping = {};
 };
 
-// Signs requests, renews the credentials, and retries after transient failures. It may be used by
+// Signs requests with fresh credentials, and retries after transient failures. It may be used by
 // only one task. Errors are thrown as Trouble, and contain no secrets.
 class Session {
  public:
@@ -56,28 +57,28 @@ class Session {
     bool is_cleanup = false;
     Instant attempted_at = {};
     std::optional<Instant> ending_since = {};  // set once the tool is about to exit
+    // A refusal sets this, in case the credentials were rotated or revoked.
+    bool needs_new_credentials = false;
+    bool is_awaiting_credentials = false;
   };
   enum class Verdict : std::uint8_t { kDone, kPassing, kRefused, kHopeless };
 
   void while_waiting();
   Verdict attempt(const Call& call, Answer& answer);
+  void prepare_credentials();
+  Answer send(const Endpoint& endpoint, const Call& call);
+  Answer sign_and_send(const Endpoint& endpoint, const Call& call);
   Answer exchange(const Endpoint& endpoint, const Request& request, Duration silence_max);
   Verdict judge(const Endpoint& endpoint, const Request& request, const Answer& answer);
-  Verdict keep_credentials_fresh();
-  Verdict renew_credentials();
   bool is_worth_repeating(Verdict verdict, bool was_refused) const;
   void check_patience();
   [[noreturn]] void give_up() const;
-  std::string without_secrets(std::string text) const;
 
   Environment& environment_;
   Settings settings_;
   std::optional<tls::Context> tls_;
   HttpClient http_;
-  Credentials credentials_;
-  std::string web_token_;
-  Instant renewal_due_;
-  Instant valid_until_;
+  CredentialCache credentials_;
   Effort effort_;
   bool has_answered_ = false;
   bool has_written_ = false;

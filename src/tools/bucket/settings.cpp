@@ -5,102 +5,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <ranges>
+#include <array>
+#include <optional>
+#include <utility>
 
 #include "base/text_file.hpp"
 #include "tools/bucket/encodings.hpp"
+#include "tools/bucket/sources.hpp"
 #include "tools/common/values.hpp"
 
 namespace holdfast::tools::bucket {
 namespace {
-
-using Section = std::map<std::string, std::string>;
-using Sections = std::map<std::string, Section>;
-
-std::string value_in(const Section& section, const std::string& name) {
-  const auto found = section.find(name);
-  return found == section.end() ? "" : std::string(without_edge_blanks(found->second));
-}
-
-// Parses an AWS INI file. The indented lines below "s3 =" get names such as "s3.endpoint_url".
-Sections sections_in(const std::string& text) {
-  Sections sections;
-  std::string section, parent;
-  std::size_t parent_indent = 0;
-  for (const auto part : std::views::split(text, '\n')) {
-    const std::size_t indent = std::string_view(part).find_first_not_of(" \t");
-    const std::string_view line = without_edge_blanks(std::string_view(part));
-    if (line.starts_with('[')) {
-      section = without_edge_blanks(line.substr(1, line.find(']') - 1));
-      std::erase(section, '"');
-      absl::RemoveExtraAsciiWhitespace(&section);
-      sections[section];
-      parent.clear();
-    }
-    const std::size_t equals = line.find('=');
-    if (equals == std::string_view::npos || std::string_view("[#;").contains(line[0])) continue;
-    const std::string name =
-        absl::AsciiStrToLower(std::string(without_edge_blanks(line.substr(0, equals))));
-    if (indent <= parent_indent) parent.clear();
-    sections[section][parent + name] = line.substr(equals + 1);
-    if (!parent.empty() || equals + 1 < line.size()) continue;
-    parent = name + ".";
-    parent_indent = indent;
-  }
-  return sections;
-}
-
-// The environment variables, and the chosen profile in AWS's `config` and `credentials` files.
-class Sources {
- public:
-  explicit Sources(const Variables& variables) : variables_(variables) {
-    const std::string chosen = first_of({"AWS_PROFILE", "AWS_DEFAULT_PROFILE"});
-    const std::string name = chosen.empty() ? "default" : chosen;
-    Sections config = read_file("AWS_CONFIG_FILE", "config");
-    Sections credentials = read_file("AWS_SHARED_CREDENTIALS_FILE", "credentials");
-    if (name != "default" && !credentials.contains(name) && !config.contains("profile " + name))
-      throw BadValue("AWS_PROFILE: neither file of AWS has the profile " + shown(name));
-    profile_ = credentials[name];
-    profile_.merge(config["profile " + name]);
-    if (name == "default") profile_.merge(config[name]);
-    for (const auto& [key, value] : config["services " + value_in(profile_, "services")])
-      profile_["services." + key] = value;
-  }
-
-  // Returns the first non-empty value. Upper-case names are environment variables, and the other
-  // names are settings of the profile.
-  std::string first_of(std::initializer_list<std::string> names) const {
-    for (const std::string& name : names) {
-      std::string value = value_in(absl::ascii_isupper(name[0]) ? variables_ : profile_, name);
-      if (std::ranges::any_of(value, absl::ascii_iscntrl))
-        throw BadValue(name + " contains a line break or another control character");
-      if (!value.empty()) return value;
-    }
-    return {};
-  }
-  bool is_on(std::initializer_list<std::string> names) const {
-    return absl::AsciiStrToLower(first_of(names)) == "true";
-  }
-
- private:
-  Sections read_file(const std::string& variable, const std::string& usual_name) const {
-    const std::string home = first_of({"HOME"});
-    std::string path = first_of({variable});
-    if (path.empty() && home.empty()) return {};
-    const bool is_named = !path.empty();
-    if (!is_named) path = home + "/.aws/" + usual_name;
-    if (path.starts_with("~/")) path.replace(0, 1, home);
-    std::error_code error;
-    if (!std::filesystem::exists(path, error) && (!error || !is_named)) return {};
-    const auto bytes = read_small_file(path);
-    if (!bytes) throw Failure(path + ": " + bytes.error());
-    return sections_in(plain_text(*bytes));
-  }
-
-  const Variables& variables_;
-  Section profile_;
-};
 
 bool fits_host_name(std::string_view name) {
   return std::ranges::all_of(
@@ -145,33 +60,89 @@ std::optional<Credentials> keys_in(const Sources& sources, const Credentials& na
   Credentials keys{sources.first_of({names.key_id}), sources.first_of({names.secret}),
                    sources.first_of({names.token})};
   if (keys.key_id.empty() && keys.secret.empty()) return std::nullopt;
+  const std::string written = sources.literal(names.secret);
+  if (keys.secret.empty()) keys.secret = written;
+  if (keys.secret != written) keys.other_secret = written;
   if (keys.key_id.empty() || keys.secret.empty())
     throw BadValue(fmt::format("{} and {} must both be set", names.key_id, names.secret));
   return keys;
 }
 
-void choose_credentials(const Sources& sources, Settings& settings) {
-  auto keys = keys_in(sources, {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"});
-  const std::string token_file =
-      sources.first_of({"AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file"});
-  if (!keys && !token_file.empty()) {
-    const std::string session = sources.first_of({"AWS_ROLE_SESSION_NAME", "role_session_name"});
-    settings.web_identity = {token_file, sources.first_of({"AWS_ROLE_ARN", "role_arn"}),
-                             session.empty() ? "holdfast" : session, endpoint_for(sources, "sts")};
-    return;
-  }
-  // Fall back to the profile's access keys, unless the profile names a role. In that case the
-  // bucket is meant to be accessed as that role, and not with these keys.
-  if (!keys && sources.first_of({"role_arn"}).empty())
-    keys = keys_in(sources, {"aws_access_key_id", "aws_secret_access_key", "aws_session_token"});
-  if (!keys) {
+// Without TLS, the token and the credentials must stay on this machine. The addresses are those of
+// the agents of ECS and EKS, which AWS's libraries allow as well.
+bool is_safe_for_credentials(const Endpoint& server) {
+  constexpr auto kAgents =
+      std::to_array<std::string_view>({"169.254.170.2", "169.254.170.23", "fd00:ec2::23"});
+  return server.has_tls || server.address.is_loopback() ||
+         std::ranges::count(kAgents, server.address.host) > 0;
+}
+
+// Splits a URL into its server and the request's target. `variable` is its name for errors.
+std::pair<Endpoint, std::string> split_agent_url(const std::string& variable,
+                                                 const std::string& url) try {
+  if (!url.contains("://") || !std::ranges::all_of(url, absl::ascii_isgraph))
+    throw BadValue("it is no valid URL");
+  const std::size_t server_end =
+      std::min(url.find_first_of("/?#", url.find("://") + 3), url.size());
+  const Endpoint server = Endpoint::of(url.substr(0, server_end));
+  if (!is_safe_for_credentials(server))
     throw BadValue(
-        "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
-        "or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or put keys into ~/.aws/credentials. "
-        "Holdfast asks no metadata service, and knows neither SSO, source_profile nor "
-        "credential_process; `aws configure export-credentials --format env` gives their keys");
+        "it needs https://, unless it names a loopback address or the agent of ECS or EKS");
+  const std::string target = url.substr(server_end, url.find('#') - server_end);
+  return {server, target.starts_with('/') ? target : "/" + target};
+} catch (const BadValue& error) {
+  throw BadValue(variable + ": " + error.what());
+}
+
+std::optional<ContainerAgent> container_agent_in(const Sources& sources) {
+  const std::string relative = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
+  const std::string full = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+  const std::string uri = sources.first_of({relative, full});
+  if (uri.empty()) return std::nullopt;
+  const bool is_relative = !sources.first_of({relative}).empty();
+  // Without the slash, the text would become part of the host's name.
+  if (is_relative && !uri.starts_with('/')) throw BadValue(relative + " must begin with /");
+  const auto [server, target] = is_relative
+                                    ? split_agent_url(relative, "http://169.254.170.2" + uri)
+                                    : split_agent_url(full, uri);
+  return ContainerAgent{server, target, sources.first_of({"AWS_CONTAINER_AUTHORIZATION_TOKEN"}),
+                        sources.first_of({"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"})};
+}
+
+// A profile with this setting names an identity, which no later source may stand in for.
+void refuse_unsupported(const Sources& sources, const std::string& setting) {
+  if (sources.first_of({setting}).empty()) return;
+  throw BadValue(fmt::format(
+      "there are no credentials for the bucket: the profile has {}, but Holdfast knows neither SSO "
+      "nor roles without a web identity. Use another profile, with `credential_process = aws "
+      "configure export-credentials --profile NAME`",
+      setting));
+}
+
+CredentialSource choose_credentials(const Sources& sources) {
+  if (const auto keys =
+          keys_in(sources, {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"}))
+    return *keys;
+  const std::string token_file =
+      sources.file_name("AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file");
+  if (!token_file.empty()) {
+    const std::string session = sources.first_of({"AWS_ROLE_SESSION_NAME", "role_session_name"});
+    return WebIdentity{token_file, sources.first_of({"AWS_ROLE_ARN", "role_arn"}),
+                       session.empty() ? "holdfast" : session, endpoint_for(sources, "sts")};
   }
-  settings.keys = *keys;
+  refuse_unsupported(sources, "role_arn");
+  if (const auto keys =
+          keys_in(sources, {"aws_access_key_id", "aws_secret_access_key", "aws_session_token"}))
+    return *keys;
+  if (auto words = sources.command("credential_process"); !words.empty())
+    return CredentialProcess{std::move(words)};
+  refuse_unsupported(sources, "sso_role_name");
+  if (const auto agent = container_agent_in(sources)) return *agent;
+  throw BadValue(
+      "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
+      "or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or AWS_CONTAINER_CREDENTIALS_FULL_URI. Or "
+      "put keys or a credential_process into ~/.aws/credentials, as lines NAME = VALUE below "
+      "[default]. Holdfast asks no metadata service of EC2");
 }
 
 Headers encryption_headers(const Sources& sources) {
@@ -196,7 +167,8 @@ Headers customer_key_headers(const Sources& sources) {
   const auto bytes = read_small_file(path);
   if (!bytes) throw BadValue("--s3-sse-c-key-file: " + bytes.error());
   std::string key = *bytes;
-  if (key.size() != kKeyBytes) absl::Base64Unescape(std::string(without_edge_blanks(*bytes)), &key);
+  if (key.size() != kKeyBytes)
+    absl::Base64Unescape(std::string(bare_value(plain_text(*bytes))), &key);
   if (key.size() != kKeyBytes)
     throw BadValue("--s3-sse-c-key-file: the file must have 32 bytes, or these in base64");
   return {{"x-amz-server-side-encryption-customer-algorithm", "AES256"},
@@ -211,8 +183,8 @@ Settings::Settings(const Variables& variables) {
   s3_ = endpoint_for(sources, "s3");
   region = given_region(sources);
   if (region.empty()) region = "us-east-1";
-  authorities_file = sources.first_of({"AWS_CA_BUNDLE", "ca_bundle"});
-  choose_credentials(sources, *this);
+  authorities_file = sources.file_name("AWS_CA_BUNDLE", "ca_bundle");
+  credentials = choose_credentials(sources);
   encryption = encryption_headers(sources);
   customer_key = customer_key_headers(sources);
   if (!customer_key.empty() && !encryption.empty())

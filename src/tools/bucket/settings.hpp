@@ -1,8 +1,9 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
+#include <variant>
+#include <vector>
 
 #include "tools/bucket/signature.hpp"
 #include "tools/common/environment.hpp"
@@ -17,6 +18,21 @@ struct WebIdentity {
   Endpoint sts;
 };
 
+// A program that prints credentials: the profile's `credential_process`.
+struct CredentialProcess {
+  std::vector<std::string> words;  // the program and its arguments
+};
+
+// The agent of ECS or EKS Pod Identity, which serves a container's credentials over HTTP.
+struct ContainerAgent {
+  Endpoint server;
+  std::string target;  // the path and the query, as they are sent
+  std::string token;
+  std::string token_file;  // takes precedence over `token`
+};
+
+using CredentialSource = std::variant<Credentials, WebIdentity, CredentialProcess, ContainerAgent>;
+
 // The S3 settings, read from the same environment variables and files that AWS's own tools use.
 // docs/backup.md lists them.
 class Settings {
@@ -29,8 +45,7 @@ class Settings {
 
   std::string region;
   std::string authorities_file;  // CA certificates; empty: use the system's
-  Credentials keys;              // empty if there is a web identity
-  std::optional<WebIdentity> web_identity;
+  CredentialSource credentials;
   Headers encryption;    // for the requests that create an object
   Headers customer_key;  // SSE-C, for all requests that read or write an object's data
 

@@ -11,6 +11,9 @@ struct Credentials {
   std::string key_id = {};
   std::string secret = {};
   std::string token = {};  // only temporary credentials have one
+  // A secret in a file has a second reading if it seems to have quotes or a comment, because these
+  // may be part of it. Only the server can tell which reading is right.
+  std::string other_secret = {};
 };
 
 // Signs the request with AWS Signature Version 4. The signature covers the body and all headers, so

@@ -50,7 +50,7 @@ TEST(BucketSettings, OwnEndpoint_ComesBeforeTheRegion) {
 
 TEST(BucketSettings, WebIdentity_GoesToTheGivenEndpointOrToStsOfTheRegion) {
   Variables variables{{"AWS_WEB_IDENTITY_TOKEN_FILE", "token"}, {"AWS_ENDPOINT_URL_S3", "a.test"}};
-  const auto sts = [&] { return Settings(variables).web_identity.value().sts.url(); };
+  const auto sts = [&] { return std::get<WebIdentity>(Settings(variables).credentials).sts.url(); };
   EXPECT_THROW(sts(), BadValue);
   variables["AWS_REGION"] = "eu-west-1";
   EXPECT_EQ(sts(), "https://sts.eu-west-1.amazonaws.com");
@@ -58,7 +58,7 @@ TEST(BucketSettings, WebIdentity_GoesToTheGivenEndpointOrToStsOfTheRegion) {
   EXPECT_EQ(sts(), "https://b.test");
   variables["AWS_ENDPOINT_URL_STS"] = "c.test";
   EXPECT_EQ(sts(), "https://c.test");
-  EXPECT_FALSE(settings_with_keys(variables).web_identity);
+  EXPECT_TRUE(std::holds_alternative<Credentials>(settings_with_keys(variables).credentials));
 }
 
 TEST(BucketSettings, ConfigFile_HasProfilesAndNestedSettings) {
