@@ -24,6 +24,14 @@ bool is_same(const SnapshotId& a, const SnapshotId& b) {
   return a.last == b.last && a.number == b.number;
 }
 
+// Returns the number for a snapshot that replaces one of the same position. It must be higher,
+// because a start and prune() take the last name for the newest. The step is random, since another
+// node may replace the same file. It changes the upper half, in which a backup may have a tag.
+std::uint64_t number_after(std::uint64_t replaced, std::uint64_t random) {
+  constexpr std::uint64_t kStepMin = std::uint64_t{1} << 32;
+  return random > replaced ? random : replaced + kStepMin + random % kStepMin;
+}
+
 }  // namespace
 
 std::string snapshot_dir(const std::string& dir) {
@@ -100,6 +108,8 @@ std::optional<Snapshot> SnapshotStore::newest() const {
 IoResult<void> SnapshotStore::begin(const raft::SnapshotMeta& meta, std::uint64_t number) {
   making_.reset();
   prune(1);
+  if (!snapshots_.empty() && snapshots_.back().id.last == meta.last)
+    number = number_after(snapshots_.back().id.number, number);
   auto draft =
       SnapshotDraft::create(*disk_, dir_ + std::string(kMaking), {*disk_, parent_dir(dir_)});
   if (!draft) return std::unexpected(draft.error());

@@ -55,7 +55,8 @@ class SnapshotStore {
   std::optional<Snapshot> newest() const;
 
   // To make a snapshot, call begin(), add() for each chunk of the state, and finish(). begin()
-  // abandons an unfinished snapshot.
+  // abandons an unfinished snapshot. If the newest snapshot has the same position, the new one
+  // replaces it, and may get another number than the random `number` so that it sorts last.
   [[nodiscard]] IoResult<void> begin(const raft::SnapshotMeta& meta, std::uint64_t number);
   // The file is synced in steps that are so small that the log hardly waits for them. An urgent
   // snapshot takes larger ones, so that it is fast even if each sync is slow.

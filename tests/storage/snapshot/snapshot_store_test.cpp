@@ -189,6 +189,25 @@ TEST_F(SnapshotStoreTest, DroppedSnapshot_IsRemovedIfThereIsAnother) {
   EXPECT_EQ(files(disk_).size(), 1u);
 }
 
+// Kills: the replacement sorts before the damaged file, and is pruned as the older one.
+TEST_F(SnapshotStoreTest, ReplacementDrawsALowerNumber_SurvivesPruning) {
+  auto store = open(disk_);
+  const auto broken = make(store, 100, 9000);
+  const auto replacement = make(store, 100, 1);
+  disk_.fill();
+  store.pin({});
+  store.drop(broken->id);
+  EXPECT_EQ(store.snapshots(), std::vector{*replacement});
+}
+
+TEST_F(SnapshotStoreTest, CrashBeforeTheDamagedFileIsDropped_TheReplacementIsTheNewest) {
+  auto store = open(disk_);
+  ASSERT_TRUE(make(store, 100, 9000));
+  const auto replacement = make(store, 100, 1);
+  lose_power(disk_);
+  EXPECT_EQ(open(disk_).newest(), *replacement);
+}
+
 TEST_F(SnapshotStoreTest, NamesSortByIndexAndTerm) {
   const auto name = [](std::uint64_t index, std::uint64_t term) {
     return snapshot_name({Index(index), Term(term)}, 0xabc);
