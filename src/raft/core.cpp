@@ -22,7 +22,8 @@ Core::Core(Config config, Restored restored, Instant now)
       snapshot_terms_(std::move(restored.snapshot.terms)),
       commit_index_(snapshot_.index),
       handed_out_(snapshot_.index),
-      durability_(log_.last_index()) {
+      durability_(log_.last_index()),
+      logs_commits_(restored.logged_commit) {
   Membership first = std::move(restored.snapshot.membership);
   if (first.members.empty()) first = Membership::of(config_.voters);
   memberships_ = MembershipLog(snapshot_.index, std::move(first));
@@ -32,9 +33,11 @@ Core::Core(Config config, Restored restored, Instant now)
   } else if (!log_.term_at(log_.base().index)) {
     effects_.dropped.push_back(log_.compact_to(snapshot_.index));
   }
+  committed_before_ = std::min(restored.logged_commit, log_.last_index());
   // A majority may have committed entries that never reached this node's disk.
   const Index committed = std::min(restored.committed.index, log_.last_index());
-  if (log_.contains({committed, restored.committed.term})) committed_before_ = committed;
+  if (log_.contains({committed, restored.committed.term}))
+    committed_before_ = std::max(committed_before_, committed);
   for (const auto& [index, entry] : restored.memberships_on_disk) {
     if (index > snapshot_.index && index <= log_.last_index()) note_membership(index, entry);
   }
@@ -205,8 +208,10 @@ Effects Core::take_effects(Instant now) {
     start_reads(now);
     // The entries are sent to the peers while our own disk writes them (Thesis §10.2.1).
     replicate(now);
-    if (auto batch = durability_.take_batch(log_, now))
+    if (auto batch = durability_.take_batch(log_, now)) {
+      if (logs_commits_) batch->committed = std::max(commit_index_, committed_before_);
       effects_.persist.push_back(std::move(*batch));
+    }
     hand_out_committed();
     auto evicted =
         log_.evict(std::min(handed_out_, durability_.durable_index()), config_.log_memory_bytes);

@@ -174,6 +174,9 @@ class Core {
   Position votes_from() const { return hard_state_.votes_from; }
   // The last entry that this node, or an earlier process on its disk, has known to be committed.
   Position last_committed() const;
+  // Each later batch carries the index of last_committed(), so that a crash does not erase it. A
+  // core that starts with a Restored::logged_commit needs no such call.
+  void log_commits() { logs_commits_ = true; }
   // The value of SnapshotMeta::terms, which meta_at() leaves empty. It requires the same.
   std::vector<TermRun> terms_until(Index index) const;
   // Returns false if the leader's snapshot lacks entries that are committed here; see
@@ -363,6 +366,7 @@ class Core {
   bool removed_ = false;
   bool has_forgotten_ = false;
   bool is_contradicted_ = false;
+  bool logs_commits_ = false;
   std::optional<std::string> fault_;
   std::set<NodeId> peers_behind_;  // see Hints::set_peers_behind()
   Effects effects_;

@@ -1,5 +1,6 @@
 #include "raft/effects.hpp"
 
+#include <algorithm>
 #include <iterator>
 
 #include "base/check.hpp"
@@ -20,6 +21,7 @@ void write(const Persist& batch, Restored& disk) {
     disk.entries.resize(static_cast<std::size_t>(offset_of(batch.first)));
     disk.entries.insert(disk.entries.end(), batch.entries.begin(), batch.entries.end());
   }
+  disk.logged_commit = std::max(disk.logged_commit, batch.committed);
   if (batch.first_needed > disk.base.index.next()) {
     const auto end = disk.entries.begin() + offset_of(batch.first_needed);
     disk.base = {batch.first_needed.prev(), std::prev(end)->term};

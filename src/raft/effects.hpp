@@ -24,6 +24,10 @@ struct Persist {
   // Entries before this index are in a durable snapshot and are never needed again. The disk may
   // drop them at any time. Zero: no change.
   Index first_needed = {};
+  // The log is committed up to this index once the whole batch is written. Before that, the disk
+  // may have other entries there. The index is not worth a write of its own, so the disk may ignore
+  // it. It is zero before Core::log_commits().
+  Index committed = {};
 };
 
 // Writes a batch to a disk that exists in memory only, for tests and simulations. The caller

@@ -106,6 +106,8 @@ struct Restored {
   std::map<Index, Entry> memberships_on_disk = {};  // the membership entries in `on_disk`
   std::vector<Entry> entries;
   Position committed = {};  // Core::last_committed() of an earlier process, if that has stored it
+  // The highest Persist::committed that the disk has kept. It is at most last_index().
+  Index logged_commit = {};
 
   Index first_in_memory() const {
     return (on_disk.empty() ? base : on_disk.back().last).index.next();

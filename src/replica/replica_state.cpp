@@ -190,6 +190,7 @@ void Replica::State::run_core() {
 void Replica::State::take_effects() {
   const auto cluster_time_ms = [this] { return clock.read(now, machine.cluster_time_ms()); };
   local_reads.before_effects(now);
+  if (kv::has(machine.rules(), kv::feature::kLoggedCommits)) core.log_commits();
   raft::Effects effects = core.take_effects(now);
   std::ranges::move(effects.persist, std::back_inserter(output.persist));
   for (raft::Envelope& envelope : effects.messages) {

@@ -14,6 +14,8 @@ inline constexpr std::string_view kCommitFileName = "committed";
 
 // DIR/committed records the commit position at the node's last clean shutdown. Committed entries
 // stay committed, so a stale file is harmless. Raft does not need the file, so it may be missing.
+// Unlike the commit index in the log's records, it covers the last writes, and can show that the
+// end of the log is lost.
 struct CommitFile {
   std::uint64_t directory = 0;  // the id of the data folder
   raft::Position committed = {};

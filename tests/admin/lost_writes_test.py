@@ -22,7 +22,8 @@ def losses(shape):
 @not_in("moving", reason="the lost write must stay in the shard whose disk is put back")
 @started_with(steady=False)
 @pytest.mark.parametrize("leader_sends", ["entries", "snapshot"])
-def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends, holdfast, tmp_path):
+@pytest.mark.parametrize("end", ["stop", "crash"])
+def test_NodeThatWasDown_KeepsThemAndTheAdviceGetsThemOut(shape, end, leader_sends, holdfast, tmp_path):
     cluster = shape.cluster
     forgetful, witness, absent = cluster
     cluster.tool.must("put", "k", "v")
@@ -39,7 +40,10 @@ def test_NodeStoppedInOrder_KeepsThemAndTheAdviceGetsThemOut(shape, leader_sends
     await_value(witness, "acknowledged")
     before = witness.status()
     forgetful.kill()
-    assert witness.stop() == 0
+    if end == "crash":
+        witness.kill()
+    else:
+        assert witness.stop() == 0
     put_disk_back(forgetful)
     # Raise the term by forcing elections, so that `witness`, which has the lost writes, can't become the leader.
     while forgetful.status().get("term", 0) <= before["term"] + 1:

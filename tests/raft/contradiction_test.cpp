@@ -12,15 +12,16 @@ class Contradiction : public testing::Test {
   static Entry entry(std::uint64_t term, const std::string& text = "old") {
     return {Term(term), EntryKind::kCommand, Payload(text)};
   }
-  static Core restarted(Position committed = {Index(3), Term(2)}) {
+  static Core restarted(Position committed = {Index(3), Term(2)}, Index logged_commit = {}) {
     return {{.id = NodeId(1), .voters = {NodeId(1), NodeId(2), NodeId(3)}},
             {.hard_state = {Term(2), NodeId()},
              .entries = {entry(1), entry(2), entry(2), entry(2)},
-             .committed = committed},
+             .committed = committed,
+             .logged_commit = logged_commit},
             Instant()};
   }
   // Delivers an AppendRequest from the leader that puts `sent` at `index` and commits it.
-  static void send(Core& core, std::uint64_t index, const Entry& sent) {
+  static Effects send(Core& core, std::uint64_t index, const Entry& sent) {
     const Index prev(index - 1);
     const AppendRequest request{.term = sent.term,
                                 .prev_index = prev,
@@ -28,7 +29,7 @@ class Contradiction : public testing::Test {
                                 .commit = Index(index),
                                 .entries = {sent}};
     core.receive(Instant(), {NodeId(2), NodeId(1), request});
-    core.take_effects(Instant());
+    return core.take_effects(Instant());
   }
   // Describes a snapshot that ends at entry `last`. Its entries from `first` on have term 3.
   static SnapshotMeta snapshot(std::uint64_t first, std::uint64_t last) {
@@ -73,6 +74,29 @@ TEST_F(Contradiction, CommittedEntryMissedTheDisk_OnlyEntriesOfItsTermCount) {
   EXPECT_EQ(restarted({Index(9), Term(2)}).last_committed().index, Index(4));
   EXPECT_EQ(restarted({Index(9), Term(3)}).last_committed().index, Index());
   EXPECT_EQ(restarted({Index(3), Term(3)}).last_committed().index, Index());
+}
+
+TEST_F(Contradiction, CommitIndexOfAStopAndOfTheLog_TheHigherOneCountsAndNothingIsApplied) {
+  EXPECT_EQ(restarted({Index(3), Term(2)}, Index(2)).last_committed().index, Index(3));
+  EXPECT_EQ(restarted({Index(2), Term(2)}, Index(3)).last_committed().index, Index(3));
+  Core core = restarted({Index(9), Term(3)}, Index(3));
+  EXPECT_TRUE(send(core, 3, entry(3)).committed.empty());
+  EXPECT_TRUE(core.is_contradicted());
+}
+
+TEST_F(Contradiction, Batch_HasTheCommitIndexOnceThatWasAskedForOrLogged) {
+  Core core = restarted();
+  EXPECT_EQ(send(core, 5, entry(2)).persist.at(0).committed, Index());
+  core.log_commits();
+  EXPECT_EQ(send(core, 6, entry(2)).persist.at(0).committed, Index(6));
+  Core crashed = restarted({}, Index(1));
+  EXPECT_EQ(send(crashed, 5, entry(2)).persist.at(0).committed, Index(5));
+}
+
+TEST_F(Contradiction, OnlyTheCommitIndexAdvances_NothingIsWritten) {
+  Core core = restarted({}, Index(1));
+  EXPECT_TRUE(send(core, 4, entry(2)).persist.empty());
+  EXPECT_EQ(core.commit_index(), Index(4));
 }
 
 TEST_F(Contradiction, Snapshot_IsRefusedOnlyIfItLacksACommittedEntry) {

@@ -14,6 +14,8 @@ from upgrade.versions import (OTHER_PROTOCOL, STATE_DIFFERS, await_newest_rules,
 
 pytestmark = may_build
 
+NEWER_FORMAT = "A newer version of Holdfast wrote it"
+
 
 @functools.cache
 def can_work_together(commit, new):
@@ -167,7 +169,13 @@ def test_old_node_that_loses_its_disk_joins_old_ones_with_this_version(start, ol
     assert rules(shape.nodes) == before
 
 
-def test_downgrade_among_new_nodes_is_refused_if_their_rules_are_newer(start, old, holdfast):
+def skip_unless_newer_records_are_told_from_damage(commit):
+    if commit == earlier.SECOND_RELEASE:
+        pytest.skip("that release takes a log record of a newer format for damage")
+
+
+def test_downgrade_among_new_nodes_is_refused_if_their_rules_are_newer(start, old, commit, holdfast):
+    skip_unless_newer_records_are_told_from_damage(commit)
     shape = start(holdfast)
     node = shape.cluster[1]
     restart(node, old)
@@ -175,8 +183,33 @@ def test_downgrade_among_new_nodes_is_refused_if_their_rules_are_newer(start, ol
     if node.is_running() and len({*rules(shape.nodes), *rules(shape.nodes, "rules_known")}) == 1:
         node.await_answer("SET", "k", "v")  # both versions know the same rules
     else:
-        assert "start this node with the version that the other nodes run" in node.finish(code=1)
+        log = node.finish(code=1)
+        assert "start this node with the version that the other nodes run" in log or NEWER_FORMAT in log
     change_version(node, holdfast)
+
+
+@shapeless("the log is the same in all shapes")
+def test_downgrade_of_a_killed_node_under_newer_rules_leaves_its_log_alone(old, commit, holdfast):
+    skip_unless_newer_records_are_told_from_damage(commit)
+    with Cluster(old, 2) as cluster:
+        old_rules = rules(cluster, "rules_known")
+        for member in cluster:
+            change_version(member, holdfast)
+        await_newest_rules(cluster)
+        if rules(cluster) == old_rules:
+            pytest.skip("both versions know the same rules")
+        node = cluster[1]
+        node.connect().must("SET", "k", "v")
+        node.kill()
+        segments = {path: path.read_bytes() for path in node.data.glob("log/*.seg")}
+        node.program = old
+        node.start("--repair")
+        assert NEWER_FORMAT in node.finish(code=1)
+        assert all(path.read_bytes() == before for path, before in segments.items())
+        node.program = holdfast
+        node.start()
+        node.await_answer("DBSIZE")
+        assert node.ask("GET", "k") == "v"
 
 
 @pytest.mark.long

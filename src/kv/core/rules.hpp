@@ -132,6 +132,7 @@ inline constexpr Feature kLocalReads{8};          // the setting read-mode, and 
 inline constexpr Feature kBitOffsetLimit{8};      // a bit offset beyond max-value-bytes is reported as too large
 
 inline constexpr Feature kEvenDraws{9};           // random choices in the log are uniform and independent
+inline constexpr Feature kLoggedCommits{9};       // the records of the log on disk carry the commit index
 }  // namespace feature
 // clang-format on
 

@@ -30,6 +30,7 @@ std::expected<void, std::string_view> LogState::apply(Index first,
     return std::unexpected("an entry's term is above the node's term");
   }
 
+  committed_ = std::min(committed_, first.prev());
   if (first <= base_.index) base_ = {first.prev(), Term()};
   while (!runs_.empty() && runs_.back().first >= first) runs_.pop_back();
   Index index = first;
@@ -48,10 +49,17 @@ std::expected<void, std::string_view> LogState::reset(raft::Position last) {
   if (last.term > summary_.hard_state.term) {
     return std::unexpected("an entry's term is above the node's term");
   }
+  committed_ = std::min(committed_, last.index);
   base_ = last;
   runs_.clear();
   summary_.next = last.index.next();
   summary_.last_term = last.term;
+  return {};
+}
+
+std::expected<void, std::string_view> LogState::commit(Index index) {
+  if (index >= summary_.next) return std::unexpected("the commit index is beyond the last entry");
+  committed_ = std::max(committed_, index);
   return {};
 }
 

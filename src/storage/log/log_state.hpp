@@ -26,6 +26,7 @@ struct LogSummary {
 //   2. Entries follow each other without a gap, and their terms never decrease.
 //   3. No entry has a higher term than the node.
 //   4. A reset names the entry after which the log continues. Its term keeps rule 3.
+//   5. A commit index is not beyond the end of the log.
 //
 // The log has the entries after base(). If segments were dropped at the front, reading begins with
 // a later segment. Its entries may replace some that were in dropped segments. The base then moves
@@ -43,9 +44,13 @@ class LogState {
                                                             std::span<const raft::Entry> entries);
   // Removes all entries. The next entry is the one after `last`.
   [[nodiscard]] std::expected<void, std::string_view> reset(raft::Position last);
+  // Notes that the entries up to `index` are committed. A lower index than before has no effect.
+  [[nodiscard]] std::expected<void, std::string_view> commit(Index index);
 
   const LogSummary& summary() const { return summary_; }
   raft::Position base() const { return base_; }
+  // The commit index never covers an entry that was appended after the call of commit().
+  Index committed() const { return committed_; }
 
  private:
   struct Run {  // consecutive entries of one term
@@ -57,6 +62,9 @@ class LogState {
   LogSummary summary_;
   raft::Position base_;  // the entry before the first one in the log
   std::vector<Run> runs_;
+  // A segment's header needs no commit index. A record commits no entry of a later segment, and a
+  // segment is dropped only if a snapshot has its entries.
+  Index committed_;
 };
 
 }  // namespace holdfast::storage

@@ -260,13 +260,14 @@ Outcome Scanner::accept(const RecordView& record) {
         "the record's checksum is correct, but this version of Holdfast can't read the content"));
   }
   using Applied = std::expected<void, std::string_view>;
-  const auto applied = std::visit(
+  auto applied = std::visit(
       Overload{[&](const raft::HardState& state) { return end_.state.apply(state); },
                [&](const EntriesRecord& r) { return end_.state.apply(r.first, r.entries); },
                [&](const ResetRecord& r) { return end_.state.reset(r.last); },
                [](const MarkRecord&) { return Applied(); },
                [](const SealRecord&) { return Applied(); }},
       *content);
+  if (applied) applied = end_.state.commit(record.committed);
   if (!applied) {
     return damaged(end_.path, record.offset,
                    "the record breaks a rule of the log: " + std::string(applied.error()));

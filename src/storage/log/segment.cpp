@@ -19,6 +19,9 @@ constexpr std::size_t kSequenceDigits = 16;
 // few entries as possible.
 constexpr std::size_t kBodyBytesGoal = 1 << 20;
 constexpr std::size_t kSplicedPayloadFrom = 8 << 10;
+// This bit of a record's type says that a commit index follows the body. Releases up to 0.6.0 take
+// an unknown type for a newer format. A bit in the head's reserved bytes would look torn to them.
+constexpr std::uint8_t kHasCommitIndex = 0x80;
 
 // The head of a record, without the checksum of the head, which comes first.
 struct RecordHead {
@@ -49,6 +52,16 @@ std::optional<RecordHead> read_head(std::string_view segment, std::uint64_t offs
   if (head.type == 0 || !reserved_is_zero || head.synced_through > offset) return {};
   if (head_checksum != checksum(raw.substr(8), seed + offset)) return {};
   return head;
+}
+
+// A record that is too short for its commit index keeps the bit, and so has an unknown type.
+RecordView split_off_commit_index(RecordView record) {
+  constexpr std::size_t kIndexBytes = sizeof(std::uint64_t);
+  if ((record.type & kHasCommitIndex) == 0 || record.body.size() < kIndexBytes) return record;
+  record.type ^= kHasCommitIndex;
+  record.committed = Reader(record.body.substr(record.body.size() - kIndexBytes)).id<Index>();
+  record.body.remove_suffix(kIndexBytes);
+  return record;
 }
 
 void put_hard_state(const raft::HardState& state, Writer& writer) {
@@ -176,11 +189,11 @@ RecordWriter::RecordWriter(SplicedText& out, std::uint64_t seed, std::uint64_t o
   spliced_ = &out;
 }
 
-void RecordWriter::hard_state(const raft::HardState& state) {
+void RecordWriter::hard_state(const raft::HardState& state, Index committed) {
   const auto at = begin();
   Writer writer(out_);
   put_hard_state(state, writer);
-  finish(at, RecordType::kHardState);
+  finish(at, RecordType::kHardState, committed);
 }
 
 void RecordWriter::reset(raft::Position last) {
@@ -191,7 +204,7 @@ void RecordWriter::reset(raft::Position last) {
   finish(at, RecordType::kReset);
 }
 
-void RecordWriter::entries(Index first, std::span<const raft::Entry> entries) {
+void RecordWriter::entries(Index first, std::span<const raft::Entry> entries, Index committed) {
   while (!entries.empty()) {
     const auto at = begin();
     Writer writer(out_);
@@ -209,8 +222,8 @@ void RecordWriter::entries(Index first, std::span<const raft::Entry> entries) {
       is_spliced ? spliced_->splice(payload) : writer.put_raw(payload);
     }
     writer.patch(count_at, count);
-    finish(at, RecordType::kEntries);
     first = first.plus(count);
+    finish(at, RecordType::kEntries, std::min(committed, first.prev()));
     entries = entries.subspan(count);
   }
 }
@@ -230,7 +243,13 @@ std::size_t RecordWriter::begin() {
   return at;
 }
 
-void RecordWriter::finish(std::size_t at, RecordType type) {
+void RecordWriter::finish(std::size_t at, RecordType type, Index committed) {
+  Writer writer(out_);
+  auto type_byte = static_cast<std::uint8_t>(type);
+  if (committed) {
+    type_byte |= kHasCommitIndex;
+    writer.put(committed);
+  }
   const auto body_at = at + kRecordHeadBytes;
   const auto length = size() - record_at_ - kRecordHeadBytes;
   CHECK(length <= std::numeric_limits<std::uint32_t>::max());
@@ -238,12 +257,11 @@ void RecordWriter::finish(std::size_t at, RecordType type) {
 
   const auto seed = seed_ + base_ + record_at_;
   const bool is_whole = out_.size() - body_at == padded(length);
-  Writer writer(out_);
   writer.patch(at + 8, is_whole ? checksum(std::string_view(out_).substr(body_at), seed)
                                 : checksum_of_parts(
                                       spliced_->parts_from(record_at_ + kRecordHeadBytes), seed));
   writer.patch(at + 16, static_cast<std::uint32_t>(length));
-  writer.patch(at + 20, static_cast<std::uint8_t>(type));
+  writer.patch(at + 20, type_byte);
   writer.patch(at + 24, synced_through_);
   const auto head = std::string_view(out_).substr(at + 8, kRecordHeadBytes - 8);
   writer.patch(at, checksum(head, seed));
@@ -258,8 +276,8 @@ std::optional<RecordView> read_record(std::string_view segment, std::uint64_t of
   const auto body = rest.substr(0, padded(head->length));
   const bool whole = head->body_checksum == checksum(body, seed + offset);
   if (!whole) return {};
-  return RecordView{offset, offset + kRecordHeadBytes + body.size(), head->type,
-                    head->synced_through, body.substr(0, head->length)};
+  return split_off_commit_index({offset, offset + kRecordHeadBytes + body.size(), head->type,
+                                 head->synced_through, body.substr(0, head->length)});
 }
 
 std::optional<Record> decode(const RecordView& record) {

@@ -100,17 +100,19 @@ class RecordWriter {
   RecordWriter(SplicedText& out, std::uint64_t seed, std::uint64_t offset,
                std::uint64_t synced_through);
 
-  void hard_state(const raft::HardState& state);
+  // Unless `committed` is zero, the record also says that the log is committed up to there.
+  void hard_state(const raft::HardState& state, Index committed = {});
   void reset(raft::Position last);
-  // Writes several records if the entries are long.
-  void entries(Index first, std::span<const raft::Entry> entries);
+  // Writes several records if the entries are long. Each of them says that the log is committed up
+  // to `committed`, but at most up to its own last entry, because a crash may lose the next record.
+  void entries(Index first, std::span<const raft::Entry> entries, Index committed = {});
   void mark();
   void seal();
 
  private:
   std::size_t begin();
   std::size_t size() const { return spliced_ != nullptr ? spliced_->size() : out_.size(); }
-  void finish(std::size_t at, RecordType type);
+  void finish(std::size_t at, RecordType type, Index committed = {});
 
   std::string& out_;
   SplicedText* spliced_ = nullptr;  // whose text is out_
@@ -126,6 +128,9 @@ struct RecordView {
   std::uint8_t type = 0;
   std::uint64_t synced_through = 0;  // the segment was durable up to here when this was written
   std::string_view body;
+  // The log that ends with this record is committed up to here. It is zero if the record has no
+  // commit index. `type` and `body` are the same with and without one.
+  Index committed = {};
 };
 
 // Returns the record at `offset` of a segment, or nothing if its head or its body is invalid.

@@ -57,6 +57,7 @@ class Collector final : public LogVisitor {
   raft::Restored take(const LogState& state) {
     log_.hard_state = state.summary().hard_state;
     log_.base = state.base();
+    log_.logged_commit = state.committed();
     std::ranges::move(tail_, std::back_inserter(log_.entries));
     return std::move(log_);
   }
@@ -165,7 +166,8 @@ IoResult<void> Wal::append(raft::Persist batch) {
     const auto applied = state_.reset(*batch.reset);
     CHECK_MSG(applied, applied.error());
   }
-  const auto applied = state_.apply(batch.first, batch.entries);
+  auto applied = state_.apply(batch.first, batch.entries);
+  if (applied) applied = state_.commit(batch.committed);
   CHECK_MSG(applied, applied.error());
   if (batch.first_needed > first_needed_) spares_.log_is_compacted();
   first_needed_ = std::max(first_needed_, batch.first_needed);
@@ -386,9 +388,12 @@ void Wal::encode_queued() {
   RecordWriter writer(group_, seed_, end_, synced_);
   for (const auto& batch : queued_) {
     // The term comes first, because no entry may have a higher term than the node (see LogState).
-    if (batch.hard_state) writer.hard_state(*batch.hard_state);
+    // A crash may keep only that record, so it must not commit entries that the batch replaces.
+    const bool changes_log = batch.reset || !batch.entries.empty();
+    if (batch.hard_state)
+      writer.hard_state(*batch.hard_state, changes_log ? Index() : batch.committed);
     if (batch.reset) writer.reset(*batch.reset);
-    writer.entries(batch.first, batch.entries);
+    writer.entries(batch.first, batch.entries, batch.committed);
   }
 }
 
