@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "base/checksum.hpp"
+#include "kv/core/rules.hpp"
 
 namespace holdfast::sim {
 
@@ -55,12 +56,26 @@ void Monitor::booted(NodeId id, const raft::Restored& restored) {
     if (!has_on_disk(node, i, term)) break;
     require(has_on_disk(now, i, term), "a durable entry was forgotten", id, at(i));
   }
+  check_logged_commit(id, restored, log);
+  node.durable_commit = restored.logged_commit;
+  node.logs_commits = static_cast<bool>(restored.logged_commit);
   node.durable = restored.hard_state;
   node.durable_base = now.durable_base;
   node.durable_terms = std::move(now.durable_terms);
   node.term = restored.hard_state.term;
   node.commit = node.applied = restored.snapshot.last.index;
   node.leads = Term();
+}
+
+void Monitor::check_logged_commit(NodeId id, const raft::Restored& restored,
+                                  const raft::Log& log) const {
+  const Index logged = restored.logged_commit;
+  const Index stored = nodes_.at(id).durable_commit;
+  require(std::max(logged, restored.snapshot.last.index) >= stored,
+          "a durable commit index was forgotten", id, at(stored));
+  if (logged <= log.base().index) return;
+  require(logged <= committed() && log.term_at(logged) == committed_[logged.value() - 1].term,
+          "the log on disk commits an entry that is not committed", id, at(logged));
 }
 
 void Monitor::made_durable(NodeId id, const std::vector<raft::Persist>& batches) {
@@ -71,6 +86,8 @@ void Monitor::made_durable(NodeId id, const std::vector<raft::Persist>& batches)
 
 void Monitor::apply(Node& node, const raft::Persist& batch) {
   if (batch.hard_state) node.durable = *batch.hard_state;
+  const bool stores_commit = !batch.entries.empty() || (batch.hard_state && !batch.reset);
+  if (stores_commit) node.durable_commit = std::max(node.durable_commit, batch.committed);
   if (batch.reset) {
     node.durable_base = batch.reset->index;
     node.durable_terms.clear();
@@ -112,7 +129,12 @@ bool Monitor::has_recovered(NodeId id) const {
 
 void Monitor::written(const raft::Core& core, const std::vector<raft::Persist>& batches) {
   if (has_given_up_) return;
-  for (const raft::Persist& batch : batches) check_log(batch, core);
+  const Node& node = nodes_[core.id()];
+  for (const raft::Persist& batch : batches) {
+    check_log(batch, core);
+    require(!node.logs_commits || batch.committed >= node.commit, "a batch lacks the commit index",
+            core.id(), at(node.commit));
+  }
 }
 
 void Monitor::sent(Instant now, const raft::Core& core,
@@ -144,6 +166,9 @@ void Monitor::turn_ended(Program& program) {
   check_commits(core, node);
   check_snapshot(core);
   check_state(program, node);
+  if (program.node() == nullptr) return;
+  const std::uint32_t rules = program.node()->replica().machine().rules();
+  if (kv::has(rules, kv::feature::kLoggedCommits)) node.logs_commits = true;
 }
 
 // Several nodes may begin a cluster, for example because the first one has lost its disk before any

@@ -37,6 +37,8 @@ namespace holdfast::sim {
 //      enough (HardState::votes_from).
 //  13. A request that a limit or the rights of its user have refused has changed nothing; see
 //      check_refusals().
+//  14. A node that starts takes no entry for committed that is not. It knows the commit index that
+//      it had when it wrote its last durable record, if the rules in force let it store that.
 //
 // The monitor counts majorities with its own code, not with that of the Raft core.
 class Monitor {
@@ -89,8 +91,10 @@ class Monitor {
     raft::HardState durable;
     Index durable_base;               // the entries up to here are in a snapshot
     std::vector<Term> durable_terms;  // of the entries after durable_base
+    Index durable_commit;             // the highest commit index in a durable record
     Term term;
     Index commit, applied;
+    bool logs_commits = false;  // its batches must carry the commit index
     Term leads;        // the term in which it was the leader at its last turn; zero if it was not
     Index leader_end;  // the last index of its log at that turn
 
@@ -104,6 +108,7 @@ class Monitor {
   };
 
   void check_log(const raft::Persist& batch, const raft::Core& core);
+  void check_logged_commit(NodeId id, const raft::Restored& restored, const raft::Log& log) const;
   void check_leader(const raft::Core& core, Node& node);
   void check_commits(const raft::Core& core, Node& node);
   CommittedEntry committed_entry(const raft::Core& core, Index index) const;

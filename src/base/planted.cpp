@@ -66,6 +66,8 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
     {Bug::kChecksumSkipped, "checksum-skipped", "the checksums of log records are not compared"},
     {Bug::kRotCutAsTorn, "rot-cut-as-torn",
      "damage in the middle of the log is cut off like a torn tail"},
+    {Bug::kCommitIndexForgotten, "commit-index-forgotten",
+     "a node that starts ignores the commit index in its log"},
     {Bug::kOldRecordsAccepted, "old-records-accepted",
      "the old records in a reused file of the log count as new ones"},
     {Bug::kReusedHeaderNotSynced, "reused-header-not-synced",

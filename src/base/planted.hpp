@@ -46,6 +46,7 @@ enum class Bug : std::uint8_t {
   kDirectoryNotSynced,
   kChecksumSkipped,
   kRotCutAsTorn,
+  kCommitIndexForgotten,
   kFailedSyncIgnored,
   kSnapshotNotSynced,
   // wire

@@ -110,7 +110,7 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 300},
     {Bug::kLateEvictionApplied, 300},   {Bug::kLastRestartDecides, 100},
     {Bug::kRemovedLineIgnored, 100},    {Bug::kBuffersEvictKeys, 500},
-    {Bug::kFeedEntriesUncounted, 500},
+    {Bug::kFeedEntriesUncounted, 500},  {Bug::kCommitIndexForgotten, 50},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),

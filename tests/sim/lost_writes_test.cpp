@@ -1,5 +1,6 @@
 // Tests a cluster that loses committed writes because one node's disk is rolled back. The writes
-// then exist only on a stopped node (`witness`), which must notice the conflict when it returns.
+// then exist only on a node that is down (`witness`), which must notice the conflict when it
+// returns.
 #include <gtest/gtest.h>
 
 #include "sim/conversation.hpp"
@@ -11,7 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The parameter is the seed. Its lowest four bits also select the variant of the scenario.
+// The parameter is the seed. Its lowest five bits also select the variant of the scenario.
 class LostWrites : public testing::TestWithParam<std::uint64_t> {
  protected:
   static replica::Config without_log_tail() {
@@ -40,7 +41,7 @@ class LostWrites : public testing::TestWithParam<std::uint64_t> {
   Cluster cluster{kv_cluster(3, GetParam(), 0, without_log_tail())};
 };
 
-TEST_P(LostWrites, NodeThatStoppedInOrder_SetsThemAside) {
+TEST_P(LostWrites, NodeThatStoppedOrCrashed_SetsThemAside) {
   start(cluster.nodes());
   std::vector<NodeId> others = cluster.others(cluster.leader());
   NodeId witness = cluster.leader();
@@ -49,7 +50,11 @@ TEST_P(LostWrites, NodeThatStoppedInOrder_SetsThemAside) {
   stop(others[1]);
   for (int n = 0; n < 5; ++n) must(witness, {"INCR", "lost"});
   if (has_bit(1)) must(witness, {"RAFT", "SNAPSHOT"});
-  stop(witness);
+  if (has_bit(4)) {
+    cluster.crash(witness, true);
+  } else {
+    stop(witness);
+  }
 
   cluster.monitor().give_up();
   cluster.crash(others[0], true);
@@ -73,7 +78,7 @@ TEST_P(LostWrites, NodeThatStoppedInOrder_SetsThemAside) {
   EXPECT_TRUE(cluster.has_data(others[0]) && cluster.has_data(others[1]));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, LostWrites, testing::Range<std::uint64_t>(1, 17));
+INSTANTIATE_TEST_SUITE_P(Seeds, LostWrites, testing::Range<std::uint64_t>(1, 33));
 
 }  // namespace
 }  // namespace holdfast::sim
