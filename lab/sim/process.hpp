@@ -109,6 +109,8 @@ class Process final : private node::Environment,
   Program* program() { return program_.get(); }
   const Program* program() const { return program_.get(); }
   VirtualDisk& disk() { return disk_; }
+  // The audit log of all incarnations. It is empty unless the options name one.
+  const std::vector<frontend::AuditEntry>& audit_log() const { return audit_log_; }
   // The id of the data folder that the program uses; zero if it uses none.
   std::uint64_t directory() const { return folder_ ? folder_->identity().directory : 0; }
   // Increases with each start and each end of the process, so that events of an earlier incarnation
@@ -135,6 +137,9 @@ class Process final : private node::Environment,
   Instant now() const override { return clock_.read(true_time()); }
   std::uint64_t unix_time_us() const override;
   void log(node::LogLevel level, const std::string& line) override;
+  void write_audit(const frontend::AuditEntry& entry, const node::AuditStamp& /*stamp*/) override {
+    audit_log_.push_back(entry);
+  }
   void write_log(std::vector<raft::Persist> batches) override;
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void run(std::vector<replica::SnapshotJob> jobs) override;
@@ -194,7 +199,8 @@ class Process final : private node::Environment,
   std::map<StreamId, std::unique_ptr<NodeStream>> clients_;
   std::map<NodeId, wire::FrameReader> readers_;
   std::vector<std::move_only_function<void(Program&)>> backlog_;  // waits for resume()
-  std::string last_error_;            // the newest error that the program has logged
+  std::string last_error_;  // the newest error that the program has logged
+  std::vector<frontend::AuditEntry> audit_log_;
   std::optional<wire::Alive> alive_;  // of the last begin_work()
   std::vector<NodeId> peers_;
   Duration patience_{};

@@ -15,9 +15,7 @@ namespace {
 
 // Logs the outcome of a SIGHUP, regardless of the configured log level.
 void answer(spdlog::level::level_enum level, const std::string& text) {
-  const auto logger = spdlog::default_logger()->clone("reload");
-  logger->set_level(spdlog::level::info);
-  logger->log(level, "SIGHUP: {}", text);
+  server::log_unfiltered(level, "SIGHUP: " + text);
 }
 
 std::optional<std::string> text_of(const std::map<std::string, std::string>& texts,

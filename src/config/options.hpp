@@ -128,6 +128,7 @@ struct Options {
 
   std::string log_level;
   bool logs_json{};
+  std::string audit_log;
   std::int64_t slower_than_us{};
   std::uint64_t slowlog_length_max{};
   std::uint64_t latency_threshold_ms{};

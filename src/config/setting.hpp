@@ -104,7 +104,7 @@ struct Setting {
   Changes changes = Changes::kNever;
   Secret secret = Secret::kNo;
   // Whether all nodes should have the same value; `holdfast doctor` warns if they don't. For a
-  // secret, the nodes need only agree on whether it is set.
+  // secret or a path, the nodes need only agree on whether it is set.
   bool is_shared = false;
   // Computes the value for CONFIG GET. If null, the field's value is shown.
   std::string (*in_force)(const Situation&) = nullptr;

@@ -410,6 +410,9 @@ constexpr Setting kLogRows[] = {
     {.name = "log-format", .type = kChoice, .field = at<&Options::logs_json>, .initial = "text",
      .choices = kLogFormats, .changes = kByReload,
      .help = "json: each line of the log is a JSON object", .see = "monitoring.md#logs"},
+    {.name = "audit-log", .type = kPath, .field = at<&Options::audit_log>, .is_shared = true,
+     .help = "File that records logins and administrative commands as lines of JSON. Off unless "
+             "it is given", .see = "security.md#the-audit-log"},
     {.name = "slowlog-log-slower-than", .redis_name = "commandlog-execution-slower-than",
      .type = kNumber, .field = at<&Options::slower_than_us>, .initial = "10000", .min = INT64_MIN,
      .changes = kAnyTime,

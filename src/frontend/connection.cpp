@@ -72,6 +72,7 @@ Connection::~Connection() {
 void Connection::log_in(std::string_view user) {
   c_.client.certificate_user = user;
   log_in_at_first(c_.client, c_.settings, c_.services);
+  audit_certificate(c_.client, c_.settings, c_.services);
   c_.apply_limits();
 }
 
@@ -154,6 +155,7 @@ void Connection::answer(replica::Completion& completion) {
   kv::Reply& reply = completion.reply;
   ReplyQueue& replies = c_.out.replies;
   order_.note_answer(completion);
+  c_.auditor.note_answer(request, reply);
   if (reply.is_error()) complete_refusal(c_, reply, replies.row_of(request).has(kv::flag::kSplits));
   const auto special = replies.take_purpose(request);
   ReplyQueue::Purpose plain;
@@ -363,12 +365,22 @@ bool Connection::run_next_command() {
   ClientCall call = c_.parsed_call();
   if (is_new && !c_.services.shared.statistics.monitors.empty()) tell_monitors(c_, call);
   c_.hold = run_command(call).reason();
+  if (c_.auditor.follows(call)) audit_parsed_call();
   if (!is_connected_) blocked_.client_is_gone();
   if (c_.is_held()) return false;
   // CLIENT CACHING is about the next command or transaction only.
   if (!c_.is_caching_announced && !c_.client.transaction.is_open())
     c_.client.tracking.caching_given = false;
   return true;
+}
+
+// The call is resolved again, because a gate may have rewritten it.
+void Connection::audit_parsed_call() {
+  if (c_.is_held()) {
+    c_.auditor.note_held(c_.parsed_call());
+  } else {
+    c_.auditor.note_done(c_.parsed_call(), c_.out.replies);
+  }
 }
 
 bool Connection::may_parse() const {

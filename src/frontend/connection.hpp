@@ -77,6 +77,8 @@ class Connection {
   void disconnect();
   // Ignores the input that has not begun to execute.
   void drop_input();
+  // Must be called when no further reply will be passed to complete(); see Auditor::give_up().
+  void give_up_requests() { c_.auditor.give_up(); }
   // Whether the client has closed, and a write of it has not ended yet.
   bool has_abandoned_writes() const { return order_.has_abandoned_writes(); }
   // Whether a request of another client waits for a write in this closed connection's input.
@@ -167,6 +169,7 @@ class Connection {
   // is reached or a command is held.
   void process_input();
   bool run_next_command();
+  void audit_parsed_call();
   void follow_shards();
   bool may_parse() const;
   Verdict run_command(ClientCall& call);

@@ -69,6 +69,7 @@ class Examination {
       clock(member.id, facts->clock_ahead_ms);
       certificate(member.id, facts->security);
       ports(member.id, facts->security);
+      audit_log(member.id, facts->disk.audit);
     }
     settings();
     std::ranges::move(drift_in(view_, true), std::back_inserter(problems_));
@@ -186,6 +187,14 @@ class Examination {
           fmt::format("Node {} {}. Its searches wait.", id.value(), rebuilding_text(indexes)),
           "Stop no other node until `holdfast wait` returns.");
     }
+  }
+
+  void audit_log(NodeId id, const AuditFacts& audit) {
+    if (audit.trouble.empty()) return;
+    add("audit_log", kWarning, id,
+        fmt::format("The audit log of node {} does not work: {}. Lines lost so far: {}.",
+                    id.value(), audit.trouble, audit.lost_lines),
+        "Check the file's disk and folder. The node keeps serving, and resumes the log by itself.");
   }
 
   // Reports a lost read lease, unless the node is cut off or behind, which other checks report.

@@ -35,6 +35,11 @@ struct RaftFacts {
   bool awaits_upgrade() const { return rules != rules_known; }
 };
 
+struct AuditFacts {
+  std::uint64_t lost_lines = 0;  // since the node's start
+  std::string trouble = {};      // why the audit log can't be written now; empty if it can
+};
+
 struct DiskFacts {
   std::uint64_t size_bytes = 0;  // the size of the file system; zero if unknown
   std::uint64_t free_bytes = 0;
@@ -46,6 +51,7 @@ struct DiskFacts {
   std::string lost_writes = {};
   // Describes the files that have vanished from the data directory. If set, `is_full` is set too.
   std::string lost_files = {};
+  AuditFacts audit = {};
 };
 
 // A limit of zero means that there is none, or that it is not known.
@@ -357,6 +363,8 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("rebuilds_indexes", facts.indexes.is_rebuilding);
   visit("has_lease", facts.raft.has_lease);
   visit("lease_lost_ms", facts.raft.lease_lost_ms);
+  visit("audit_lost_lines", facts.disk.audit.lost_lines);
+  visit("audit_trouble", facts.disk.audit.trouble);
 }
 
 struct Member {

@@ -201,6 +201,10 @@ void write_storage(Exposition& out, const Sample& sample) {
           own.disk.is_full && own.disk.lost_files.empty());
   out.one("files_lost", "1 if this node refuses writes because files of its data folder are gone.",
           !own.disk.lost_files.empty());
+  out.one("audit_lost_lines_total", "Lines that could not be written to the audit log.",
+          own.disk.audit.lost_lines);
+  out.one("audit_failing", "1 if writes to the audit log fail or hang.",
+          !own.disk.audit.trouble.empty());
   out.one("log_bytes", "The size of the entries in the log.", sample.log.bytes);
   out.begin("log_sync_duration_seconds", "Time to write and sync a group of log entries.",
             "histogram");

@@ -296,7 +296,9 @@ health::Settings HealthCollector::shared_settings() const {
     if (!row.is_shared) continue;
     const std::string text = row.text(options);
     values[std::string(row.name)] =
-        row.secret == config::Secret::kNo ? text : is_set(!text.empty());
+        row.secret == config::Secret::kNo && row.type != config::Type::kPath
+            ? text
+            : is_set(!text.empty());
   }
   // Report "lease" or "read-index" even if the read mode is "local". `values` is used to find
   // settings that differ between nodes, and "local" can't differ, because it is cluster-wide.

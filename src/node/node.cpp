@@ -43,6 +43,7 @@ Node::Node(Options& options, Start start, Environment& environment)
 }
 
 void Node::start() {
+  audit_.record({.event = kv::AuditEvent::kStart});
   follow_rules();
   identity_.follow(node_.raft().membership());
   founder_.maybe_begin_cluster();
@@ -68,6 +69,13 @@ Client* Node::accept(std::string address, ClientStream& stream,
   return client;
 }
 
+void Node::handshake_failed(const std::string& address) {
+  audit_.record({.event = kv::AuditEvent::kLogin,
+                 .outcome = kv::AuditOutcome::kDenied,
+                 .address = address,
+                 .via = "tls"});
+}
+
 HttpLogin Node::log_in(HttpUser visitor) {
   visitor.certificate_name = user_of(std::move(visitor.certificate_name), node_.options);
   return log_in_by_http(node_.now(), visitor, settings_, for_clients_);
@@ -83,13 +91,16 @@ void Node::change_options(const config::Change& change) {
 }
 
 void Node::reload_options(const config::Change& change) {
+  const Options before = options_;
   change_options(change);
+  audit_.record_reload(before);
   declared_settings_.options_reloaded();
 }
 
 void Node::close_clients() {
   clients_.close_all();
   if (sentinel_) sentinel_->clients().close_all();
+  audit_.record_stop();
 }
 
 // Other nodes wait for this node's messages and disk writes, so these come first in a turn.
@@ -176,6 +187,7 @@ void Node::process() {
   channels_.flush(node_.now());
   if (sentinel_) sentinel_->end_turn(now);
   defragmenter_.end_turn(now);
+  audit_.end_turn(now);
 }
 
 void Node::follow_presence(Instant now) {
@@ -241,6 +253,7 @@ void Node::log_persisted(Ticket ticket) {
 }
 
 void Node::distribute(replica::Output output) {
+  for (const auto& script : output.audited_scripts) audit_.record_script(script, clients_);
   if (node_.exit) return;
   if (output.membership) identity_.follow(*output.membership);
   for (raft::Persist& batch : output.persist) {
@@ -266,7 +279,7 @@ Instant Node::next_deadline() const {
                    peer_monitor_.next_deadline(), cross_node_.waiters.next_deadline(),
                    cross_node_.subscribers.next_deadline(), defragmenter_.next_deadline(),
                    shards_.next_deadline(), channels_.next_deadline(), questions_.next_deadline(),
-                   role_news_.next_deadline(),
+                   role_news_.next_deadline(), audit_.next_deadline(),
                    sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 

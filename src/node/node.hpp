@@ -1,5 +1,6 @@
 #pragma once
 
+#include "node/audit/audit.hpp"
 #include "node/clients/http_login.hpp"
 #include "node/clients/role_news.hpp"
 #include "node/defragmenter.hpp"
@@ -39,6 +40,8 @@ class Node final : public PeerEvents {
   // REQUIRES: the options have that port.
   Client* accept(std::string address, ClientStream& stream,
                  std::optional<std::string> certificate_name = {}, Port port = Port::kData);
+  // The TLS handshake of a client has failed, for example because of its certificate.
+  void handshake_failed(const std::string& address);
 
   // PeerEvents
   wire::Hello hello_to(NodeId peer) const override {
@@ -140,7 +143,7 @@ class Node final : public PeerEvents {
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};
   DeclaredSettings declared_settings_;
-  RescueUser rescue_user_{node_};
+  RescueUser rescue_user_{node_, audit_};
   Defragmenter defragmenter_{node_};
   std::optional<Sentinel> sentinel_;
 

@@ -3,7 +3,6 @@
 #include "base/checksum.hpp"
 #include "base/overload.hpp"
 #include "config/memory_limit.hpp"
-#include "frontend/core/text.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -27,6 +26,8 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             kv::Call call = write.call;
             call.sender = sender_in(call);
             if (!kv::has(node_.rules(), kv::feature::kForwarding)) call.routing = {};
+            // The client's node may be of a shard that has raised its rules before this one.
+            if (!kv::has(node_.rules(), kv::feature::kScriptAddress)) call.limits.address = {};
             if (shards_.take_write(key, call)) return;
             node_.replica.submit_write(now(write.at), key, call);
             cross_node_.waiters.write_submitted(call);
@@ -44,6 +45,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
                 !(state.users().changed_at() && state.shards().has_several()))
               return node_.replica.submit_read(at, key, read.call, read.max_stale, read.encode);
             kv::Call call = read.call;
+            call.limits.address = {};
             call.sender = sender_in(call);
             node_.replica.submit_read(at, key, call, read.max_stale, read.encode);
           },
@@ -172,39 +174,6 @@ Reply Services::cut_peers(const std::vector<NodeId>& peers) {
       : node_.log(LogLevel::kWarning, "fault injection: dropping all messages to and from {} peers",
                   peers.size());
   return Reply::ok();
-}
-
-// The number of lines is limited, so that somebody who guesses passwords can't fill the disk.
-void Audit::report_wrong_password(const std::string& address, std::string_view user) {
-  constexpr int kLinesMax = 100;  // a minute
-  const Instant now = node_.now();
-  if (now >= wrong_passwords_until_) {
-    wrong_passwords_until_ = now + std::chrono::minutes(1);
-    wrong_passwords_ = 0;
-  }
-  if (++wrong_passwords_ > kLinesMax) return;
-  node_.log(LogLevel::kWarning, "the client at {} sent a wrong password for {}{}", address,
-            user.empty() ? "an unknown user" : "the user " + frontend::quoted(user),
-            wrong_passwords_ < kLinesMax ? "" : "; further ones in this minute are not logged");
-}
-
-void Audit::report_change(const std::string& client, const std::string& command) {
-  node_.log(LogLevel::kInfo, "{} sent {}", client, command);
-}
-
-// Logs each command once. Redis has a limited number of them, so clients can't fill the disk.
-void Audit::report_missing_command(const std::string& client, std::string_view command) {
-  if (!missing_commands_.emplace(command).second) return;
-  node_.log(
-      LogLevel::kWarning,
-      "the client {} asked for {}, which Holdfast does not have, and got an error; this is logged "
-      "only once",
-      client, frontend::shown_name(command));
-}
-
-void Audit::report_closed_client(const std::string& address, const std::string& reason) {
-  node_.log(LogLevel::kWarning, "closed the connection of the client at {}, because {}", address,
-            reason);
 }
 
 }  // namespace holdfast::node

@@ -90,21 +90,4 @@ class Services final : public frontend::LocalReplica,
   const std::size_t keys_loaded_ = node_.replica.machine().key_count();  // from the snapshot
 };
 
-// Writes clients' actions to the server's log, with limits so that clients can't fill the disk.
-class Audit final : public frontend::AuditLog {
- public:
-  explicit Audit(const Context& node) : node_(node) {}
-
-  void report_change(const std::string& client, const std::string& command) override;
-  void report_wrong_password(const std::string& address, std::string_view user) override;
-  void report_missing_command(const std::string& client, std::string_view command) override;
-  void report_closed_client(const std::string& address, const std::string& reason) override;
-
- private:
-  const Context& node_;
-  int wrong_passwords_ = 0;                              // in the current minute
-  Instant wrong_passwords_until_;                        // the end of the current minute
-  std::set<std::string, std::less<>> missing_commands_;  // logged by report_missing_command()
-};
-
 }  // namespace holdfast::node

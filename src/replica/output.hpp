@@ -60,6 +60,14 @@ struct FailedScriptCall {
   bool was_executed = false;
 };
 
+// A request that this process has put into the log, and whose scripts have called audited commands.
+struct AuditedScript {
+  std::string user;
+  std::string address;       // empty if the log does not have it
+  std::uint64_t client = 0;  // zero if no client waits for the reply any more
+  kv::AuditedCalls calls;
+};
+
 // The work that the caller of a Replica must do after a turn.
 struct Output {
   // To be written to the log in this order; Replica::persisted() then takes the newest ticket.
@@ -77,6 +85,7 @@ struct Output {
   std::vector<ScriptCall> script_calls;
   std::size_t script_call_bytes = 0;                  // beyond a limit, further calls are left out
   std::vector<FailedScriptCall> failed_script_calls;  // at most a thousand
+  std::vector<AuditedScript> audited_scripts;
   // To be run by the SnapshotWorker in this order; the results go to Replica::snapshot_done().
   std::vector<SnapshotJob> snapshot_jobs;
   // To be executed in any order; the results go to Replica::read_done().

@@ -75,6 +75,13 @@ class OwnResults final : public kv::ApplyEvents {
     output_.failed_script_calls.push_back({name, error, was_executed});
     has_failed_call_ = true;
   }
+  // Each process has its own epochs, so the replay after a restart reports nothing again.
+  void audited(const kv::Origin& origin, std::string_view user, std::string_view address,
+               const kv::AuditedCalls& calls) override {
+    if (origin.source != self_ || origin.epoch != writes_.epoch()) return;
+    output_.audited_scripts.push_back(
+        {std::string(user), std::string(address), client_of(origin), calls});
+  }
   void published(const kv::Origin& origin, const kv::Message& message) override {
     add(client_of(origin),
         Notice::Published{std::string(message.channel), std::string(message.text),

@@ -85,6 +85,7 @@ class WriteQueue {
   // The client that waits for the write that is applied next, which must be of this epoch. Zero if
   // there is none.
   std::uint64_t next_client(Index epoch) const;
+  Index epoch() const { return epoch_; }
   bool awaits_epoch() const { return renumbering_; }
   // True if this process has opened an epoch.
   bool has_opened() const { return static_cast<bool>(epoch_); }

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "node/lifecycle/recovery.hpp"
+#include "server/audit_file.hpp"
 #include "server/cgroup.hpp"
 #include "server/net/listener.hpp"
 #include "server/net/unix_socket.hpp"
@@ -154,6 +155,10 @@ std::vector<Remark> examine(const node::Options& options) {
   examine_addresses(options, is_running, remarks);
   examine_certificates(options, true, remarks);
   if (auto remark = examine_folder(options)) remarks.push_back(std::move(*remark));
+  if (!options.audit_log.empty()) {
+    const auto usable = AuditFile(options.audit_log).examine();
+    if (!usable) remarks.push_back({usable.error(), node::Exit::kFailed});
+  }
   if (auto warning = memory_limit_warning(options.maxmemory, cgroup_memory_limit())) {
     remarks.push_back({std::move(*warning)});
   }

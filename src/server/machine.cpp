@@ -60,6 +60,7 @@ Machine::Machine(EventLoop& loop, node::Options& options, Parts parts)
       startup_bytes_(parts.startup_bytes),
       sensors_(parts.sensors),
       busy_(parts.busy),
+      audit_(parts.audit),
       node_(options, make_start(options, parts), *this),
       folder_(std::move(parts.recovered.folder)),
       peers_(loop, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
@@ -81,6 +82,8 @@ Machine::Machine(EventLoop& loop, node::Options& options, Parts parts)
 }
 
 void Machine::add_port(node::Port port, tcp::acceptor acceptor, std::optional<Security> security) {
+  if (security && audit_ != nullptr)
+    security->failed = std::bind_front(&node::Node::handshake_failed, &node_);
   // The sentinel has little to do, and its clients have a limit of their own.
   IoThreads* threads = io_threads_ && port != node::Port::kSentinel ? &*io_threads_ : nullptr;
   clients_.emplace_back(loop_, std::move(acceptor), std::move(security), options_, threads,
@@ -168,6 +171,10 @@ std::uint64_t Machine::unix_time_us() const {
   return static_cast<std::uint64_t>(std::chrono::duration_cast<Duration>(since).count());
 }
 
+void Machine::log_always(const std::string& line) {
+  log_unfiltered(spdlog::level::info, line);
+}
+
 void Machine::log(node::LogLevel level, const std::string& line) {
   switch (level) {
     case node::LogLevel::kDebug:
@@ -244,12 +251,16 @@ std::vector<std::pair<std::string, std::string>> Machine::process_info() const {
   lines.emplace_back("used_memory_startup", std::to_string(startup_bytes_));
   lines.emplace_back("io_threads_active", io_threads_ ? "1" : "0");
   peers_.add_info(now(), lines);
+  lines.emplace_back("audit_enabled", audit_ != nullptr ? "1" : "0");
+  lines.emplace_back("audit_lost_lines",
+                     std::to_string(audit_ != nullptr ? audit_->facts().lost_lines : 0));
   return lines;
 }
 
 health::Host Machine::host() const {
   health::Host host = sensors_ != nullptr ? sensors_->read() : health::Host();
   host.link_failures = peers_.failures();
+  if (audit_ != nullptr) host.disk.audit = audit_->facts();
   if (busy_) host.busy = busy_();
   return host;
 }

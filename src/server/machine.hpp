@@ -7,6 +7,7 @@
 #include <string>
 
 #include "node/node.hpp"
+#include "server/audit_thread.hpp"
 #include "server/heap.hpp"
 #include "server/log_thread.hpp"
 #include "server/net/client_sockets.hpp"
@@ -43,6 +44,7 @@ class Machine final : private node::Environment, private LogThread::Events {
     std::size_t startup_bytes = 0;  // of the process without its data
     Sensors* sensors = nullptr;     // must outlive the machine
     health::AskBusy busy = {};
+    AuditThread* audit = nullptr;  // must outlive the machine; null without an audit log
   };
 
   // REQUIRES: `loop` and `options` outlive this object.
@@ -62,6 +64,10 @@ class Machine final : private node::Environment, private LogThread::Events {
   Instant now() const override { return server::now(); }
   std::uint64_t unix_time_us() const override;
   void log(node::LogLevel level, const std::string& line) override;
+  void log_always(const std::string& line) override;
+  void write_audit(const frontend::AuditEntry& entry, const node::AuditStamp& stamp) override {
+    if (audit_ != nullptr) audit_->write(entry, stamp);
+  }
   void write_log(std::vector<raft::Persist> batches) override { log_.write(std::move(batches)); }
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void run(std::vector<replica::SnapshotJob> jobs) override { snapshots_.run(std::move(jobs)); }
@@ -118,6 +124,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   TurnMeter turn_meter_;
   Sensors* sensors_;
   const health::AskBusy busy_;
+  AuditThread* audit_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed
   Arrivals arrivals_{loop_};

@@ -106,6 +106,7 @@ struct Monitoring {
   EntryMonitor entries{[](const std::string& line) { spdlog::info("{}", line); }};
   const health::AskBusy busy = [this] { return entries.busy(); };
   Sensors sensors;
+  std::unique_ptr<AuditThread> audit;  // null without --audit-log
   Mailbox mailbox;
   HttpPort http{mailbox, busy};
   const std::size_t startup_bytes = MemoryMeter().used_bytes(now());  // before any data is read
@@ -123,6 +124,17 @@ std::optional<Exit> open_http_port(const node::Options& options, HttpPort& port)
   }
   spdlog::info("the page, the probes and the metrics are at {}", *url);
   return std::nullopt;
+}
+
+bool open_audit_log(const node::Options& options, Monitoring& monitoring) {
+  if (options.audit_log.empty()) return true;
+  AuditFile file(options.audit_log);
+  if (const auto opened = file.follow_path(); !opened) {
+    spdlog::critical("{}", opened.error());
+    return false;
+  }
+  monitoring.audit = std::make_unique<AuditThread>(std::move(file));
+  return true;
 }
 
 ChangeOptions changer_of(Mailbox& mailbox) {
@@ -190,7 +202,8 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
                    .io_threads = io_threads,
                    .startup_bytes = monitoring.startup_bytes,
                    .sensors = &sensors,
-                   .busy = monitoring.busy});
+                   .busy = monitoring.busy,
+                   .audit = monitoring.audit.get()});
   const Mailbox::Opening opening(monitoring.mailbox, loop.executor(), machine.node());
   spdlog::info("ready: clients on {}, peers on {}",
                Address{options.listen.host, clients_port}.to_string(),
@@ -288,6 +301,7 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
   Monitoring monitoring(options);
   options.replica.entry_in_execution = &EntryMonitor::entry();
   options.replica.activity = &monitoring.entries.activity();
+  if (!open_audit_log(options, monitoring)) return Exit::kFailed;
   if (const auto code = open_http_port(options, monitoring.http)) return *code;
   const HangupThread hangups(std::bind_front(reload, changer_of(monitoring.mailbox)));
   const std::vector<Address> given = options.join;

@@ -75,9 +75,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     return {NodeId(1), 1, {{.id = NodeId(1), .facts = health::Facts()}}};
   }
   std::size_t used_memory() const override { return memory; }
-  void report_change(const std::string& client, const std::string& command) override {
-    reported_changes.push_back(client + ": " + command);
-  }
+  void record(const AuditEntry& entry) override { audited.push_back(entry); }
   void report_wrong_password(const std::string&, std::string_view user) override {
     wrong_passwords.emplace_back(user);
   }
@@ -164,7 +162,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
   std::set<std::uint64_t> connected{5, 7};  // clients
   std::vector<std::string> closed_clients;
   bool is_behind = false;
-  std::vector<std::string> reported_changes;
+  std::vector<AuditEntry> audited;
   NodeId transferred_to;
   int digests_asked = 0;
   bool is_shut_down = false;

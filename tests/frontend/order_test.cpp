@@ -174,7 +174,7 @@ TEST_F(AfterClose, WriteStandsBehindABlockedCommand_IsDropped) {
 
 TEST(LocalCommandsInPipeline, EachRow_WaitsForEarlierRequestsOrSaysWhyNot) {
   for (const LocalCommand& row : local_commands()) {
-    const bool is_report = row.spec.has(kv::flag::kAdmin | kv::flag::kLogged) ||
+    const bool is_report = row.spec.has(kv::flag::kAdmin) || row.spec.audit ||
                            row.spec.name == "info" || row.spec.name.starts_with("pubsub");
     if (is_report && row.spec.name != "raft|fetch" && row.spec.name != "client|no-evict") {
       EXPECT_TRUE(row.needs_earlier_replies()) << row.spec.name;

@@ -183,6 +183,11 @@ std::vector<Fault> faults_of_one_node() {
        "it was replaced"},
       {"old_shard", [](Member&, Facts& f) { f.obstacles.claiming_shard = 2; }, "Shard 2 of an"},
       {"lease_lost", [](Member&, Facts& f) { f.raft.lease_lost_ms = 3000; }, "its lease 3 s ago"},
+      {"audit_log",
+       [](Member&, Facts& f) {
+         f.disk.audit = {7, "no space"};
+       },
+       "no space"},
       {"lost_files", [](Member&, Facts& f) { f.disk.lost_files = "/data/log"; }, "/data/log"},
       {"lost_writes", [](Member&, Facts& f) { f.disk.lost_writes = "/data/damaged-2"; },
        "Node 3 has set them aside in /data/damaged-2"},

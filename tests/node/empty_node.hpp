@@ -17,6 +17,9 @@ class FakeEnvironment final : public Environment {
   Instant now() const override { return time; }
   std::uint64_t unix_time_us() const override { return 1'700'000'000'000'000; }
   void log(LogLevel /*level*/, const std::string& line) override { lines.push_back(line); }
+  void write_audit(const frontend::AuditEntry& entry, const AuditStamp& /*stamp*/) override {
+    audited.push_back(entry);
+  }
   void write_log(std::vector<raft::Persist> /*batches*/) override {}
   bool write_log_now(std::vector<raft::Persist>& /*batches*/, Duration /*patience*/) override {
     return false;
@@ -41,6 +44,7 @@ class FakeEnvironment final : public Environment {
   NodeId connected;
   bool accepts_clients = true;
   std::vector<std::string> lines;
+  std::vector<frontend::AuditEntry> audited;
   std::vector<replica::Outgoing> sent;
 };
 

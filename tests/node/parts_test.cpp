@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/audit/audit.hpp"
 #include "node/empty_node.hpp"
 #include "node/lifecycle/cluster_founder.hpp"
 #include "node/services.hpp"

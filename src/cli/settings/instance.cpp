@@ -1,6 +1,7 @@
 #include "cli/settings/instance.hpp"
 
 #include <CLI/Error.hpp>
+#include <filesystem>
 
 namespace holdfast::cli {
 
@@ -29,6 +30,11 @@ void become_instance(std::uint64_t shard, config::Options& options) {
   for (std::string* path : {&options.data, &options.unix_socket}) {
     while (path->ends_with('/')) path->pop_back();
     if (!path->empty()) *path += "-" + std::to_string(shard);
+  }
+  // The audit log keeps its extension, by which logrotate tells it from rotated files.
+  if (std::string& log = options.audit_log; !log.empty() && !log.starts_with("/dev/")) {
+    const std::string extension = std::filesystem::path(log).extension();
+    log.insert(log.size() - extension.size(), "-" + std::to_string(shard));
   }
 }
 

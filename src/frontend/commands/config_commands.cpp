@@ -215,7 +215,7 @@ constexpr LocalCommand kConfigTable[] = {
      .summary = "Puts this node's counters in INFO back to zero."}, .run = do_config_resetstat},
     {.spec = {.name = "config|rewrite", .arity = 2, .flags = kAdmin, .since = "2.8.0",
      .summary = "Refused: Holdfast never changes its configuration file."}, .run = do_config_rewrite},
-    {.spec = {.name = "config|set", .arity = -4, .flags = kAdmin | kLogged,
+    {.spec = {.name = "config|set", .arity = -4, .flags = kAdmin, .audit = audit::kSettings,
      .reach = kv::Reach::kCatalog,
      .is_secret = is_secret_of_setting, .since = "2.0.0",
      .syntax = "parameter value [parameter value ...]",

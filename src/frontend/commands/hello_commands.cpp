@@ -197,6 +197,7 @@ Reply do_reset(LocalCall& call) {
   fresh.connected_at = call.client.connected_at;
   fresh.last_received_at = call.client.last_received_at;
   log_in_at_first(fresh, call.settings, call.services);
+  audit_certificate(fresh, call.settings, call.services);
   fresh.wrong_passwords = call.client.wrong_passwords;
   fresh.far_writes = call.client.far_writes;
   fresh.has_unknown_write = call.client.has_unknown_write;
@@ -231,13 +232,15 @@ std::optional<Credentials> credentials_in(kv::Args args) {
 
 // clang-format off
 constexpr LocalCommand kHelloTable[] = {
-    {.spec = {.name = "auth", .arity = -2, .flags = kFast | flag::kHasPassword, .since = "1.0.0",
+    {.spec = {.name = "auth", .arity = -2, .flags = kFast | flag::kHasPassword,
+     .audit = audit::kLogin, .since = "1.0.0",
      .syntax = "[username] password",
      .summary = "Logs in with a password, as `default` or as another user."}, .run = do_auth,
      .kind = Kind::kBeforeAuth, .is_at_sentinel = true},
     {.spec = {.name = "echo", .arity = 2, .flags = kFast, .since = "1.0.0", .syntax = "message",
      .summary = "Replies with its argument."}, .run = do_echo, .at_once = AtOnce::kUnaffected},
-    {.spec = {.name = "hello", .arity = -1, .flags = kFast | flag::kHasPassword, .since = "6.0.0",
+    {.spec = {.name = "hello", .arity = -1, .flags = kFast | flag::kHasPassword,
+     .audit = audit::kLogin, .since = "6.0.0",
      .syntax = "[protocol [AUTH username password] [SETNAME name]]",
      .summary = "Chooses RESP2 or RESP3, can log in, and describes the node."}, .run = do_hello,
      .kind = Kind::kBeforeAuth, .is_at_sentinel = true},

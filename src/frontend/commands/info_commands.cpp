@@ -44,7 +44,8 @@ std::string_view section_of(std::string_view name) {
       {"cluster_", "Clients"},     {"rdb_", "Persistence"},
       {"aof_", "Persistence"},     {"tls_", "TLS"},
       {"master_", "Replication"},  {"backup_", "Persistence"},
-      {"archive_", "Persistence"}, {"eventloop_", "Stats"}};
+      {"archive_", "Persistence"}, {"eventloop_", "Stats"},
+      {"audit_", "Stats"}};
   for (const auto& [prefix, title] : kByPrefix) {
     if (name.starts_with(prefix)) return title;
   }

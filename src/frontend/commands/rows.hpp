@@ -24,11 +24,11 @@ using AtOnce = LocalCommand::AtOnce;
 using Kind = LocalCommand::Kind;
 using Topic = Subscriptions::Kind;
 using kv::categories;
+namespace audit = kv::audit;
 namespace flag = kv::flag;
 namespace group = kv::group;
 using flag::kAdmin;
 using flag::kFast;
-using flag::kLogged;
 
 constexpr LocalCommand help_of(std::string_view name, const kv::Group& group,
                                std::string_view since, std::optional<kv::Categories> in = {}) {

@@ -158,7 +158,8 @@ constexpr LocalCommand kSearchConfigTable[] = {
      .syntax = "option", .summary = "Shows an option of Redis's search module, or all for `*`."},
      .run = do_search_config_get},
     help_of("ft.config|help", group::kSearch, "8.0.0", kSearchAdmin),
-    {.spec = {.name = "ft.config|set", .arity = -3, .categories = kSearchAdmin, .since = "8.0.0",
+    {.spec = {.name = "ft.config|set", .arity = -3,
+     .audit = audit::kSettings, .categories = kSearchAdmin, .since = "8.0.0",
      .syntax = "option value", .summary = "Accepts an option that changes no result."},
      .run = do_search_config_set},
 };

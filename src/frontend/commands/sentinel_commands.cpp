@@ -297,7 +297,7 @@ constexpr LocalCommand kSentinelTable[] = {
     {.spec = {.name = "sentinel|ckquorum", .arity = 3, .syntax = "name",
      .summary = "Tells whether this node reaches a majority of the voters."},
      .run = do_sentinel_ckquorum},
-    {.spec = {.name = "sentinel|failover", .arity = 3, .flags = kLogged, .syntax = "name",
+    {.spec = {.name = "sentinel|failover", .arity = 3, .audit = audit::kMembers, .syntax = "name",
      .summary = "Transfers leadership. It needs AUTH as an administrator of the data."},
      .kind = Kind::kAfterElection, .submit = submit_sentinel_failover},
     {.spec = {.name = "sentinel|reset", .arity = 3, .syntax = "pattern",

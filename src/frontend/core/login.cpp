@@ -95,11 +95,36 @@ std::optional<kv::User> user_of_data(const ClientState& client, const DataPort& 
     auto user = find_user(login->first, data.settings, data.services);
     return user && user->accepts(login->second) ? user : std::nullopt;
   }
+  const auto name = name_at_sentinel(client, data);
+  return name ? find_user(*name, data.settings, data.services) : std::nullopt;
+}
+
+std::optional<std::string> name_at_sentinel(const ClientState& client, const DataPort& data) {
+  if (client.data_login) return client.data_login->first;
   ClientState fresh;
   fresh.address = client.address;
   fresh.certificate_user = client.certificate_user;
   log_in_at_first(fresh, data.settings, data.services);
-  return fresh.authenticated ? find_user(fresh.user, data.settings, data.services) : std::nullopt;
+  return fresh.authenticated ? std::optional(fresh.user) : std::nullopt;
+}
+
+std::optional<std::string> name_if_known(std::string_view name, const NodeServices& services) {
+  const NodeServices& data = services.is_sentinel() ? services.data->services : services;
+  if (name != kv::kDefaultUser && data.machine.users().find(name) == nullptr) return std::nullopt;
+  return std::string(name);
+}
+
+void audit_certificate(const ClientState& client, const Settings& settings,
+                       const NodeServices& services) {
+  if (!client.certificate_user) return;
+  const DataPort data = services.is_sentinel() ? *services.data : DataPort{settings, services};
+  const auto user = find_user(*client.certificate_user, data.settings, data.services);
+  services.audit.record(
+      {.event = kv::AuditEvent::kLogin,
+       .outcome = user && user->is_on() ? kv::AuditOutcome::kOk : kv::AuditOutcome::kDenied,
+       .user = client.certificate_user,
+       .address = client.address,
+       .via = "certificate"});
 }
 
 }  // namespace holdfast::frontend

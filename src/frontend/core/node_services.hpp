@@ -14,6 +14,7 @@
 #include "base/address.hpp"
 #include "base/time.hpp"
 #include "config/options.hpp"
+#include "frontend/core/audit_entry.hpp"
 #include "frontend/core/client_state.hpp"
 #include "frontend/core/router.hpp"
 #include "frontend/shared/abandoned_writes.hpp"
@@ -217,11 +218,9 @@ class ConnectedClients {
 class AuditLog {
  public:
   virtual ~AuditLog() = default;
+  virtual void record(const AuditEntry& entry) = 0;
   // A client at this address sent a wrong password. `user` is empty if there is no such user.
   virtual void report_wrong_password(const std::string& address, std::string_view user) = 0;
-  // A client has sent a command that changes users, members or settings. `client` names its user
-  // and address. `command` has no passwords.
-  virtual void report_change(const std::string& client, const std::string& command) = 0;
   // A client asked for a command of Redis that Holdfast does not have, for example "client|pause".
   virtual void report_missing_command(const std::string& client, std::string_view command) = 0;
   // The connection of the client at this address was closed because it took too much memory.

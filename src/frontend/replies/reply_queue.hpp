@@ -80,6 +80,11 @@ class ReplyQueue {
   void put(kv::Reply reply, Form form);
   // The number that the next request will get.
   std::uint64_t next_number() const { return first_ + places_.size(); }
+  // Returns null if the last request is pending. REQUIRES: the queue is not empty.
+  const kv::Reply* last_reply() const {
+    const std::optional<kv::Reply>& reply = places_.back().reply;
+    return reply ? &*reply : nullptr;
+  }
   const kv::Command& row_of(std::uint64_t request) const { return *places_[request - first_].row; }
   Path path_of(std::uint64_t request) const { return places_[request - first_].path; }
   // Sets the reply to a pending request.

@@ -89,7 +89,6 @@ kv::Reply ConnectionContext::run_now(const LocalCommand& command, kv::Args args)
 kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args args) {
   note_command(command.spec);
   is_caching_announced = command.kind == LocalCommand::Kind::kCaching;
-  report_change(*this, command.spec, args);
   // Fast commands are not measured: reading the clock would take as long as they do.
   const bool is_fast = command.spec.has(kv::flag::kFast);
   const auto unix_time = [&] {
@@ -109,7 +108,6 @@ kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args
 
 // The command may change users or settings, by which the node checks the next one.
 void ConnectionContext::submit_local(const LocalCommand& command, kv::Args args) {
-  report_change(*this, command.spec, args);
   earlier.runs_alone |= command.needs_earlier_replies() && !command.lets_later_pass;
   const ConnectionLoad current_load = load();
   LocalCall call{args, client, current_load, settings, services, now};

@@ -189,6 +189,9 @@ std::optional<Reply> refuse_for_memory(const kv::Call& call, const Settings& set
 kv::ScriptLimits script_limits(const ConnectionContext& c) {
   kv::ScriptLimits limits{.memory_is_full = is_over_maxmemory(c.settings, c.services)};
   if (c.client.is_restricted) limits.user = c.client.user;
+  if (!c.settings.audit_log.empty() &&
+      kv::has(c.services.machine.rules(), kv::feature::kScriptAddress))
+    limits.address = c.client.address;
   limits.is_for_shard = c.client.takes_one_shard() && c.services.machine.shards().has_several() &&
                         kv::has(c.services.machine.rules(), kv::feature::kStoreScope);
   return limits;

@@ -91,6 +91,7 @@ Verdict LoginGuard::confirm(const ClientCall& call) {
 bool LoginGuard::users_changed() {
   if (!c_.client.authenticated) {
     log_in_at_first(c_.client, c_.settings, c_.services);
+    if (c_.client.authenticated) audit_certificate(c_.client, c_.settings, c_.services);
     return c_.apply_limits(), true;
   }
   const kv::User* user = c_.services.machine.users().find(c_.client.user);

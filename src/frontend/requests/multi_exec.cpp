@@ -45,8 +45,10 @@ bool is_report(const LocalCommand& command) {
 }
 
 Reply run_queued(ConnectionContext& c, const ClientCall& call) {
-  if (auto refusal = refuse_local(c, call)) return std::move(*refusal);
-  return c.execute_local(*call.local, call.args);
+  auto refusal = refuse_local(c, call);
+  Reply reply = refusal ? std::move(*refusal) : c.execute_local(*call.local, call.args);
+  c.auditor.note_local_part(call, reply);
+  return reply;
 }
 
 // A transaction that begins by taking something out may drain a queue, so the replicas decide.
@@ -118,6 +120,7 @@ kv::TransactionWords combine(ConnectionContext& c, const Transaction& transactio
     args.assign(queued.words.begin(), queued.words.end());
     ClientCall call = call_of(queued, args);
     call.database = c.client.database;
+    if (call.is_on_data()) c.auditor.note_part(call, position);
     // After a SELECT in the transaction, the database is known only now.
     if (const auto partial = call.is_on_data() ? refuse_as_part(c, call) : std::nullopt) {
       words.local_reply(*partial);

@@ -114,18 +114,6 @@ void tell_monitors(const ConnectionContext& c, const ClientCall& call) {
                                                   kv::without_passwords(spec, call.words)));
 }
 
-void report_change(const ConnectionContext& c, const kv::Command& spec, kv::Args args) {
-  if (!spec.has(kv::flag::kLogged)) return;
-  constexpr std::size_t kBytesMax = 1024;
-  std::string command;
-  for (const std::string_view word : kv::without_passwords(&spec, args)) {
-    if (command.size() < kBytesMax)
-      command += (command.empty() ? "" : " ") + kv::printable(word, 128);
-  }
-  c.services.audit.report_change(
-      "the client at " + c.client.address + " (user " + quoted(c.client.user) + ")", command);
-}
-
 bool report_if_slow_reader(ConnectionContext& c) {
   if (c.out.overflowed) return false;
   const bool subscribes = c.services.shared.subscriptions.has_client(c.client.id);

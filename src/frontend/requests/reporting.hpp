@@ -14,7 +14,6 @@ void count_request(const ConnectionContext& c, const kv::Command& row, const kv:
 void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
                const TimeSpent& spent);
 void tell_monitors(const ConnectionContext& c, const ClientCall& call);
-void report_change(const ConnectionContext& c, const kv::Command& spec, kv::Args args);
 // Returns true if the client has left more output unread than its limits allow. The client is then
 // logged and counted as closed, and the caller must drop its output.
 [[nodiscard]] bool report_if_slow_reader(ConnectionContext& c);

@@ -70,8 +70,9 @@ struct Execution {
   SlotGuard* slots = nullptr;              // of the request; null if the store has no shards
   std::string_view sender = kDefaultUser;  // the name of the user, whatever its rights are
   FeedWriter* feed_writer = nullptr;  // unlike that of the notifier, also while there is no feed
-  bool has_flushed = false;     // the request has flushed database 0, but may have been undone
-  bool copies_catalog = false;  // another shard decides which indexes there are
+  bool has_flushed = false;         // the request has flushed database 0, but may have been undone
+  bool copies_catalog = false;      // another shard decides which indexes there are
+  AuditedCalls audited_calls = {};  // of the current request
 
   Keyspace& keyspace() const { return databases[database]; }
   // A command tells here of the work that work_of() can't know in advance.

@@ -290,6 +290,7 @@ constexpr Command kImportValueCommands[] = {
      .since = "0.3.0", .syntax = "key [key ...]",
      .summary = "For `holdfast import`: lets the expiries take effect that it has held back."},
     {.name = "import|restore", .arity = -6, .flags = kGrows | kNoScript,
+     .audit = audit::kImportChunk,
      .keys = {3, -1, 3, Use::kOverwrite}, .run = do_import_restore,
      .work = {work_of_restored_values}, .categories = kLikeRestore, .since = "0.3.0",
      .syntax = "rdb-version key unix-milliseconds value [key unix-milliseconds value ...]",

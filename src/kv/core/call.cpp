@@ -10,6 +10,7 @@ constexpr std::string_view kDatabase = "|db";
 constexpr std::string_view kFull = "|full";
 constexpr std::string_view kUser = "|user";
 constexpr std::string_view kForShard = "|shard";
+constexpr std::string_view kAtAddress = "|at";
 constexpr std::string_view kAs = "|as";
 constexpr std::string_view kRoute = "|route";
 constexpr std::string_view kInResp3 = "|resp3";
@@ -71,6 +72,10 @@ Call read_markers(Args logged) {
     call.limits.is_for_shard = true;
     words = words.subspan(1);
   }
+  if (words.size() > 2 && words[0] == kAtAddress && !words[1].empty()) {
+    call.limits.address = words[1];
+    words = words.subspan(2);
+  }
   if (words.size() > 1 && words[0] == kInResp3) {
     call.search_form.is_resp3 = true;
     words = words.subspan(1);
@@ -104,6 +109,8 @@ LoggedWords::LoggedWords(const Call& call) : words_(call.words) {
   if (call.limits.memory_is_full) marked_.push_back(kFull);
   if (call.limits.user) marked_.insert(marked_.end(), {kUser, *call.limits.user});
   if (call.limits.is_for_shard) marked_.push_back(kForShard);
+  if (!call.limits.address.empty())
+    marked_.insert(marked_.end(), {kAtAddress, call.limits.address});
   if (call.search_form.is_resp3) marked_.push_back(kInResp3);
   if (call.search_form.is_part) marked_.push_back(kAsPart);
   if (!call.search_form.paging.empty())

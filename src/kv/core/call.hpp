@@ -27,6 +27,8 @@ struct ScriptLimits {
   std::optional<std::string_view> user = {};
   // The client has chosen one shard of several, by its shard port or by SHARD ONLY.
   bool is_for_shard = false;
+  // The client's address if its node has an audit log. The execution never depends on it.
+  std::string_view address = {};
 };
 
 // The form of the reply to a command that reads an index.
@@ -111,6 +113,7 @@ struct Call {
 //   |full              ScriptLimits::memory_is_full
 //   |user NAME         ScriptLimits::user
 //   |shard             ScriptLimits::is_for_shard; from feature::kStoreScope on
+//   |at ADDRESS        ScriptLimits::address; from feature::kScriptAddress on
 //   |resp3, |part, |paging BYTES
 //                      the SearchForm of a read, which never gets into the log
 //   |db DATABASE
@@ -136,6 +139,7 @@ Call read_markers(Args logged);
 inline bool has_markers_for(const Call& call, std::uint32_t rules) {
   if (!call.routing.empty() && !has(rules, feature::kForwarding)) return false;
   if (call.limits.is_for_shard && !has(rules, feature::kStoreScope)) return false;
+  if (!call.limits.address.empty() && !has(rules, feature::kScriptAddress)) return false;
   if (call.sender && !has(rules, feature::kRightsAtExecution)) return false;
   return has(rules, feature::kDatabases) ||
          (call.database == 0 && !call.limits.memory_is_full && !call.limits.user);

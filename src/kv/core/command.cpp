@@ -18,7 +18,7 @@ Categories categories_of(const Command& row) {
 std::vector<std::string_view> without_passwords(const Command* row, Args args) {
   std::vector<std::string_view> words(args.begin(), args.end());
   for (std::size_t at = 2; row != nullptr && row->is_secret && at < words.size(); ++at) {
-    if (row->is_secret(args, at)) words[at] = "(redacted)";
+    if (row->is_secret(args, at)) words[at] = kRedacted;
   }
   return words;
 }

@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "base/slot.hpp"
+#include "kv/core/audit.hpp"
 #include "kv/core/batch.hpp"
 #include "kv/core/categories.hpp"
 #include "kv/core/key_positions.hpp"
@@ -36,7 +37,6 @@ inline constexpr Flags kForSubscribers = 1 << 10;  // allowed after SUBSCRIBE wi
 inline constexpr Flags kNoScript = 1 << 11;        // not allowed in scripts
 inline constexpr Flags kRunsScript = 1 << 12;
 inline constexpr Flags kBlocking = 1 << 13;  // waits if it finds nothing; see Command::waits
-inline constexpr Flags kLogged = 1 << 14;    // changes users, members or settings: the node logs it
 inline constexpr Flags kAlone = 1 << 15;     // not allowed in ONCE or in a transaction
 inline constexpr Flags kOnce = 1 << 16;      // has another command inside it; see Call
 inline constexpr Flags kTransaction = 1 << 17;
@@ -155,6 +155,7 @@ struct Command {
   std::string_view name;
   int arity = 0;  // number of words with the name; negative: at least as many
   Flags flags = 0;
+  AuditRule audit = {};  // with `is_dangerous`, only the dangerous calls are audited
   Reach reach = Reach::kKeys;
   Keys keys = {};
   Channels channels = Channels::kNone;
@@ -206,8 +207,9 @@ constexpr bool reads_indexes(const Command& row) {
 // The categories of a command, which are those of Redis 7 if it has the command, too.
 Categories categories_of(const Command& row);
 
+inline constexpr std::string_view kRedacted = "(redacted)";
 // Returns the words of a command as operators may see them, in logs for example: passwords and
-// their hashes are replaced by "(redacted)". `row` is null for an unknown command.
+// their hashes are replaced by kRedacted. `row` is null for an unknown command.
 std::vector<std::string_view> without_passwords(const Command* row, Args args);
 
 using holdfast::key_slot;

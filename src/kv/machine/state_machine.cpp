@@ -67,6 +67,12 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
   }
   const ReplyLimit reply_limit(execution.memory);
   Reply reply = shards.is_sharded() ? execute_in_slot(call, execution) : execute(call, execution);
+  if (!execution.audited_calls.counts.empty()) {
+    const AuditedCalls calls = std::exchange(execution.audited_calls, {});
+    // A request with a Refusal is sent again, so its calls are reported when it really runs.
+    if (!reply.refusal())
+      notifier.events->audited(notifier.origin, execution.sender, call.limits.address, calls);
+  }
   update_feeds();
   return reply;
 }

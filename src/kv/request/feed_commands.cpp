@@ -126,6 +126,7 @@ constexpr Flags kOfFeeds = flag::kAlone | kNoScript;
 // clang-format off
 constexpr Command kFeedCommands[] = {
     {.name = "feed|create", .arity = -4, .flags = kOfFeeds | flag::kReadsPrefix,
+     .audit = audit::kFetch.repeated(),
      .keys = second_key(Use::kCreate), .run = do_feed_create, .since = "0.3.0",
      .syntax = "key prefix [MAXLEN count] [MAXBYTES bytes] [VALUES bytes] [TTL seconds]",
      .summary = "Appends each change of the keys with a prefix to a stream from now on."},

@@ -190,13 +190,13 @@ Reply do_function_stats(const Reading& reading, Execution*, Args) {
 
 // clang-format off
 constexpr Command kFunctionCommands[] = {
-    {.name = "function|delete", .arity = 3, .flags = kNoScript,
+    {.name = "function|delete", .arity = 3, .flags = kNoScript, .audit = audit::kFunctions,
      .reach = Reach::kCatalog, .run = do_function_delete,
      .since = "7.0.0", .syntax = "library-name", .summary = "Unloads one library on all nodes."},
     {.name = "function|dump", .arity = 2, .flags = kNoScript, .run = do_function_dump,
      .categories = kOnlyScripting, .since = "7.0.0",
      .summary = "Packs every library, for FUNCTION RESTORE."},
-    {.name = "function|flush", .arity = -2, .flags = kNoScript,
+    {.name = "function|flush", .arity = -2, .flags = kNoScript, .audit = audit::kFunctions,
      .reach = Reach::kCatalog, .run = do_function_flush,
      .since = "7.0.0", .syntax = "[ASYNC | SYNC]",
      .summary = "Unloads every library on all nodes."},
@@ -205,10 +205,12 @@ constexpr Command kFunctionCommands[] = {
      .syntax = "[LIBRARYNAME library-name-pattern] [WITHCODE]",
      .summary = "Describes the loaded libraries and their functions."},
     {.name = "function|load", .arity = -3, .flags = kGrows | kNoScript,
+     .audit = audit::kFunctions.without_arguments(),
      .reach = Reach::kCatalog, .run = do_function_load,
      .since = "7.0.0", .syntax = "[REPLACE] function-code",
      .summary = "Compiles a Lua library, and stores it on all nodes."},
     {.name = "function|restore", .arity = -3, .flags = kGrows | kNoScript,
+     .audit = audit::kFunctions.without_arguments(),
      .reach = Reach::kCatalog,
      .run = do_function_restore, .since = "7.0.0",
      .syntax = "serialized-value [FLUSH | APPEND | REPLACE]",

@@ -143,12 +143,14 @@ Reply execute_with_budget(const Command& command, Execution& execution, Args arg
   if (budget.growth().is_too_much()) budget.stop(Limit::kMemory);
   if (const auto limit = budget.reached()) {
     execution.journal.undo();
+    execution.audited_calls.note_undo();
     execution.is_refused_for_memory = limit == Limit::kMemory;
     return budget.refusal(*limit, !is_script(command));
   }
   execution.is_refused_for_memory = is_refused_by_full_node(reply, execution);
   if (execution.is_refused_for_memory || (execution.aborts_at_error && reply.is_error())) {
     execution.journal.undo();
+    execution.audited_calls.note_undo();
     return reply;
   }
   execution.journal.commit();

@@ -195,7 +195,30 @@ void ScriptCalls::call(Args args, script::Protocol protocol, script::ReplySink& 
 Reply ScriptCalls::run(Args args) {
   const Command* command = find_allowed(args, reading_.rules);
   if (command == nullptr) return Reply::error("ERR Unknown Redis command called from script");
+  if (command->audit && execution_ != nullptr) return run_audited(*command, args);
   return run_known(*command, args);
+}
+
+Reply ScriptCalls::run_audited(const Command& spec, Args args) {
+  const auto note = [&](AuditOutcome outcome) {
+    ++execution_->audited_calls.counts[{spec.name, spec.audit.event, reading_.database, outcome}];
+  };
+  const auto is_denied = [&] {
+    const WorkMeter uncounted;  // earlier releases must count the same work
+    return rights_.user != nullptr && spec.accepts(args.size()) && rights_.user->check(spec, args);
+  };
+  try {
+    Reply reply = run_known(spec, args);
+    if (reply.is_error()) {
+      note(is_denied() ? AuditOutcome::kDenied : AuditOutcome::kFailed);
+    } else {
+      note(AuditOutcome::kOk);
+    }
+    return reply;
+  } catch (const script::LimitReached&) {
+    note(AuditOutcome::kFailed);
+    throw;
+  }
 }
 
 // With only one return statement, the reply is not moved.

@@ -46,6 +46,7 @@ class ScriptCalls : public script::Commands {
   Reply run(Args args);
   Reply run_known(const Command& spec, Args args);
   Reply run(const Command& command, Args args);
+  Reply run_audited(const Command& spec, Args args);
   std::optional<Reply> refuse(const Command& spec, Args args);
   Reply answer(std::string_view own_command, Args args);
   Reply select(std::string_view number);

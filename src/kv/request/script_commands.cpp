@@ -253,6 +253,7 @@ constexpr Command kScriptCommands[] = {
      .categories = kOnlyScripting, .since = "2.6.0", .syntax = "sha1 [sha1 ...]",
      .summary = "Tells for each hash whether its script is known."},
     {.name = "script|flush", .arity = -2, .flags = kNoScript | flag::kOnlyCaches,
+     .audit = audit::kFunctions,
      .reach = Reach::kCatalog,
      .run = do_script_flush, .categories = kOnlyScripting, .since = "2.6.0",
      .syntax = "[ASYNC | SYNC]", .summary = "Makes all nodes forget their scripts."},

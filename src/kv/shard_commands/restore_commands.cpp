@@ -316,21 +316,23 @@ constexpr Flags kOfRestore = flag::kAdmin | flag::kAlone | kNoScript;
 
 // clang-format off
 constexpr Command kRestoreCommands[] = {
-    {.name = "import|abort", .arity = 3, .flags = kOfRestore | flag::kLogged | kFrees,
+    {.name = "import|abort", .arity = 3, .flags = kOfRestore | kFrees, .audit = audit::kImport,
      .run = do_import_abort, .since = "0.5.0", .syntax = "attempt",
      .summary = "For `holdfast restore`: drops what was loaded, and serves clients again."},
     {.name = "import|check", .arity = 2, .flags = kOfRestore | kFrees, .run = do_import_check,
      .since = "0.5.0",
      .summary = "For `holdfast restore`: tells whether the shard is empty, and what it has loaded."},
-    {.name = "import|commit", .arity = -4, .flags = kOfRestore | flag::kLogged | flag::kHasPassword,
+    {.name = "import|commit", .arity = -4, .flags = kOfRestore | flag::kHasPassword,
+     .audit = audit::kImport.without_arguments(),
      .reach = Reach::kCatalog, .run = do_import_commit,
      .is_secret = [](Args, std::size_t at) { return at > 2; },
      .since = "0.5.0", .syntax = "attempt bytes [bytes ...]",
      .summary = "For `holdfast restore`: sets users, functions and settings, and opens the store."},
-    {.name = "import|load", .arity = -6, .flags = kOfRestore, .run = do_import_load,
+    {.name = "import|load", .arity = -6, .flags = kOfRestore,
+     .audit = audit::kImportChunk, .run = do_import_load,
      .since = "0.5.0", .syntax = "attempt checksum-before checksum-after bytes [bytes ...]",
      .summary = "For `holdfast restore`: takes the next records of a backup."},
-    {.name = "import|prepare", .arity = 5, .flags = kOfRestore | flag::kLogged,
+    {.name = "import|prepare", .arity = 5, .flags = kOfRestore, .audit = audit::kImport,
      .run = do_import_prepare, .since = "0.5.0", .syntax = "attempt backup slots",
      .summary = "For `holdfast restore`: closes an empty shard to clients."},
 };

@@ -48,6 +48,9 @@ class ApplyEvents {
   // Such a command has replied with an error. Unless it was executed, called() was left out.
   virtual void call_failed(const Origin& /*origin*/, std::string_view /*name*/,
                            const Reply& /*error*/, bool /*was_executed*/) {}
+  // The scripts of a request have called audited commands. The request's result is reported next.
+  virtual void audited(const Origin& /*origin*/, std::string_view /*user*/,
+                       std::string_view /*address*/, const AuditedCalls& /*calls*/) {}
 
   using KeyTest = std::function<bool(std::optional<std::string_view> key)>;
   // Clients may also want to know about published messages and about changes of keys. Each is

@@ -43,6 +43,10 @@ Client* Clients::accept(Instant now, std::string address, ClientStream& stream,
   if (certificate_name) client->connection_.log_in(*certificate_name);
   const bool is_stranger = !client->state().authenticated;
   if (client->connection_.is_denied()) {
+    services_.audit.record({.event = kv::AuditEvent::kLogin,
+                            .outcome = kv::AuditOutcome::kDenied,
+                            .address = client->state().address,
+                            .via = "protected-mode"});
     refuse(stream, kProtected);
     return nullptr;
   }
@@ -186,7 +190,10 @@ std::vector<std::uint64_t> Clients::flush(Instant now) {
   for (const std::uint64_t id : buffers_.take_admitted(now)) clients_.at(id)->touch();
   if (closed_.empty()) return {};
   std::erase_if(touched_, [](const Client* client) { return client->is_finished_; });
-  for (const std::uint64_t id : closed_) clients_.erase(id);
+  for (const std::uint64_t id : closed_) {
+    clients_.at(id)->connection_.give_up_requests();
+    clients_.erase(id);
+  }
   return std::exchange(closed_, {});
 }
 
@@ -254,6 +261,7 @@ bool Clients::is_idle() const {
 void Clients::close_all() {
   for (const auto& client : clients_ | std::views::values) {
     if (client->is_open_) client->abort();
+    client->connection_.give_up_requests();
   }
 }
 

@@ -14,6 +14,7 @@
 #include "base/spliced_text.hpp"
 #include "base/time.hpp"
 #include "config/options.hpp"
+#include "frontend/core/audit_entry.hpp"
 #include "health/metrics.hpp"
 #include "raft/effects.hpp"
 #include "replica/output.hpp"
@@ -22,6 +23,13 @@
 namespace holdfast::node {
 
 enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError, kCritical };
+
+// Says when and where an entry of the audit log was recorded.
+struct AuditStamp {
+  std::uint64_t unix_ms = 0;
+  NodeId node;
+  std::uint64_t shard = 0;
+};
 
 // The connection to one client, provided by the environment. It reports events to the Client that
 // Node::accept() returned, until either of the two closes the connection.
@@ -57,6 +65,10 @@ class Environment {
   virtual Instant now() const = 0;                 // monotonic
   virtual std::uint64_t unix_time_us() const = 0;  // the wall clock, in microseconds
   virtual void log(LogLevel level, const std::string& line) = 0;
+  // Logs at LogLevel::kInfo whatever the setting log-level says, because clients can change that.
+  virtual void log_always(const std::string& line) { log(LogLevel::kInfo, line); }
+  // Appends to the audit log, without waiting for the disk. host() reports lost lines.
+  virtual void write_audit(const frontend::AuditEntry& /*entry*/, const AuditStamp& /*stamp*/) {}
 
   // Makes the batches durable, in order. Node::log_persisted() is called when that is done.
   virtual void write_log(std::vector<raft::Persist> batches) = 0;

@@ -2,11 +2,13 @@
 
 #include "frontend/core/login.hpp"
 #include "kv/request/transaction.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::node {
 
-RescueUser::RescueUser(Context& node)
+RescueUser::RescueUser(Context& node, frontend::AuditLog& audit)
     : node_(node),
+      audit_(audit),
       topic_(node.own_writes.add(
           {.needs = kv::feature::kRescueUser, .write_missing = [this] { write_missing(); }})) {}
 
@@ -18,6 +20,12 @@ void RescueUser::write_missing() {
       topic_,
       {std::string(kv::kRescue), std::string(kv::kRescueUser), frontend::password_rule(password)},
       [this, password](const kv::Reply& reply) {
+        if (reply.is_error() && !reply.is_error(resp::ErrorCode::kUnknownOutcome)) return;
+        audit_.record(
+            {.event = kv::AuditEvent::kUsers,
+             .outcome = reply.is_error() ? kv::AuditOutcome::kUnknown : kv::AuditOutcome::kOk,
+             .via = "rescue-password",
+             .arguments = {std::string(kv::kRescueUser)}});
         if (reply.is_error()) return;
         written_password_ = password;
         node_.log(LogLevel::kWarning,

@@ -12,12 +12,13 @@ namespace holdfast::node {
 // the user could not be deleted.
 class RescueUser {
  public:
-  explicit RescueUser(Context& node);
+  RescueUser(Context& node, frontend::AuditLog& audit);
 
  private:
   void write_missing();
 
   Context& node_;
+  frontend::AuditLog& audit_;
   const OwnWrites::TopicId topic_;
   std::string written_password_;
 };

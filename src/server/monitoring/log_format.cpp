@@ -77,4 +77,10 @@ void follow_log_settings(const node::Options& options, const node::Options& befo
   if (options.logs_json != before.logs_json) set_log_format(options);
 }
 
+void log_unfiltered(spdlog::level::level_enum level, const std::string& text) {
+  const auto logger = spdlog::default_logger()->clone("unfiltered");
+  logger->set_level(level);
+  logger->log(level, "{}", text);
+}
+
 }  // namespace holdfast::server

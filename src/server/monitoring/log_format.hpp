@@ -1,5 +1,7 @@
 #pragma once
 
+#include <spdlog/common.h>
+
 #include "node/core/options.hpp"
 
 namespace holdfast::server {
@@ -8,5 +10,7 @@ namespace holdfast::server {
 void apply_log_settings(const node::Options& options);
 // Like apply_log_settings(), for changed settings only. May be called while other threads log.
 void follow_log_settings(const node::Options& options, const node::Options& before);
+// Logs the text whatever --log-level says.
+void log_unfiltered(spdlog::level::level_enum level, const std::string& text);
 
 }  // namespace holdfast::server

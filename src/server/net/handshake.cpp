@@ -63,7 +63,7 @@ void Handshake::received(std::string_view bytes) {
   // This is the alert that tells the other side what is wrong. It fits into the kernel's buffer.
   ErrorCode ignored;
   channel_.socket.write_some(asio::buffer(channel_.session->take_output()), ignored);
-  close("the TLS handshake failed: " + result.error().reason);
+  close(kFailed + result.error().reason);
 }
 
 void Handshake::received_plaintext(std::string_view bytes) {

@@ -16,6 +16,8 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
  public:
   // Called once. The error says why the other side is refused.
   using Done = std::function<void(Handshake&, std::expected<void, std::string>)>;
+  // The error begins with this text if TLS itself has refused the connection.
+  static constexpr const char* kFailed = "the TLS handshake failed: ";
 
   // `is_accepted`: the other side has opened the connection.
   Handshake(Channel channel, bool is_accepted, bool allows_plaintext, Done done);

@@ -139,6 +139,13 @@ class Transport::Secure {
           });
   }
 
+  void report_failure(const std::string& address) {
+    if (!security_.failed) return;
+    asio::post(loop_, [weak = std::weak_ptr(accepted_), failed = security_.failed, address] {
+      if (!weak.expired()) failed(address);
+    });
+  }
+
   void begin(Channel channel, bool is_accepted, Opened opened) {
     auto done = [this, is_accepted, opened = std::move(opened)](
                     Handshake& handshake, std::expected<void, std::string> result) {
@@ -146,6 +153,7 @@ class Transport::Secure {
       if (!result) {
         if (is_accepted && !result.error().empty()) {
           refusals_.report(handshake.address(), result.error());
+          if (result.error().starts_with(Handshake::kFailed)) report_failure(handshake.address());
         }
         return opened(std::unexpected(std::move(result.error())));
       }

@@ -39,6 +39,8 @@ struct Security {
   // If set, is called on another thread with each accepted connection. It returns true if it has
   // taken the connection, which the event loop then does not get.
   std::function<bool(Channel&)> divert = {};
+  // If set, is called in the event loop when TLS has refused a connection from this address.
+  std::function<void(const std::string&)> failed = {};
 };
 
 // The address of the other side, HOST:PORT.

@@ -80,10 +80,10 @@ TEST_F(Acl, SetUser_WritesHashesInsteadOfPasswords) {
   EXPECT_EQ(client_.node.submitted.front().args,
             (Words{std::string(kv::kSetUser), "ann", "nopass", "on",
                    "#2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b", "~a"}));
-  EXPECT_THAT(client_.node.reported_changes,
-              testing::ElementsAre(HasSubstr("ACL SETUSER ann on (redacted) (redacted) ~a"),
-                                   "the client at client:9 (user 'default'): "
-                                   "ACL SETUSER ann on (redacted) ~a"));
+  client_.complete(Reply::ok());
+  ASSERT_EQ(client_.node.audited.size(), 2U);
+  EXPECT_EQ(client_.node.audited[0].arguments, Words{"ann"});
+  EXPECT_EQ(client_.node.audited[1].arguments, (Words{"ann", "on", "(redacted)", "~a"}));
 }
 
 TEST_F(Acl, SetUser_RefusesWhatRedisRefuses) {
@@ -436,7 +436,7 @@ TEST_F(Acl, LoginAtANodeThatIsBehind_IsConfirmedOnceThereIsAMajority) {
 
 TEST_F(Acl, PasswordThatEndsLikeASelector_IsNotLogged) {
   send("ACL SETUSER ann >secret)");
-  EXPECT_FALSE(client_.node.reported_changes.back().contains("secret"));
+  EXPECT_EQ(client_.node.audited.at(0).arguments, (Words{"ann", "(redacted)"}));
 }
 
 TEST(LoginDelays, ManyConnectionsOfOneHost_WaitOneAfterAnother) {
