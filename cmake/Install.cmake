@@ -40,7 +40,7 @@ install(FILES packaging/holdfast.service ${CMAKE_BINARY_DIR}/holdfast@.service
               packaging/holdfast-backup.service packaging/holdfast-backup.timer
         DESTINATION lib/systemd/system COMPONENT server)
 install(FILES packaging/holdfast.toml packaging/kubernetes.yaml packaging/monitoring/alerts.yml
-              packaging/monitoring/dashboard.json
+              packaging/monitoring/dashboard.json packaging/holdfast.logrotate
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server)
 # The chart's alerts.yml is a symbolic link in the source tree, so install the real file in its place.
 install(DIRECTORY packaging/chart DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast COMPONENT server
@@ -58,6 +58,8 @@ holdfast_install_step(deb "bundle_libraries(ONLY \"^lib(fmt|spdlog|tomlplusplus|
 holdfast_install_step(deb "compress_manual()" EXCLUDE_FROM_ALL)
 # Install an empty /etc/holdfast, in which postinst creates the configuration file.
 install(DIRECTORY DESTINATION /etc/holdfast COMPONENT deb EXCLUDE_FROM_ALL)
+install(FILES packaging/holdfast.logrotate DESTINATION /etc/logrotate.d RENAME holdfast
+        COMPONENT deb EXCLUDE_FROM_ALL)
 holdfast_install_step(tarball "bundle_libraries()" EXCLUDE_FROM_ALL)
 
 set(CPACK_GENERATOR DEB TGZ)
@@ -79,9 +81,11 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS /usr/${bundle_folder})
 set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd)
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS ca-certificates)  # for S3
-set(CPACK_DEBIAN_PACKAGE_SUGGESTS "redis-tools, libssl-dev")
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "redis-tools, libssl-dev, logrotate")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA PREPEND ${PROJECT_SOURCE_DIR}/packaging/deb/)
+file(WRITE ${PROJECT_BINARY_DIR}/conffiles "/etc/logrotate.d/holdfast\n")
+list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${PROJECT_BINARY_DIR}/conffiles)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
   set(CPACK_DEBIAN_PACKAGE_ARCHITECTURE arm64)

@@ -202,6 +202,12 @@ groups:
         annotations:
           summary: >-
             The certificate {{ $labels.name }} of {{ $labels.instance }} ends in {{ printf "%.0f" $value }} days.
+      - alert: HoldfastAuditLog
+        expr: increase(holdfast_audit_lost_lines_total[1h]) > 0 or holdfast_audit_failing == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The audit log of {{ $labels.instance }} can't be written, or has lost lines."
       - alert: HoldfastNeedsDoctor
         expr: >
           max by (job, namespace, shard, check)

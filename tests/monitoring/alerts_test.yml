@@ -203,6 +203,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: "a"}
             exp_annotations: {summary: "The clock of a is wrong by 1m 30s."}
+  - name: AuditLog_QuietWhileItWorks_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_audit_lost_lines_total{job="holdfast", instance="a"}', values: 0x9 3x10}
+      - {series: 'holdfast_audit_failing{job="holdfast", instance="b"}', values: 0x9 1x10}
+    alert_rule_test:
+      - {alertname: HoldfastAuditLog, eval_time: 9m}
+      - alertname: HoldfastAuditLog
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The audit log of a can't be written, or has lost lines."}
+          - exp_labels: {severity: warning, job: holdfast, instance: "b"}
+            exp_annotations: {summary: "The audit log of b can't be written, or has lost lines."}
   - name: CertificateEnds_QuietWhileAYearIsLeft_ThenFires
     interval: 1m
     input_series:

@@ -1,0 +1,98 @@
+"""Tests the file of the audit log: how it is opened and rotated, and what happens if its disk is full or hangs."""
+
+import json
+import os
+import resource
+import shutil
+import subprocess
+
+import pytest
+
+from harness import ROOT, Cluster, wait_until
+from harness.marks import shapeless
+from monitoring.auditing import lines_of
+from monitoring.watching import metrics
+
+pytestmark = shapeless("the file belongs to one node")
+LOGROTATE = shutil.which("logrotate", path=f"{os.defpath}:/usr/sbin")
+
+
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "audit.log"
+
+
+@pytest.fixture
+def cluster(holdfast, path, cleanup):
+    return cleanup.push(Cluster(holdfast, 1, [f"--audit-log={path}"], listeners=["http"]))
+
+
+def add_user(cluster, path, name):
+    cluster[1].connect().must("ACL", "SETUSER", name)
+    wait_until(f"a line about {name}", lambda: path.exists() and path.read_bytes().endswith(f'["{name}"]}}\n'.encode()))
+
+
+def is_reported(cluster):
+    problems = json.loads(cluster.tool.run("doctor", "--json").stdout)["problems"]
+    return any(problem["check"] == "audit_log" for problem in problems)
+
+
+def test_PathCannotBeOpened_StartAndCheckSayWhy(holdfast, cluster, path):
+    for wrong, cause in (path / "audit.log", "No such file"), (path.parent, "Is a directory"):
+        for options in [], ["--check"]:
+            result = holdfast.run("server", *cluster[1].flags(f"--audit-log={wrong}", *options))
+            assert result.returncode == 1 and f"{wrong} (--audit-log): {cause}" in result.stdout + result.stderr
+    holdfast.must("server", *cluster[1].flags("--check"))
+    assert not path.exists()
+
+
+@pytest.mark.skipif(not LOGROTATE, reason="logrotate is not installed")
+@pytest.mark.parametrize("how", ["nocreate", "create", "copytruncate", "postrotate\nkill -HUP {}\nendscript"])
+def test_Logrotate_TheNextLineIsInTheNewFile(cluster, path, tmp_path, how):
+    cluster.start()
+    add_user(cluster, path, "before")
+    rules = (ROOT / "packaging/holdfast.logrotate").read_text().replace("su holdfast holdfast", "")
+    config = tmp_path / "logrotate.conf"
+    config.touch(0o600)
+    config.write_text(
+        rules.replace("/var/log/holdfast", str(tmp_path)).replace("nocreate", how.format(cluster[1].popen.pid)))
+    subprocess.run([LOGROTATE, "--force", "--state", tmp_path / "state", config], check=True)
+    add_user(cluster, path, "after")
+    assert len(lines_of(path)) == 1 and path.stat().st_mode & 0o777 == 0o600
+    assert lines_of(tmp_path / "audit.log.1")[-1]["arguments"] == ["before"]
+
+
+def test_FileHasNoRoom_LossesAreCountedAndNoLineIsTorn(cluster, path):
+    # The file begins as a large hole, so that the limit below stops no other file. The hole is also a torn line.
+    hole = 1 << 30
+    path.touch()
+    os.truncate(path, hole)
+
+    def events():
+        with path.open("rb") as file:
+            file.seek(hole)
+            return [json.loads(line) for line in file.read().split(b"\n")[1:-1]]
+
+    cluster.start()
+    node = cluster[1]
+    wait_until("the first line", events)
+    usual = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.prlimit(node.popen.pid, resource.RLIMIT_FSIZE, (path.stat().st_size + 20, usual[1]))
+    node.connect().must_all(["FLUSHALL", "ACL SETUSER eve", "SET a 1"])
+    wait_until("the metric", lambda: metrics(node).get("holdfast_audit_lost_lines_total") == 2)
+    node.connect().must("CONFIG", "RESETSTAT")
+    assert node.info("stats")["audit_lost_lines"] == "2" and is_reported(cluster)
+    assert '"command":"FLUSHALL"' in node.log()
+    resource.prlimit(node.popen.pid, resource.RLIMIT_FSIZE, usual)
+    wait_until("the doctor is content", lambda: not is_reported(cluster))
+    assert [(line["event"], line.get("count")) for line in events()] == [("start", None), ("lost", 2)]
+
+
+def test_WritesHang_TheNodeServesAndStops(cluster, path):
+    os.mkfifo(path)
+    cluster.start()
+    client = cluster[1].connect()
+    client.must_all(["CONFIG SET slowlog-max-len 1"] * 10_000)
+    wait_until("the doctor reports it", lambda: is_reported(cluster))
+    client.must_all(["FLUSHALL", "SET a 1"])
+    assert cluster[1].stop() == 0
