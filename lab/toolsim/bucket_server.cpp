@@ -70,6 +70,7 @@ Tools::Command BucketServer::reaching(Tools::Command command) const {
     environment.variables = {{"AWS_ENDPOINT_URL", "http://bucket:9000"},
                              {"AWS_ACCESS_KEY_ID", "id"},
                              {"AWS_SECRET_ACCESS_KEY", "secret"},
+                             {"HOLDFAST_TEST_PARTS_MAX", std::to_string(2 + part_bytes % 20)},
                              {"HOLDFAST_TEST_PART_BYTES", std::to_string(part_bytes)}};
     return command(environment, endpoints);
   };

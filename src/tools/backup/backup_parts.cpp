@@ -223,7 +223,7 @@ std::string fetch_store(Environment& environment, Cluster& cluster, StoreSink& s
                         bool is_partial) {
   constexpr int kAttempts = 3;
   try {
-    if (!shards_in(sink.fetch_whole(cluster)).has_several()) return {};
+    if (!cluster.shard() && !shards_in(sink.fetch_whole(cluster)).has_several()) return {};
   } catch (const HasShards&) {  // NOLINT(bugprone-empty-catch): each shard is fetched below
   }
   for (int attempt = 0; attempt < kAttempts; ++attempt) {

@@ -204,8 +204,15 @@ bool BackupOutput::is_terminal() const {
 
 void BackupOutput::deliver(storage::SnapshotDraft& draft) const {
   if (!is_stream()) return or_throw(draft.publish(name_));
+  if (upload_) upload_->expect(draft.size());
   copy_draft(environment_, draft, [this](std::string_view bytes) { write(bytes); });
   finish();
+}
+
+void BackupOutput::fill(std::uint64_t estimate, const std::function<void()>& write_all) const {
+  if (!upload_) return write_all();
+  upload_->expect(0, estimate);
+  upload_->fill(write_all);
 }
 
 void BackupOutput::write(std::string_view bytes) const {

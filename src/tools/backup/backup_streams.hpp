@@ -28,6 +28,10 @@ class BackupOutput {
   // Renames the finished temporary file `draft` to the output's name, or copies it to the stream.
   void deliver(storage::SnapshotDraft& draft) const;
 
+  // Calls `write_all`, which writes the whole output, of probably no more than `estimate` bytes.
+  // For a bucket, it may be called again; see bucket::Upload::fill().
+  void fill(std::uint64_t estimate, const std::function<void()>& write_all) const;
+
   // These write directly to the stream, without a temporary file. REQUIRES: is_stream().
   void write(std::string_view bytes) const;
   void finish() const;

@@ -42,12 +42,21 @@ class UploadSink final : public StoreSink {
     const bucket::Upload::Mark begin = upload_.mark();
     const auto begin_anew = [&](std::uint64_t bytes) {
       upload_.go_back(begin);
-      upload_.append(head(bytes));
+      const std::string front = head(bytes);
+      expect(upload_.size() + front.size() + bytes);
+      upload_.append(front);
     };
     auto [source, summary] = pass_backup(environment_, cluster, begin_anew,
                                          [&](std::string_view bytes) { upload_.append(bytes); });
     stored.source = std::move(source);
     return *stored.parts.insert(stored.parts.begin(), std::move(summary));
+  }
+
+  // A shard's size is known only when its download begins. `bytes` counts the shards up to this
+  // one, and each later shard gets room for twice their average.
+  void expect(std::uint64_t bytes) {
+    const std::size_t known = stored.parts.size() + 1;
+    upload_.expect(bytes, bytes + 2 * (bytes / known) * (count_ - known));
   }
 
   Environment& environment_;
@@ -65,7 +74,8 @@ UploadedStore upload_store(Environment& environment, Cluster& cluster, const std
                            bool replaces, bool is_partial) {
   bucket::Upload upload = begin_upload(environment, url, replaces);
   UploadSink sink(environment, upload);
-  const std::string shards = fetch_store(environment, cluster, sink, is_partial);
+  std::string shards;
+  upload.fill([&] { shards = fetch_store(environment, cluster, sink, is_partial); });
   if (!upload.finish()) throw exists_already(url);
   UploadedStore stored = std::move(sink.stored);
   if (!shards.empty()) stored.source = shards;
@@ -81,6 +91,11 @@ UploadedStore upload_store(Environment& environment, Cluster& cluster, const std
 BackupSummary upload_base(Environment& environment, Cluster& cluster, const std::string& dir,
                           const std::function<void(const BackupSummary&)>& approve) {
   std::optional<bucket::Upload> upload;
+  std::uint64_t snapshot_bytes = 0;
+  const auto begin = [&](std::uint64_t bytes) {
+    upload.reset();
+    snapshot_bytes = bytes;
+  };
   const auto write = [&](std::string_view bytes) {
     if (!upload) {
       BytesFile front{std::string(bytes)};
@@ -88,12 +103,11 @@ BackupSummary upload_base(Environment& environment, Cluster& cluster, const std:
       upload.emplace(bucket::session_of(environment),
                      bucket::Path::of(base_file_path(dir, head.file.meta.last.index,
                                                      head.state.cluster_time_ms)));
+      upload->expect(snapshot_bytes);
     }
     upload->append(bytes);
   };
-  BackupSummary summary = pass_backup(
-                              environment, cluster, [&](std::uint64_t) { upload.reset(); }, write)
-                              .second;
+  BackupSummary summary = pass_backup(environment, cluster, begin, write).second;
   approve(summary);
   if (!upload.value().finish()) throw exists_already(dir);
   return summary;
@@ -102,6 +116,7 @@ BackupSummary upload_base(Environment& environment, Cluster& cluster, const std:
 void upload_draft(Environment& environment, storage::SnapshotDraft& draft, const std::string& url,
                   bool replaces) {
   bucket::Upload upload = begin_upload(environment, url, replaces);
+  upload.expect(draft.size());
   copy_draft(environment, draft, [&](std::string_view bytes) { upload.append(bytes); });
   if (!upload.finish()) throw exists_already(url);
 }

@@ -26,6 +26,15 @@ namespace {
 
 constexpr std::size_t kBufferBytes = 256 << 10;
 
+// The result is an upper bound for a string. A collection has none, because its commands repeat the
+// key, and spell out what a backup packs.
+std::uint64_t estimate_exported_bytes(const kv::Pair& pair) {
+  constexpr std::uint64_t kCommandBytes = 80;
+  constexpr std::uint64_t kGrowthOfCollections = 4;
+  const std::uint64_t growth = pair.type == kv::Type::kString ? 1 : kGrowthOfCollections;
+  return kCommandBytes + growth * (pair.key.size() + pair.value.size());
+}
+
 // Writes the keys and the functions of a backup in one of the two formats.
 class Export {
  public:
@@ -43,13 +52,28 @@ class Export {
     store.expect_whole(environment_, options_.is_partial || !has_parts(backup));
     feeds_ = store.feeds();
     const kv::IndexDefinitions indexes = store.indexes();
-    if (rdb_) rdb_->put_header(buffer_);
     if (!destination_.is_stream()) {
       const std::string path = destination_.name() + ".part";
       draft_.emplace(or_throw(storage::SnapshotDraft::create(environment_.disk(), path)));
     }
-    total_bytes_ = std::exchange(done_bytes_, 0);
-    for (const StoreBackup::Part& part : parts) {
+    total_bytes_ = done_bytes_;
+    destination_.fill(estimated_bytes_, [&] { write_all(store, indexes); });
+    draft_ ? destination_.deliver(*draft_) : destination_.finish();
+    name_what_is_left_out(store.with_catalog().head.state);
+    environment_.notice(parts.size() > 1
+                            ? fmt::format("exported {} keys of {} shards", keys_, parts.size())
+                            : fmt::format("exported {} keys, up to log entry {}", keys_,
+                                          parts[0].head.file.meta.last.index.value()));
+  }
+
+ private:
+  // Makes the second pass, which starts over if the export outgrows the parts of its upload.
+  void write_all(const StoreBackup& store, const kv::IndexDefinitions& indexes) {
+    buffer_.clear();
+    done_bytes_ = checksum_ = keys_ = 0;
+    database_ = 0;
+    if (rdb_) rdb_->put_header(buffer_);
+    for (const StoreBackup::Part& part : store.parts()) {
       // All shards have the same functions and loaded scripts.
       StoreBackup::read(
           part, {.pair = [&](std::uint32_t database, const kv::Pair& pair) { add(database, pair); },
@@ -64,15 +88,8 @@ class Export {
       kv::put_little(kv::rdb_checksum(buffer_, checksum_), 8, buffer_);
     }
     write_buffer();
-    draft_ ? destination_.deliver(*draft_) : destination_.finish();
-    name_what_is_left_out(store.with_catalog().head.state);
-    environment_.notice(parts.size() > 1
-                            ? fmt::format("exported {} keys of {} shards", keys_, parts.size())
-                            : fmt::format("exported {} keys, up to log entry {}", keys_,
-                                          parts[0].head.file.meta.last.index.value()));
   }
 
- private:
   void survey(const StoreBackup::Part& part) {
     const auto note = [&](std::uint32_t database, const kv::Pair& pair) {
       show_progress("reading", pair);
@@ -82,7 +99,9 @@ class Export {
                         "Nothing was written. Choose one with --database",
                         database));
       }
-      if (rdb_ && is_chosen(database, pair.key)) rdb_->survey(target_of(database), pair);
+      if (!is_chosen(database, pair.key)) return;
+      estimated_bytes_ += estimate_exported_bytes(pair);
+      if (rdb_) rdb_->survey(target_of(database), pair);
     };
     StoreBackup::read(part, {.pair = note});
   }
@@ -204,6 +223,7 @@ class Export {
   StatusLine line_{environment_};
   std::uint64_t done_bytes_ = 0;
   std::uint64_t total_bytes_ = 0;
+  std::uint64_t estimated_bytes_ = 0;  // the size of the output
   kv::Feeds feeds_;
   std::optional<RdbExport> rdb_;  // without it, the format is that of commands_
   importing::RebuildCommands commands_;

@@ -76,7 +76,8 @@ void RdbExport::survey(std::uint32_t database, const kv::Pair& pair) {
 
 // Writes RDB version 10, the newest that Redis 7.0 loads. Expiring hash fields need version 12 for
 // Redis, but version 80 for Valkey, which refuses the versions from 12 to 79.
-void RdbExport::put_header(std::string& out) const {
+void RdbExport::put_header(std::string& out) {
+  database_.reset();
   if (disputed_stream_ && server_ == nullptr) {
     throw Failure("the stream " + in_quotes(*disputed_stream_) +
                   " has a value of a length that servers store in different ways, so no RDB file "

@@ -22,8 +22,9 @@ class RdbExport {
   RdbExport(const ExportOptions& options, std::uint64_t now_ms);
 
   void survey(std::uint32_t database, const kv::Pair& pair);
-  // Throws Failure if survey() has found a value that the target server could not load.
-  void put_header(std::string& out) const;
+  // Begins the file, or begins it again. Throws Failure if survey() has found a value that the
+  // target server could not load.
+  void put_header(std::string& out);
   void put(std::uint32_t database, const kv::Pair& pair, std::string& out);
   static void put(const kv::ScriptSource& script, std::string& out);
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "tools/common/terminal.hpp"
 
 namespace holdfast::tools::bucket {
 namespace {
@@ -14,25 +15,43 @@ namespace {
 // The timeout for completing an upload grows per part, because the server may copy all parts first.
 constexpr auto kCompletionTimePerPart = std::chrono::milliseconds(250);
 
+// The parts that were sent are too small for the object. Upload::fill() catches this.
+struct Outgrown : Trouble {
+  using Trouble::Trouble;
+};
+
 }  // namespace
 
-// The first 4,000 parts of a multipart upload hold 31 GiB together. Later parts are larger, so that
-// S3's maximum of 10,000 parts holds about a terabyte.
-std::size_t part_bytes(const Variables& variables, std::size_t index) {
-  constexpr std::size_t kFirstBytes = 8 << 20;
-  constexpr std::size_t kSmallParts = 4000;
-  constexpr std::size_t kPartsPerDoubling = 1000;
-  // Tests override the size, to get several parts from little data.
-  if (const auto set = variables.find("HOLDFAST_TEST_PART_BYTES"); set != variables.end())
-    return std::max<std::size_t>(1, parse_unsigned<std::size_t>(set->second).value_or(kFirstBytes));
-  if (index < kSmallParts) return kFirstBytes;
-  return kFirstBytes << (1 + (index - kSmallParts) / kPartsPerDoubling);
+PartLimits PartLimits::of(const Variables& variables) {
+  const auto lower = [&](const char* name, std::uint64_t& limit) {
+    const auto set = variables.find(name);
+    if (set == variables.end()) return;
+    const std::uint64_t wanted = parse_unsigned<std::uint64_t>(set->second).value_or(limit);
+    limit = std::clamp<std::uint64_t>(wanted, 1, limit);
+  };
+  PartLimits limits;
+  lower("HOLDFAST_TEST_PART_BYTES", limits.bytes_min);
+  lower("HOLDFAST_TEST_PARTS_MAX", limits.count_max);
+  return limits;
+}
+
+std::uint64_t PartLimits::part_bytes_for(std::uint64_t object_bytes) const {
+  if (object_bytes == 0) return bytes_min;
+  const std::uint64_t multiple = (object_bytes - 1) / (bytes_min * count_max) + 1;
+  return std::min(multiple * bytes_min, kBytesMax);
 }
 
 Upload::Upload(Session& session, Path path, Headers condition)
-    : session_(session), write_(session, std::move(path), std::move(condition)) {}
+    : session_(session),
+      write_(session, std::move(path), std::move(condition)),
+      limits_(PartLimits::of(session.environment().variables)),
+      part_bytes_(limits_.bytes_min) {}
 
 Upload::~Upload() {
+  drop_parts();
+}
+
+void Upload::drop_parts() {
   if (id_.empty()) return;
   try {
     session_.call({.action = "abort the upload of",
@@ -41,17 +60,50 @@ Upload::~Upload() {
                    .is_cleanup = true});
   } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the parts are left as after a kill
   }
+  id_.clear();
+}
+
+void Upload::expect(std::uint64_t bytes_min, std::uint64_t estimate) {
+  if (const std::uint64_t most = PartLimits::kBytesMax * limits_.count_max; bytes_min > most) {
+    throw Trouble(fmt::format(
+        "can't write {}: it would have at least {}, and an upload takes at most {}. Write to a "
+        "file instead",
+        write_.path().url(), bytes_text(bytes_min), bytes_text(most)));
+  }
+  const bool has_sent = end_.parts > 0;
+  if (has_sent && bytes_min <= capacity()) return;
+  // Each new start at least doubles the capacity, so that there are few of them.
+  const std::uint64_t wanted =
+      limits_.part_bytes_for(std::max(estimate, has_sent ? 2 * bytes_min : bytes_min));
+  if (wanted <= part_bytes_) return;
+  part_bytes_ = wanted;
+  drop_parts();  // go_back() may have left parts of the old size, too
+  if (!has_sent) return;
+  go_back({});
+  throw Outgrown(write_.path().url() + " becomes larger than expected");
+}
+
+void Upload::fill(const std::function<void()>& write) {
+  for (;;) {
+    try {
+      return write();
+    } catch (const Outgrown& outgrown) {
+      session_.environment().notice(fmt::format("{}; beginning again with parts of {}",
+                                                outgrown.what(), bytes_text(part_bytes_)));
+    }
+  }
 }
 
 // A full part is sent only when another byte arrives, so the last part is never empty.
 void Upload::append(std::string_view bytes) {
+  expect(size() + bytes.size());
+  end_.unsent.reserve(part_bytes_);  // a string that grows would briefly need twice the memory
   while (!bytes.empty()) {
-    const std::size_t full = part_bytes(session_.environment().variables, end_.parts);
-    if (end_.unsent.size() == full) {
+    if (end_.unsent.size() == part_bytes_) {
       send_part();
       continue;
     }
-    const std::string_view taken = bytes.substr(0, full - end_.unsent.size());
+    const std::string_view taken = bytes.substr(0, part_bytes_ - end_.unsent.size());
     end_.unsent += taken;
     bytes.remove_prefix(taken.size());
   }

@@ -101,12 +101,14 @@ TEST(BucketSignature, Request_IsSignedAsByTheLibraryOfAws) {
             "Signature=ceac117abb6374d116f652b7bc6c2a921db9c39cd8e7f179d36d4b6ddc06b861");
 }
 
-TEST(BucketUpload, Parts_KeepToTheLimitsOfS3AndTakeATerabyte) {
-  std::uint64_t bytes = 0;
-  for (std::size_t index = 0; index < 10'000; ++index) bytes += part_bytes({}, index);
-  EXPECT_GE(part_bytes({}, 0), 5U << 20);
-  EXPECT_LE(part_bytes({}, 9'999), std::uint64_t{5} << 30);
-  EXPECT_GE(bytes, 1'000'000'000'000U);
+TEST(BucketUpload, ObjectGrows_PartsAreTheSmallestThatTakeIt) {
+  constexpr std::uint64_t kMiB = 1 << 20;
+  const PartLimits limits = PartLimits::of({});
+  EXPECT_EQ(limits.part_bytes_for(0), 8 * kMiB);
+  EXPECT_EQ(limits.part_bytes_for(80'000 * kMiB), 8 * kMiB);
+  EXPECT_EQ(limits.part_bytes_for(80'000 * kMiB + 1), 16 * kMiB);
+  EXPECT_EQ(limits.part_bytes_for(kMiB * kMiB), 112 * kMiB);
+  EXPECT_EQ(limits.part_bytes_for(UINT64_MAX), 512 * kMiB);
 }
 
 TEST(BucketXml, DocumentIsCutOff_HasNoRoot) {
