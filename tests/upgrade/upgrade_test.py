@@ -52,6 +52,15 @@ def start(new_shape, shape_name, commit):
     return started
 
 
+def test_ToolIsNotUpgraded_ItsBackupStillSavesTheStore(start, old, holdfast, tmp_path):
+    if tuple(map(int, old.must("--version").split()[1].split("."))) < (0, 7):
+        pytest.skip("that release refuses newer rules")
+    shape = start(holdfast)
+    shape.connect().must("SET", "k", "saved")
+    old.must("backup", tmp_path / "backup", "--endpoints", shape.entry.address)
+    assert "saved" in holdfast.must("export", tmp_path / "backup")
+
+
 def check(shape, writers):
     for node in shape.nodes:
         assert writers.lost(node) == [], node

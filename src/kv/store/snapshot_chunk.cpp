@@ -143,6 +143,8 @@ void put_header(const StateHeader& header, Writer& out) {
   }
   if (has(header.rules, feature::kIndexes)) out.put_bytes(header.indexes);
   if (!header.shards.empty()) out.put_bytes(header.shards);
+  // New fields go here, and need `shards` before them even if it is empty, because older backup
+  // tools read up to there. See "Newer clusters" in docs/internals/snapshot-format.md.
 }
 
 StateHeader get_header(Reader& in) {
@@ -171,20 +173,25 @@ StateHeader get_header(Reader& in) {
   header.next_keys = {.slot = in.u16(), .position = in.u64()};
   if (header.next_keys.slot >= kSlotCount || !has(header.rules, feature::kHistory)) in.fail();
   get_databases(header, in);
+  // Newer rules may allow more values, and `holdfast backup` needs the shards behind them.
+  const auto check_setting = [&](bool is_allowed) {
+    if (!is_allowed && !are_newer(header.rules, kRules)) in.fail();
+  };
   const auto key_events = EventSetting::from_bits(in.u32());
-  if (!key_events) in.fail();
+  check_setting(key_events.has_value());
   header.key_events = key_events.value_or(EventSetting());
   header.scripts = in.u64();
   header.users = in.bytes();
   if (!has(header.rules, feature::kLimitSettings)) return header;
   for (const LimitSetting& setting : limit_settings()) {
     header.request_limits.*setting.field = in.u64();
-    if (!setting.allows(header.request_limits.*setting.field)) in.fail();
+    check_setting(setting.allows(header.request_limits.*setting.field));
   }
   header.subscribers = in.bytes();
   header.import = get_import_state(header.rules, in);
   header.feeds = in.bytes();
-  if (!header.caches.set_caches(in.bytes()) || !header.caches.set_policy(in.bytes())) in.fail();
+  check_setting(static_cast<bool>(header.caches.set_caches(in.bytes())));
+  check_setting(static_cast<bool>(header.caches.set_policy(in.bytes())));
   if (!has(header.rules, feature::kRenumbering)) return header;
   header.renumbered_cluster = in.u64();
   header.revision_floor = in.u64();
@@ -198,7 +205,7 @@ StateHeader get_header(Reader& in) {
     header.request_limits.guards_scripts = (switches & 1) != 0;
     header.request_limits.splits_commands = (switches & 2) != 0;
     header.request_limits.reads_locally = (switches & 4) != 0;
-    if (header.request_limits.switches() != switches) in.fail();
+    check_setting(header.request_limits.switches() == switches);
     header.runaways = in.bytes();
   }
   if (has(header.rules, feature::kIndexes)) header.indexes = in.bytes();

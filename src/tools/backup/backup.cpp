@@ -78,7 +78,7 @@ void report_to_store(Environment& environment, Cluster& cluster,
 
 std::string describe_backup(const std::string& name, const std::string& source,
                             const BackupSummary& summary, bool has_shards) {
-  const auto& [file, state, bytes] = summary;
+  const auto& [file, state, bytes, is_newer] = summary;
   if (has_shards)
     return fmt::format("{}: {} keys, {} bytes, from {}\n", name, state.keys, bytes, source);
   return fmt::format(
@@ -127,8 +127,8 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
   try {
     make_draft();  // no node needs to make a snapshot if this fails
     DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
-    const std::vector<ShardId> saved =
-        list_saved_shards(environment, StoreBackup(backup.draft.file(), "the backup"));
+    const std::vector<ShardId> saved = list_saved_shards(
+        environment, StoreBackup(backup.draft.file(), "the backup", NewerState::kAccepted));
     output.deliver(backup.draft);
     if (options.is_of_quorum()) report_to_store(environment, cluster, saved);
     return describe_backup(output.name(), backup.source, backup.summary, saved.size() > 1);
@@ -162,7 +162,7 @@ UploadedStore upload_backup(Environment& environment, Cluster& cluster,
   DraftedBackup backup = draft_backup(environment, cluster, options,
                                       [&] { return make_spool_or_memory(environment); });
   UploadedStore stored{backup.source, {}, backup.summary};
-  const StoreBackup drafted(backup.draft.file(), "the backup");
+  const StoreBackup drafted(backup.draft.file(), "the backup", NewerState::kAccepted);
   for (const StoreBackup::Part& part : drafted.parts()) stored.parts.push_back(part.head);
   upload_draft(environment, backup.draft, options.file, options.force);
   return stored;
@@ -208,8 +208,8 @@ int back_up_to_file(Environment& environment, const Endpoints& endpoints,
   make_draft();  // a path that can't be written is found before a node makes a snapshot
   Cluster cluster(environment, endpoints);
   DraftedBackup backup = draft_backup(environment, cluster, options, make_draft);
-  const std::vector<ShardId> saved =
-      list_saved_shards(environment, StoreBackup(backup.draft.file(), "the backup"));
+  const std::vector<ShardId> saved = list_saved_shards(
+      environment, StoreBackup(backup.draft.file(), "the backup", NewerState::kAccepted));
   or_throw(backup.draft.publish(path));
   if (options.is_of_quorum()) report_to_store(environment, cluster, saved);
   environment.print(describe_backup(path, backup.source, backup.summary, saved.size() > 1));

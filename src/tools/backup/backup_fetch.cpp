@@ -46,6 +46,7 @@ class SnapshotDownload {
     first_part_ = receive_part();
   }
 
+  Link& link() { return link_; }
   std::uint64_t last_entry() const { return last_entry_; }
   std::uint64_t size() const { return size_; }
   bool is_done() const { return first_part_.empty() && received_ == size_; }
@@ -148,8 +149,6 @@ class SnapshotDownload {
 
 constexpr int kSnapshotsTried = 5;
 constexpr auto kAnswerTime = std::chrono::seconds(30);
-// The longest wait for a node to write its snapshot. It allows for many gigabytes on a slow disk.
-constexpr auto kSnapshotTime = std::chrono::hours(1);
 
 using DownloadReader = std::function<void(SnapshotDownload&)>;
 
@@ -224,12 +223,6 @@ std::string download_snapshot(Environment& environment, Cluster& cluster,
   }
 }
 
-BackupSummary verify_arrival(storage::File& file, const std::string& name) {
-  auto summary = read_backup(file, name);
-  if (summary) return std::move(*summary);
-  throw LinkLost("the snapshot arrived damaged or incomplete: " + summary.error().message);
-}
-
 // Presents a download as a file that is read once, sequentially, by the code that verifies it. A
 // read at some offset means that all earlier bytes are verified, so they are passed to `out` and
 // dropped from the buffer.
@@ -264,6 +257,29 @@ class PassingFile final : public ReadOnlyFile {
 
 }  // namespace
 
+BackupSummary verify_arrival(Environment& environment, Link& link, storage::File& file,
+                             const std::string& name) {
+  const auto too_new = [&](const storage::StorageError& error) {
+    return TooNew(fmt::format("this program is too old to save the node at {}: {}", link.name(),
+                              error.message));
+  };
+  auto summary = visit_backup(file, name, {.newer = NewerState::kAccepted});
+  if (!summary && summary.error().kind == storage::StorageError::Kind::kForeign)
+    throw too_new(summary.error());
+  if (!summary)
+    throw LinkLost("the snapshot arrived damaged or incomplete: " + summary.error().message);
+  if (!summary->is_newer) return std::move(*summary);
+  // A shard whose slots are unknown would pass for a whole store.
+  if (summary->state.shards.empty() && client::shard_in(ask_source(link, {"RAFT", "ID"})))
+    throw too_new(storage::too_new(name, "the list of shards has an unknown format"));
+  environment.notice(fmt::format(
+      "the node at {} runs a newer version of Holdfast. All checksums of its snapshot are correct, "
+      "but the keys and other records in it were not checked. `verify`, `restore` and `export` "
+      "need that version",
+      link.name()));
+  return std::move(*summary);
+}
+
 DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
                            const DraftMaker& make_draft) {
   std::optional<storage::SnapshotDraft> draft;
@@ -272,7 +288,7 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
     draft.reset();  // delete the old temporary file first; the new one may have its name
     draft.emplace(make_draft());
     while (!download.is_done()) written(draft->append(download.next_part()));
-    summary = verify_arrival(draft->file(), draft->path());
+    summary = verify_arrival(environment, download.link(), draft->file(), draft->path());
   });
   return {std::move(source), std::move(summary), std::move(draft).value()};
 }
@@ -311,7 +327,7 @@ std::pair<std::string, BackupSummary> stream_backup(
     };
     PassingFile file(download, write);
     try {
-      summary = verify_arrival(file, "the snapshot");
+      summary = verify_arrival(environment, download.link(), file, "the snapshot");
     } catch (const LinkLost& lost) {
       if (!file.has_passed_any()) throw;
       throw Failure(fmt::format("the output is cut off, and is no backup: {}", lost.what()));
@@ -328,7 +344,7 @@ std::pair<std::string, BackupSummary> pass_backup(
   std::string source = download_snapshot(environment, cluster, [&](SnapshotDownload& download) {
     begin(download.size());
     PassingFile file(download, out);
-    summary = verify_arrival(file, "the snapshot");
+    summary = verify_arrival(environment, download.link(), file, "the snapshot");
     file.pass_up_to(download.size());
   });
   return {std::move(source), std::move(summary)};

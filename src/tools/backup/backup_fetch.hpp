@@ -9,6 +9,9 @@
 
 namespace holdfast::tools {
 
+// The longest wait for a node to write its snapshot. It allows for many gigabytes on a slow disk.
+inline constexpr auto kSnapshotTime = std::chrono::hours(1);
+
 // A backup that is verified, and does not have its name yet.
 struct DraftedBackup {
   std::string source;  // for people
@@ -39,6 +42,11 @@ std::pair<std::string, BackupSummary> pass_backup(Environment& environment, Clus
 // back. `link` belongs to a member of the cluster.
 void read_newest_snapshot(Environment& environment, Cluster& cluster, Link& link,
                           const std::function<void(storage::File&)>& read);
+
+// Verifies a snapshot of the node at `link`, and says so if a newer version leaves only the
+// checksums to verify. Throws LinkLost if it is damaged, and TooNew if it can't be saved.
+BackupSummary verify_arrival(Environment& environment, Link& link, storage::File& file,
+                             const std::string& name);
 
 // Tells the cluster that a backup of it is stored for good. A failure is only mentioned, because
 // the backup is sound all the same.

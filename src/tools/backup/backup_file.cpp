@@ -10,6 +10,44 @@ namespace holdfast::tools {
 
 using storage::StorageError;
 
+namespace {
+
+// Drops the fields after the moves, which a newer version may have changed. The result is empty if
+// the others can't be read.
+std::string outline_of_shards(std::string_view encoded) {
+  Reader in(encoded);
+  const kv::ShardState shards{.own = in.id<ShardId>(),
+                              .groups = kv::get_groups(in),
+                              .slots = kv::SlotMap::decode(in),
+                              .catalog_version = in.u64(),
+                              .script_flushes = in.u64(),
+                              .published = in.u64(),
+                              .removed = kv::get_groups(in),
+                              .moves = kv::Moves::decode(in)};
+  if (!in.ok() || !kv::ShardState().restore(shards.encoded())) return {};
+  return shards.encoded();
+}
+
+// Reads those fields of a newer state's first chunk that all versions keep in place.
+kv::StateHeader outline_of_state(std::string_view chunk) {
+  Reader in(chunk);
+  in.u16();  // skips the chunk's version and kind
+  kv::StateHeader state = kv::get_header(in);
+  state.shards = outline_of_shards(state.shards);
+  return state;
+}
+
+std::expected<BackupSummary, StorageError> summarize_newer(storage::SnapshotHeader header,
+                                                           kv::StateHeader outline,
+                                                           std::uint64_t bytes,
+                                                           const std::string& path) {
+  if (outline.applied_index != header.meta.last.index)
+    return std::unexpected(storage::too_new(path, "the state begins with unknown fields"));
+  return BackupSummary{std::move(header), std::move(outline), bytes, true};
+}
+
+}  // namespace
+
 bool exists(storage::Disk& disk, const std::string& path) {
   const auto names = disk.list(storage::parent_dir(path));
   return names ? std::ranges::count(*names, path.substr(path.rfind('/') + 1)) > 0
@@ -22,24 +60,26 @@ std::expected<BackupSummary, StorageError> read_backup(storage::File& file, cons
   return visit_backup(file, path, {.pair = visit, .script = visit_script});
 }
 
-BackupSummary read_backup_head(storage::File& file, const std::string& path) {
-  kv::StateReader reader;
-  bool is_read = false;
+BackupSummary read_backup_head(storage::File& file, const std::string& path, NewerState newer) {
+  std::optional<kv::StateHeader> state;
+  bool is_newer = false;
   [[maybe_unused]] const auto ended =
       storage::read_snapshot(file, path, [&](std::string_view chunk) {
-        is_read = !kv::is_from_newer_version(chunk) && reader.read(chunk);
+        is_newer = kv::is_from_newer_version(chunk);
+        if (is_newer && newer == NewerState::kAccepted) state = outline_of_state(chunk);
+        if (kv::StateReader reader; !is_newer && reader.read(chunk)) state = reader.header();
         return false;
       });
-  if (!is_read) return or_throw(read_backup(file, path));  // which names the cause
-  return {or_throw(storage::read_snapshot_header(file, path)).header, reader.header(),
-          or_throw(file.size())};
+  if (!state) return or_throw(read_backup(file, path));  // which names the cause
+  return {or_throw(storage::read_snapshot_header(file, path)).header, std::move(*state),
+          or_throw(file.size()), is_newer};
 }
 
 std::expected<BackupSummary, StorageError> visit_backup(storage::File& file,
                                                         const std::string& path,
                                                         const BackupVisitor& visitor) {
   kv::StateReader reader;
-  bool is_newer = false;
+  std::optional<kv::StateHeader> outline;  // set from the first chunk of a newer version on
   SlotSet slots = visitor.slots.value_or(SlotSet(SlotSpan()));
   std::uint64_t hidden_keys = 0;
   const auto take_run = [&](const kv::Run& run) {
@@ -62,12 +102,14 @@ std::expected<BackupSummary, StorageError> visit_backup(storage::File& file,
       },
       [&](const std::vector<kv::Run>& runs) { std::ranges::for_each(runs, take_run); }};
   auto header = storage::read_snapshot(file, path, [&](std::string_view chunk) {
-    is_newer = is_newer || kv::is_from_newer_version(chunk);
+    if (!outline && kv::is_from_newer_version(chunk))
+      outline = reader.header().applied_index ? reader.header() : outline_of_state(chunk);
+    if (outline) return visitor.newer == NewerState::kAccepted;
     const auto contents = reader.read(chunk);
     if (contents) std::visit(take, *contents);
     return contents.has_value();
   });
-  if (is_newer) {
+  if (outline && visitor.newer == NewerState::kRefused) {
     return std::unexpected(StorageError(StorageError::Kind::kForeign,
                                         path + " was written by a newer version of Holdfast, which "
                                                "is needed to read it."));
@@ -75,6 +117,7 @@ std::expected<BackupSummary, StorageError> visit_backup(storage::File& file,
   if (!header) return std::unexpected(header.error());
   const auto size = file.size();
   if (!size) return std::unexpected(size.error());
+  if (outline) return summarize_newer(std::move(*header), std::move(*outline), *size, path);
   if (!reader.is_complete() || reader.header().applied_index != header->meta.last.index) {
     return std::unexpected(storage::incomplete_state(path));
   }

@@ -14,6 +14,10 @@ namespace holdfast::tools {
 struct DiskFull : Failure {
   using Failure::Failure;
 };
+// Only a newer version of Holdfast can do this, so another attempt or node won't help.
+struct TooNew : Failure {
+  using Failure::Failure;
+};
 // Like or_throw(), but throws DiskFull if that is the cause.
 template <class T>
 T written(storage::IoResult<T> result) {
@@ -30,7 +34,14 @@ struct BackupSummary {
   storage::SnapshotHeader file;
   kv::StateHeader state;
   std::uint64_t file_bytes = 0;
+  // If a newer version has written the state, only the checksums were verified. `state` then has
+  // only the index, the cluster time, the counts, and the shards if those could be read.
+  bool is_newer = false;
 };
+
+// Only code that copies a backup may accept a newer state; see "Newer clusters" in
+// docs/internals/snapshot-format.md.
+enum class NewerState : std::uint8_t { kRefused, kAccepted };
 
 using PairVisitor = std::function<void(std::uint32_t database, const kv::Pair& pair)>;
 using ScriptVisitor = std::function<void(const kv::ScriptSource& script)>;
@@ -49,12 +60,14 @@ struct BackupVisitor {
   PairVisitor pair = {};
   ScriptVisitor script = {};
   std::function<void(const kv::Session&)> session = {};
-  std::optional<SlotSet> slots = {};  // of database 0; by default those that the shard serves
+  std::optional<SlotSet> slots = {};        // of database 0; by default those that the shard serves
+  NewerState newer = NewerState::kRefused;  // the functions get nothing of a newer state
 };
 std::expected<BackupSummary, storage::StorageError> visit_backup(storage::File& file,
                                                                  const std::string& path,
                                                                  const BackupVisitor& visitor);
 // Reads only the beginning of a backup, so the number of keys includes hidden ones. Throws Failure.
-BackupSummary read_backup_head(storage::File& file, const std::string& path);
+BackupSummary read_backup_head(storage::File& file, const std::string& path,
+                               NewerState newer = NewerState::kRefused);
 
 }  // namespace holdfast::tools

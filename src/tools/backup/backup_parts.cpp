@@ -15,6 +15,7 @@ namespace holdfast::tools {
 namespace {
 
 constexpr std::string_view kPartMagic = "HFSHARD1";
+constexpr std::size_t kPartVersionAt = 7;  // the magic ends with the version
 constexpr std::size_t kPartHeadBytes = 32;
 
 class FileSlice final : public ReadOnlyFile {
@@ -33,6 +34,12 @@ class FileSlice final : public ReadOnlyFile {
   std::uint64_t begin_;
   std::uint64_t size_;
 };
+
+// A head that differs only in its version has the checksum of the known version, so it is damaged.
+bool is_newer_part_head(std::string_view head, std::string_view expected) {
+  return head[kPartVersionAt] > kPartMagic.back() && head[kPartVersionAt] <= '9' &&
+         head.substr(kPartMagic.size()) != expected.substr(kPartMagic.size());
+}
 
 // Returns the shards that answer a read. Each gets enough time to finish an election, so that a
 // brief lack of a leader does not leave a shard out of the backup.
@@ -66,6 +73,8 @@ bool fetch_shards(Store& store, const std::vector<ShardId>& shards, StoreSink& s
       if (owners) is_consistent &= std::ranges::equal(owners->ranges(), part.slots.ranges());
       owners = part.slots;
     } catch (const Interrupted&) {
+      throw;
+    } catch (const TooNew&) {
       throw;
     } catch (const bucket::Trouble&) {
       throw;
@@ -150,7 +159,7 @@ std::string part_head(ShardId shard, std::uint64_t parts, std::uint64_t bytes) {
 }
 
 bool has_parts(storage::File& file) {
-  return or_throw(file.read(0, kPartMagic.size())) == kPartMagic;
+  return or_throw(file.read(0, kPartVersionAt)) == kPartMagic.substr(0, kPartVersionAt);
 }
 
 std::vector<BackupPart> parts_of(storage::File& file, const std::string& name) {
@@ -168,8 +177,10 @@ std::vector<BackupPart> parts_of(storage::File& file, const std::string& name) {
     const ShardId shard(in.u32());
     count = in.u32();
     const std::uint64_t bytes = in.u64();
-    if (head != part_head(shard, count, bytes))
-      throw Damage(name, offset, "the head of a shard is damaged");
+    const std::string expected = part_head(shard, count, bytes);
+    if (offset == 0 && is_newer_part_head(head, expected))
+      throw_error(storage::too_new(name, "its shards are joined in an unknown format"));
+    if (head != expected) throw Damage(name, offset, "the head of a shard is damaged");
     offset += kPartHeadBytes;
     if (bytes > size - offset) throw Damage(name, size, "it is cut off within a shard");
     parts.push_back({shard, fmt::format("{}, shard {}", name, shard.value()),

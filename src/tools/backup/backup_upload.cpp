@@ -99,7 +99,7 @@ BackupSummary upload_base(Environment& environment, Cluster& cluster, const std:
   const auto write = [&](std::string_view bytes) {
     if (!upload) {
       BytesFile front{std::string(bytes)};
-      const BackupSummary head = read_backup_head(front, "the snapshot");
+      const BackupSummary head = read_backup_head(front, "the snapshot", NewerState::kAccepted);
       upload.emplace(bucket::session_of(environment),
                      bucket::Path::of(base_file_path(dir, head.file.meta.last.index,
                                                      head.state.cluster_time_ms)));

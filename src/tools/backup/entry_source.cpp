@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "kv/core/batch.hpp"
 #include "kv/core/rules.hpp"
 
 namespace holdfast::tools {
@@ -49,6 +50,12 @@ std::string describe_owner(const ArchiveHead& head) {
       head.cluster);
 }
 
+// The archive needs the time in an entry's header, and copies the rest unread.
+bool has_unknown_header(const replica::EntryView& entry) {
+  Reader in(entry.payload);
+  return entry.kind == raft::EntryKind::kCommand && !in.at_end() && !kv::get_entry_header(in);
+}
+
 NodeEntries ask_entries(Link& link, Index first, const ArchiveHead& head) {
   constexpr std::size_t kEntriesAt = 4;
   const resp::Value reply = ask_node(link, {"RAFT", "ENTRIES", std::to_string(first.value())});
@@ -65,7 +72,10 @@ NodeEntries ask_entries(Link& link, Index first, const ArchiveHead& head) {
   for (const resp::Value& item : items | std::views::drop(kEntriesAt))
     answer.entries += text_in(item);
   for (Reader in(answer.entries); !in.at_end(); ++answer.last) {
-    if (!replica::get_entry_view(in)) throw LinkLost("unexpected reply to RAFT ENTRIES");
+    const auto entry = replica::get_entry_view(in);
+    if (!in.ok()) throw LinkLost("unexpected reply to RAFT ENTRIES");
+    if (!entry || has_unknown_header(*entry))
+      throw Refusal("its log has an unknown format; --follow needs a newer version of Holdfast");
   }
   return answer;
 }

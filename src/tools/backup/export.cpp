@@ -262,6 +262,8 @@ int export_data(Environment& environment, const Endpoints& endpoints, ExportOpti
     Cluster cluster(environment, endpoints);
     DraftedBackup fetched = fetch_store(
         environment, cluster, [&] { return make_spool(environment); }, {}, options.is_partial);
+    if (fetched.summary.is_newer)
+      throw TooNew("nothing was exported; use the newer version of Holdfast that the nodes run");
     Export(environment, options, destination).run(fetched.draft.file(), "the export");
   } else {
     BackupInput input(environment, options.file);

@@ -120,6 +120,8 @@ class BaseFetcher {
   void take_result() {
     try {
       std::exchange(task_, nullptr)->join();
+    } catch (const TooNew&) {
+      throw;
     } catch (const Failure& failure) {
       environment_.notice(label_of(cluster_) +
                           fmt::format("no base backup was made (next attempt in {}): {}",
@@ -143,7 +145,11 @@ class BaseFetcher {
       replay.apply(next.entry, nullptr);
       return !has_joined();
     };
-    log.read(Index(1), apply, [](const Damage& error) { throw error; });
+    try {
+      log.read(Index(1), apply, [](const Damage& error) { throw error; });
+    } catch (const TooNew&) {
+      return false;  // a snapshot is fetched instead
+    }
     if (!has_joined()) return false;
     storage::SnapshotDraft draft = archive_.draft_base("first-base");
     replay.save(draft, environment_.random());

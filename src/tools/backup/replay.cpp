@@ -95,7 +95,7 @@ void Replay::apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* 
   state_.take_dropped();  // frees what the entry has deleted
   end_.last = {index, entry.term};
   if (!kv::are_newer(state_.rules(), kv::kRules)) return;
-  throw Failure(origin_ + " was written by a newer version of Holdfast. Use that version.");
+  throw TooNew(origin_ + " was written by a newer version of Holdfast. Use that version.");
 }
 
 void Replay::save(storage::SnapshotDraft& draft, std::uint64_t number) {
@@ -116,7 +116,7 @@ Replay load_backup(storage::File& file, const std::string& path) {
     is_newer = kv::is_from_newer_version(chunk);
     return !is_newer && builder.add(chunk);
   });
-  if (is_newer) throw_error(storage::too_new(path, "the state has a newer format"));
+  if (is_newer) throw TooNew(storage::too_new(path, "the state has a newer format").message);
   raft::SnapshotMeta meta = or_throw(std::move(header)).meta;
   auto state = builder.finish();
   if (!state || state->applied_index() != meta.last.index) {

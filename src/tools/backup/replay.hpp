@@ -19,7 +19,7 @@ class Replay {
   // the data in error messages.
   Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin);
 
-  // Applies `entry`, which must directly follow end(). Throws Failure if the entry raises the rules
+  // Applies `entry`, which must directly follow end(). Throws TooNew if the entry raises the rules
   // to a version that this build does not know. `executing`, if not null, holds the entry's index
   // meanwhile, so that a crash report can name the entry.
   void apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* executing);

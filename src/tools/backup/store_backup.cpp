@@ -50,9 +50,10 @@ kv::Feeds feeds_in(kv::Feeds feeds, const SlotSet& slots) {
   return feeds;
 }
 
-StoreBackup::StoreBackup(storage::File& file, std::string name) : name_(std::move(name)) {
+StoreBackup::StoreBackup(storage::File& file, std::string name, NewerState newer)
+    : name_(std::move(name)) {
   for (BackupPart& stored : parts_of(file, name_)) {
-    BackupSummary head = read_backup_head(*stored.file, stored.name);
+    BackupSummary head = read_backup_head(*stored.file, stored.name, newer);
     kv::ShardState shards = shards_in(head);
     if (!parts_.empty() && parts_.back().shards.own >= shards.own)
       throw Damage(stored.name + " has the data of another shard");

@@ -27,7 +27,7 @@ class StoreBackup {
   };
 
   // Reads only the beginning of each part. REQUIRES: `file` outlives this object.
-  StoreBackup(storage::File& file, std::string name);
+  StoreBackup(storage::File& file, std::string name, NewerState newer = NewerState::kRefused);
   // Describes a backup from the summaries of its shards, sorted by shard. There is no file, so
   // read() must not be called.
   StoreBackup(const std::vector<BackupSummary>& heads, std::string name);

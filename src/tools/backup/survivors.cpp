@@ -39,6 +39,8 @@ std::optional<std::string> failure_of(const Work& work) {
   try {
     work();
     return std::nullopt;
+  } catch (const TooNew&) {
+    throw;
   } catch (const Interrupted&) {
     throw;
   } catch (const Failure& failure) {
@@ -127,25 +129,76 @@ Replay replay_survivor(Environment& environment, Cluster& cluster, const Survivo
   return replay;
 }
 
+std::uint64_t draw_survivor_number(Environment& environment) {
+  return kSurvivorTag << 32 | (environment.random() & UINT32_MAX) | 1;
+}
+
+DraftedBackup backup_of_survivor(const Survivor& survivor, BackupSummary summary,
+                                 storage::SnapshotDraft draft) {
+  return {fmt::format("node {} (without a quorum)", survivor.id), std::move(summary),
+          std::move(draft)};
+}
+
+// Verifies the checksums of `file`, and writes its chunks as a snapshot with another number.
+void copy_with_number(storage::File& file, const std::string& name, std::uint64_t number,
+                      storage::SnapshotDraft& draft) {
+  storage::SnapshotEncoder encoder(
+      {number, or_throw(storage::read_snapshot_header(file, name)).header.meta});
+  or_throw(draft.append(encoder.header()));
+  or_throw(storage::read_snapshot(file, name, [&](std::string_view chunk) {
+    or_throw(draft.append(encoder.block(chunk)));
+    return true;
+  }));
+  or_throw(draft.append(encoder.footer()));
+}
+
+// This program can't apply a log under newer rules, so it takes a snapshot that the node makes.
+// That must cover the whole log, because any entry may have been acknowledged.
+DraftedBackup save_newer_survivor(Environment& environment, Cluster& cluster,
+                                  const Survivor& survivor, storage::SnapshotDraft draft) {
+  Cluster::Node node = cluster.open(survivor.address);
+  const auto expect_whole_log = [&](std::uint64_t reached) {
+    if (reached >= survivor.log_end.second) return;
+    throw TooNew(
+        label_of(cluster) +
+        fmt::format(
+            "node {} has log entries after {} that only a newer version of Holdfast can apply, and "
+            "nothing was written. Run this command with the node's version",
+            survivor.id, reached));
+  };
+  expect_whole_log(node.status.number("applied_index"));
+  if (node.status.number("snapshot_index") < survivor.log_end.second)
+    node.link.demand({"RAFT", "SNAPSHOT"}, kSnapshotTime);
+  read_newest_snapshot(environment, cluster, node.link, [&](storage::File& file) {
+    copy_with_number(file, "the snapshot of " + node.link.name(), draw_survivor_number(environment),
+                     draft);
+  });
+  BackupSummary summary = verify_arrival(environment, node.link, draft.file(), draft.path());
+  expect_whole_log(summary.file.meta.last.index.value());
+  return backup_of_survivor(survivor, std::move(summary), std::move(draft));
+}
+
 DraftedBackup save_shard(Environment& environment, const ShardToSave& shard,
                          const BackupOptions& options, const DraftMaker& make_draft) {
   Cluster& cluster = *shard.cluster;
   if (shard.survivors.empty()) return fetch_backup(environment, cluster, make_draft);
   for (const Survivor& survivor : shard.survivors) {
     std::optional<Replay> replay;
-    const auto failure = failure_of([&] {
-      replay.emplace(replay_survivor(environment, cluster, survivor, options.replay.executing));
-    });
-    if (!replay) {
-      environment.notice(fmt::format("node {} can't be saved: {}", survivor.id, *failure));
-      continue;
+    try {
+      const auto failure = failure_of([&] {
+        replay.emplace(replay_survivor(environment, cluster, survivor, options.replay.executing));
+      });
+      if (failure)
+        environment.notice(fmt::format("node {} can't be saved: {}", survivor.id, *failure));
+    } catch (const TooNew&) {
+      return save_newer_survivor(environment, cluster, survivor, make_draft());
     }
+    if (!replay) continue;
     storage::SnapshotDraft draft = make_draft();
-    replay->save(draft, kSurvivorTag << 32 | (environment.random() & UINT32_MAX) | 1);
+    replay->save(draft, draw_survivor_number(environment));
     replay.reset();
     BackupSummary summary = or_throw(read_backup(draft.file(), draft.path()));
-    return {fmt::format("node {} (without a quorum)", survivor.id), std::move(summary),
-            std::move(draft)};
+    return backup_of_survivor(survivor, std::move(summary), std::move(draft));
   }
   throw Failure(label_of(cluster) + "no node could be saved, and nothing was written");
 }
@@ -195,7 +248,8 @@ DraftedBackup add_other_shards(Environment& environment, Cluster& entry, Drafted
   // Check that no slots are missing. The shards are saved at different times, so a slot that was
   // moving may be in the backup of neither its old nor its new owner.
   if (!options.is_partial)
-    StoreBackup(backup.draft.file(), "the backup").expect_whole(environment, false);
+    StoreBackup(backup.draft.file(), "the backup", NewerState::kAccepted)
+        .expect_whole(environment, false);
   return backup;
 }
 

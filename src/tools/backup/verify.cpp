@@ -108,6 +108,16 @@ struct VerifyReport {
   boost::json::object store;
 };
 
+bool raises_to_newer_rules(const replica::EntryView& entry) {
+  Reader in(entry.payload);
+  if (entry.kind != raft::EntryKind::kCommand || !kv::get_entry_header(in)) return false;
+  while (const auto batch = kv::get_validated_batch(in)) {
+    const auto* raised = std::get_if<kv::RaiseRules>(&*batch);
+    if (raised != nullptr && kv::are_newer(raised->version, kv::kRules)) return true;
+  }
+  return false;
+}
+
 // Returns the exit code, and adds to `result` if it is zero.
 int verify_archive(Environment& environment, const ShardLog& log, bool is_part,
                    VerifyReport& result) {
@@ -132,6 +142,10 @@ int verify_archive(Environment& environment, const ShardLog& log, bool is_part,
   std::uint64_t entries = 0;
   const auto count = [&](const ArchivedEntry& entry) {
     if (line.is_due()) line.show("verifying the log: " + local_time_text(entry.time_ms));
+    if (raises_to_newer_rules(entry.entry)) {
+      report(TooNew(fmt::format("{} needs a newer version of Holdfast from entry {} on.",
+                                archive.dir(), entry.index.value())));
+    }
     return ++entries > 0;
   };
   archive.read(Index(1), count, report);
