@@ -77,12 +77,24 @@ std::pair<Replay, Index> load_best_base(Environment& environment, const Archive&
 
 }  // namespace
 
+bool raises_to_newer_rules(const replica::EntryView& entry) {
+  Reader in(entry.payload);
+  if (entry.kind != raft::EntryKind::kCommand || !kv::get_entry_header(in)) return false;
+  while (const auto batch = kv::get_validated_batch(in)) {
+    const auto* raised = std::get_if<kv::RaiseRules>(&*batch);
+    if (raised != nullptr && kv::are_newer(raised->version, kv::kRules)) return true;
+  }
+  return false;
+}
+
 Replay::Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin)
     : state_(std::move(state)), end_(std::move(end)), origin_(std::move(origin)) {
   end_.terms.clear();  // backups don't need the terms, so apply() does not update them
 }
 
 void Replay::apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* executing) {
+  if (raises_to_newer_rules(entry))
+    throw TooNew(origin_ + " was written by a newer version of Holdfast. Use that version.");
   const Index index = end_.last.index.next();
   if (entry.kind == raft::EntryKind::kMembership) {
     if (auto members = raft::decode_membership(entry.payload))
@@ -94,8 +106,6 @@ void Replay::apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* 
   if (executing != nullptr) *executing = 0;
   state_.take_dropped();  // frees what the entry has deleted
   end_.last = {index, entry.term};
-  if (!kv::are_newer(state_.rules(), kv::kRules)) return;
-  throw TooNew(origin_ + " was written by a newer version of Holdfast. Use that version.");
 }
 
 void Replay::save(storage::SnapshotDraft& draft, std::uint64_t number) {

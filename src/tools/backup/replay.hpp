@@ -12,6 +12,9 @@
 
 namespace holdfast::tools {
 
+// Whether only a newer version of Holdfast can apply the log from this entry on.
+bool raises_to_newer_rules(const replica::EntryView& entry);
+
 // A state in memory to which log entries are applied, in order to save it as a backup.
 class Replay {
  public:

@@ -9,6 +9,7 @@
 #include "tools/backup/archive.hpp"
 #include "tools/backup/backup.hpp"
 #include "tools/backup/backup_streams.hpp"
+#include "tools/backup/replay.hpp"
 #include "tools/backup/store_backup.hpp"
 #include "tools/backup/store_history.hpp"
 #include "tools/backup/survivors.hpp"
@@ -107,16 +108,6 @@ struct VerifyReport {
   boost::json::array shards;
   boost::json::object store;
 };
-
-bool raises_to_newer_rules(const replica::EntryView& entry) {
-  Reader in(entry.payload);
-  if (entry.kind != raft::EntryKind::kCommand || !kv::get_entry_header(in)) return false;
-  while (const auto batch = kv::get_validated_batch(in)) {
-    const auto* raised = std::get_if<kv::RaiseRules>(&*batch);
-    if (raised != nullptr && kv::are_newer(raised->version, kv::kRules)) return true;
-  }
-  return false;
-}
 
 // Returns the exit code, and adds to `result` if it is zero.
 int verify_archive(Environment& environment, const ShardLog& log, bool is_part,
