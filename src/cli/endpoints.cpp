@@ -15,6 +15,7 @@
 #include "node/core/options.hpp"
 #include "server/examination.hpp"
 #include "tls/examination.hpp"
+#include "tools/admin/admin.hpp"
 
 namespace holdfast::cli {
 
@@ -201,7 +202,12 @@ void add_cluster_tool(CLI::App& command, int& exit_code, const TimeoutOption& ti
   const auto run = [endpoints, seconds, tool = std::move(tool)](tools::Environment& environment) {
     client::Cluster cluster(environment, *endpoints);
     cluster.accept_shards();
-    return tool(environment, cluster, Duration(static_cast<std::int64_t>(*seconds * 1e6)));
+    try {
+      return tool(environment, cluster, Duration(static_cast<std::int64_t>(*seconds * 1e6)));
+    } catch (const client::Failure& failure) {
+      if (!failure.error().refuses_login()) throw;
+      throw client::Failure(std::string(failure.what()) + "\n" + tools::kLoginAdvice, failure.kind);
+    }
   };
   set_tool(command, exit_code, run, signals);
 }

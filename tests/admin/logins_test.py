@@ -82,7 +82,23 @@ def test_SettingIsReloaded_NoRestartIsNeeded(holdfast, tmp_path, rescue_file):
         wait_until("the doctor names the setting", lambda: "rescue-password" in warnings())
         config.write_text("")
         cluster[1].popen.send_signal(signal.SIGHUP)
-        wait_until("the doctor is content", lambda: "rescue-password" not in warnings())
+        wait_until("the setting is gone", lambda: "rescue-password" not in warnings())
+        assert "ACL DELUSER rescue" in warnings()
+        assert cluster[1].ask("ACL", "DELUSER", "rescue") == 1
+        wait_until("the doctor is content", lambda: "rescue" not in warnings())
+
+
+@started_with(password="first")
+def test_LoginIsRefused_CommandsSaySoAndNameTheRescue(shape):
+    shape.connect().must("ACL", "SETUSER", "app", "on", ">secret", "+get")
+    wait_until("app logs in", lambda: all(logs_in(node, "app", "secret") for node in shape.nodes))
+    for login in (["--password=wrong"], ["--user=app", "--password=secret"]):
+        done = shape.tool.run("doctor", *login)
+        expect(done, 1, "rescue-password-file")
+        assert done.stdout.startswith("The cluster refuses this login") and "client port" not in done.stdout
+    tool = shape.tool.having(HOLDFAST_PASSWORD="wrong")
+    for command in ("status", "wait", "snapshot", "transfer", "member list", "member remove 9", "shard status"):
+        expect(tool.run(*command.split()), 1, "rescue-password-file")
 
 
 @shapeless("shard 1 is lost")

@@ -112,7 +112,12 @@ std::optional<Drift> password_drift(const Context& node) {
 }
 
 std::optional<Drift> rescue_drift(const Context& node) {
-  if (node.options.rescue_password.empty()) return std::nullopt;
+  if (node.options.rescue_password.empty()) {
+    const kv::User* user = node.replica.machine().users().find(kv::kRescueUser);
+    if (user == nullptr || !user->is_administrator(kv::Logins::kPasswords)) return std::nullopt;
+    return Drift{"the user rescue can still log in as an administrator",
+                 "When another administrator can log in, run ACL DELUSER rescue."};
+  }
   if (!kv::has(node.rules(), kv::feature::kRescueUser)) {
     return Drift{"rescue-password has no effect until all nodes are upgraded",
                  "Start all members with this version of Holdfast."};

@@ -11,6 +11,10 @@
 // exit code or throws Failure. `timeout` is the time for the whole command.
 namespace holdfast::tools {
 
+inline constexpr const char* kLoginAdvice =
+    "Check the options --user and --password-file. If no administrator can log in, give one node "
+    "the setting rescue-password-file; see docs/security.md.";
+
 struct MemberChange {
   enum class Kind : std::uint8_t { kAdd, kAddLearner, kRemove, kPromote, kReplace, kMove };
 

@@ -24,7 +24,7 @@ auto at_leader(Environment& environment, Cluster& cluster, Instant deadline, con
     throw;
   } catch (const Failure& failure) {
     if (!failure.reply.empty() && !failure.error().is_passing()) {
-      throw Failure("refused: " + failure.reply);
+      throw Failure("refused: " + failure.reply, failure.reply);
     }
     if (cluster.group().may_be_executed()) {
       throw Failure(fmt::format("not finished in time, but it may still be carried out: {}\nIt is "
@@ -178,6 +178,7 @@ int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_
 int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards,
                    Duration timeout) {
   int exit_code = 0;
+  bool is_login_refused = false;
   for (Cluster* cluster : shards) {
     for (const Address& address : cluster->group().addresses()) {
       try {
@@ -193,10 +194,12 @@ int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards
         throw;
       } catch (const Failure& failure) {
         environment.notice(failure.what());
+        is_login_refused |= failure.error().refuses_login();
         exit_code = 1;
       }
     }
   }
+  if (is_login_refused) environment.notice(kLoginAdvice);
   return exit_code;
 }
 

@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <sstream>
 
 #include "base/patience.hpp"
@@ -89,6 +90,16 @@ class Round {
              return one.second.is_unreached && one.second.busy.empty();
            });
   }
+  // Returns the summary for nodes that answer, but only with errors. It is empty in other cases.
+  std::string summary_of_refusals() const {
+    if (!views_.empty()) return {};
+    const auto failures = failures_ | std::views::values;
+    if (std::ranges::any_of(failures, &NoView::refuses_user))
+      return "The cluster refuses this login, so its health is unknown.";
+    if (std::ranges::any_of(failures, &NoView::has_replied))
+      return "The nodes answer only with errors, so the cluster's health is unknown.";
+    return {};
+  }
   const Findings& findings() const { return findings_; }
   // The endpoints that belong to other shards of the same store.
   const AddressesByShard& elsewhere() const { return elsewhere_; }
@@ -104,13 +115,7 @@ class Round {
       });
       if (!failures_.contains(address) || !failures_.at(address).busy.empty() || is_explained)
         continue;
-      found.push_back(
-          {.check = "no_answer",
-           .severity = views_.empty() ? Problem::Severity::kCritical : Problem::Severity::kWarning,
-           .node = {},
-           .text = fmt::format("{} can't be asked: {}.", address, failures_.at(address).cause),
-           .advice = failures_.at(address).advice +
-                     " --endpoints needs the client port of a running node."});
+      found.push_back(endpoint_problem(address, failures_.at(address)));
     }
     add_busy_nodes(found);
     found.insert(found.end(), findings_.problems.begin(), findings_.problems.end());
@@ -130,6 +135,17 @@ class Round {
   }
 
  private:
+  Problem endpoint_problem(const std::string& address, const NoView& failure) const {
+    const char* hint =
+        failure.refuses_user() ? "" : " --endpoints needs the client port of a running node.";
+    return {.check = "no_answer",
+            .severity = views_.empty() ? Problem::Severity::kCritical : Problem::Severity::kWarning,
+            .node = {},
+            .text = fmt::format("{} can't be asked: {}{}", address, failure.cause,
+                                failure.cause.ends_with('.') ? "" : "."),
+            .advice = failure.advice + hint};
+  }
+
   // Reports busy nodes, replacing any report that they are frozen or down. Peers may mistake a busy
   // node for a frozen one, but advising a restart would be wrong.
   void add_busy_nodes(std::vector<Problem>& found) const {
@@ -305,6 +321,8 @@ Checkup check_cluster(Environment& environment, const Patient& patient) {
   Checkup found{view, health::judge_cluster(view), round->findings().notes, round->elsewhere(),
                 round->has_only_strangers()};
   found.judgement.problems = round->problems();
+  if (std::string summary = round->summary_of_refusals(); !summary.empty())
+    found.judgement.summary = std::move(summary);
   if (patient.cluster == 0 && round->has_reached_nobody()) {
     found.notes.emplace_back(
         "If all nodes are gone for good, start a new store, and run `holdfast restore BACKUP`. See "

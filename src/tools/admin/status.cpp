@@ -63,6 +63,7 @@ struct Row {
   Address address;
   std::expected<Fields, std::string> status;
   ShardId shard = {};
+  bool refuses_login = false;
 };
 
 constexpr std::array kNumbers{"id",
@@ -173,7 +174,10 @@ std::vector<Row> ask_all(Environment& environment, const Endpoints& endpoints, b
       rows.push_back({address, Fields::of_pairs(cluster.open(address, false).link.demand(question)),
                       cluster.shard()});
     } catch (const Failure& failure) {
-      rows.push_back({address, std::unexpected(failure.cause_at(address))});
+      rows.push_back({address,
+                      std::unexpected(failure.cause_at(address)),
+                      {},
+                      failure.error().refuses_login()});
     }
   }
   return rows;
@@ -266,6 +270,7 @@ int show_status(Environment& environment, const Endpoints& endpoints, bool json,
       witness.status ? show_store(environment, witness, endpoints.access, json, end) : 1;
   if (clusters.size() > shards.size())
     environment.notice("these nodes belong to different clusters");
+  if (std::ranges::any_of(rows, &Row::refuses_login)) environment.notice(kLoginAdvice);
   const bool all_answer = std::ranges::all_of(rows, [](const Row& row) { return !!row.status; });
   return all_answer && std::ranges::any_of(rows, knows_leader) ? exit_code : 1;
 }

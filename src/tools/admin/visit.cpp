@@ -19,9 +19,9 @@ using resp::ErrorCode;
 // because errors of the OS and OpenSSL arrive only as text.
 std::string advice_for(const Failure& failure) {
   const std::string_view text = failure.what();
-  if (failure.error().refuses_login()) return "Check the options --user and --password-file.";
+  if (failure.error().refuses_login()) return kLoginAdvice;
   if (failure.error().code == ErrorCode::kNoPermission)
-    return "Ask as a user who has +raft|health and +dbsize.";
+    return std::string("Ask as a user who has +raft|health and +dbsize. ") + kLoginAdvice;
   if (failure.error().code == ErrorCode::kTooManyClients)
     return "Ask on the node's own machine, where operators have reserved places.";
   if (failure.reply.starts_with("DENIED"))
@@ -44,6 +44,7 @@ NoView no_view(const Failure& failure, const Address& address) {
   if (failure.error().code == ErrorCode::kUnknownSubcommand) {
     return {.cause = "it runs an earlier version, which only `holdfast status` can ask",
             .advice = "Upgrade it.",
+            .has_replied = true,
             .is_too_old = true};
   }
   if (failure.cause_at(address) == client::Group::describe(client::Group::Verdict::kForeign)) {
@@ -55,6 +56,8 @@ NoView no_view(const Failure& failure, const Address& address) {
   return {.cause = failure.cause_at(address),
           .advice = advice_for(failure),
           .refuses_login = failure.error().refuses_login(),
+          .lacks_permission = failure.error().code == ErrorCode::kNoPermission,
+          .has_replied = !failure.reply.empty(),
           .is_silent = lost != nullptr && lost->is_silence,
           .is_unreached = lost != nullptr && failure.reply.empty()};
 }

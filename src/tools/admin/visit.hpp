@@ -13,11 +13,15 @@ struct NoView {
   std::string cause;
   std::string advice;
   bool refuses_login = false;
+  bool lacks_permission = false;
+  bool has_replied = false;  // the cause is an error reply
   bool is_too_old = false;
   bool is_silent = false;
   bool is_foreign = false;  // another cluster than the expected one has answered
   bool is_unreached = false;
   std::string busy = {};  // what the node is busy with, if it has said so
+
+  bool refuses_user() const { return refuses_login || lacks_permission; }
 };
 using Testimony = std::expected<health::View, NoView>;
 

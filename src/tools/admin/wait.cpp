@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <expected>
 #include <map>
 
@@ -25,6 +26,14 @@ std::string trouble_of_indexes(Link& link) {
   return health::rebuilding_text(view->own().indexes);
 }
 
+bool is_to_get_vote(const Fields& member) {
+  return member.text("standing") == "joining";
+}
+
+bool is_changing_vote(const Fields& member) {
+  return member.text("standing") == "becoming-voter" || member.text("standing") == "leaving";
+}
+
 // Finds out which members have caught up. Each member is asked directly, which works with every
 // server version and avoids stale reports about a process that has since exited.
 class Readiness {
@@ -35,7 +44,7 @@ class Readiness {
   std::expected<std::string, std::string> judge(bool for_all) {
     try {
       const Result found = examine();
-      if (found.voters < 3 && !for_all) {
+      if (found.voters + found.joining < 3 && !for_all) {
         throw Failure(
             fmt::format("{}a cluster needs three voters to lose one, and this one has {}. "
                         "With --all, this command waits until all are ready",
@@ -55,6 +64,7 @@ class Readiness {
   struct Result {
     std::size_t voters = 0;
     std::size_t ready_voters = 0;
+    std::size_t joining = 0;  // members that get a vote when they have caught up, as in a repair
     std::vector<std::string> troubles;
   };
 
@@ -65,20 +75,26 @@ class Readiness {
     const auto [leader, members] = cluster_.run({Choice::kLeader, {}}, [](Cluster::Node& node) {
       const resp::Value read = node.link.call({"DBSIZE"}, std::chrono::seconds(2));
       if (!is_error(read, resp::ErrorCode::kNoPermission)) node.link.throw_if_error(read, "DBSIZE");
+      // The status comes last, so that its commit index covers the entry with these members.
+      auto rows = Fields::of_rows(node.link.demand({"RAFT", "MEMBERS"}));
       Fields status = Fields::of_pairs(node.link.demand({"RAFT", "STATUS"}));
       if (!status.leads()) throw LinkLost("not the leader");
-      return std::pair(std::move(status), Fields::of_rows(node.link.demand({"RAFT", "MEMBERS"})));
+      return std::pair(std::move(status), std::move(rows));
     });
-    if (leader.number("membership_settled") == 0) throw LinkLost("the members are being changed");
+    // A change may have ended between the two replies.
+    if (leader.number("membership_settled") == 0 || std::ranges::any_of(members, is_changing_vote))
+      throw LinkLost("the members are being changed");
     answers_.clear();
     for (const Address& address : cluster_.group().addresses()) {
       if (cluster_.group().is_given(address)) ask(address);
     }
     // Under load, a follower always lags a little. So it only has to reach the commit index of the
-    // previous poll.
+    // previous poll. But a new voter serves only when it has the entry that gave it the vote.
     const std::uint64_t committed = leader.number("commit_index");
     const std::uint64_t term = leader.number("term");
-    const std::uint64_t wanted = term == term_ ? committed_ : UINT64_MAX;
+    const bool is_as_before = term == term_ && leader.text("membership") == membership_;
+    const std::uint64_t wanted = is_as_before ? committed_ : UINT64_MAX;
+    membership_ = leader.text("membership");
     term_ = term;
     committed_ = committed;
     Result result;
@@ -86,6 +102,7 @@ class Readiness {
       const bool votes = member.text("standing") == "voter";
       const std::string trouble = trouble_of(member, std::min(wanted, committed));
       result.voters += votes ? 1 : 0;
+      result.joining += is_to_get_vote(member) ? 1 : 0;
       result.ready_voters += votes && trouble.empty() ? 1 : 0;
       if (trouble.empty()) continue;
       result.troubles.push_back(fmt::format("node {} {}", member.number("id"), trouble));
@@ -119,8 +136,9 @@ class Readiness {
       return "does not follow the leader yet";
     }
     const std::uint64_t applied = status.number("applied_index");
-    if (applied >= wanted) return index_troubles_.at(id);
-    return fmt::format("has applied {} of {} log entries", applied, committed_);
+    if (applied < wanted)
+      return fmt::format("has applied {} of {} log entries", applied, committed_);
+    return is_to_get_vote(member) ? "is joining, and has no vote yet" : index_troubles_.at(id);
   }
 
   Cluster& cluster_;
@@ -131,6 +149,7 @@ class Readiness {
   std::string last_error_;
   std::uint64_t term_ = 0;  // the leader's term at the previous poll
   std::uint64_t committed_ = 0;
+  std::string membership_;
 };
 
 }  // namespace
