@@ -80,6 +80,16 @@ def test_BackupWithSeveralParts_IsWholeAndIsNotReplaced(tool, three_shards):
     assert says(tool.run("verify", "s3://saved/none", code=1), "no such object")
 
 
+def test_LaterShardOutgrowsTheParts_UploadBeginsAgain(tool, three_shards):
+    shape = three_shards()
+    for shard, megabytes in ((3, 6), (1, 36)):
+        tag = shape.store.key_of(shard)
+        shape.connect().must_all([["SET", f"{{{tag}}}{n}", os.urandom(1 << 20)] for n in range(megabytes)])
+    limits = {"HOLDFAST_TEST_PART_BYTES": 5 << 20, "HOLDFAST_TEST_PARTS_MAX": 8}
+    assert says(tool.run("backup", BACKUP, endpoints(shape), env=limits), "beginning again")
+    assert tool.keys_in(None, BACKUP) == 42
+
+
 def test_ArchiverIsOvertaken_ItEndsAndTheOtherOnePrunes(tool, holdfast, cleanup):
     shape = cleanup.enter_context(Shape("single", holdfast))
     archive = Archive(tool, shape)
