@@ -102,6 +102,22 @@ void add_script(const ScriptFacts& script, std::vector<ScriptFacts>& all) {
   known->throttled_ms = std::max(known->throttled_ms, script.throttled_ms);
 }
 
+bool BackupFacts::lacks_base() const {
+  return base_attempts > 0 || (archived_unix_ms == 0 && on_time_unix_ms != 0);
+}
+
+bool BackupFacts::is_archive_failing() const {
+  const std::uint64_t excused_ms =
+      archived_unix_ms == 0 ? 0 : std::max(on_time_unix_ms, archived_unix_ms) - archived_unix_ms;
+  return lag_max_seconds != 0 && lag_seconds > lag_max_seconds + (excused_ms + 999) / 1000;
+}
+
+const char* BackupFacts::archive_status() const {
+  if (is_archive_failing()) return "failing";
+  if (lacks_base()) return "starting";
+  return archived_unix_ms == 0 ? "none" : "ok";
+}
+
 const Member* View::find(NodeId id) const {
   const auto member = std::ranges::find(members, id, &Member::id);
   return member == members.end() ? nullptr : &*member;

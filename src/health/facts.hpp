@@ -144,10 +144,20 @@ struct BackupFacts {
   std::uint64_t saved_unix_ms = 0;
   std::uint64_t age_seconds = 0;
   std::uint64_t age_max_seconds = 0;
-  std::uint64_t archived_unix_ms = 0;  // the archive has all entries that were committed by then
+  std::uint64_t archived_unix_ms = 0;  // the archive can restore the state at this time
   std::uint64_t archived_index = 0;
-  std::uint64_t lag_seconds = 0;
+  std::uint64_t lag_seconds = 0;  // since archived_unix_ms or, without that, since on_time_unix_ms
   std::uint64_t lag_max_seconds = 0;
+  // The last time at which the archiver was not behind. It is later than archived_unix_ms while no
+  // save is due, and while a missing base backup makes progress. Releases up to 0.6.0 send zero.
+  std::uint64_t on_time_unix_ms = 0;
+  // The number of attempts at a missing base backup, and the id of the last one.
+  std::uint64_t base_attempts = 0;
+  std::uint64_t base_attempt_id = 0;
+
+  bool lacks_base() const;
+  bool is_archive_failing() const;
+  const char* archive_status() const;  // "none", "starting", "ok" or "failing"
 };
 
 // The additional addresses advertised to clients, as HOST:PORT. Empty if the node has no such port.
@@ -365,6 +375,9 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("lease_lost_ms", facts.raft.lease_lost_ms);
   visit("audit_lost_lines", facts.disk.audit.lost_lines);
   visit("audit_trouble", facts.disk.audit.trouble);
+  visit("archive_on_time_unix_ms", facts.backups.on_time_unix_ms);
+  visit("archive_base_attempts", facts.backups.base_attempts);
+  visit("archive_base_attempt_id", facts.backups.base_attempt_id);
 }
 
 struct Member {

@@ -230,7 +230,7 @@ void write_backups(Exposition& out, const BackupFacts& backups) {
           seconds_of_ms(backups.saved_unix_ms));
   out.one("backup_max_age_seconds", "The setting backup-max-age; 0 means no limit.",
           backups.age_max_seconds);
-  out.one("archive_timestamp_seconds", "The time up to which an archive has the log; 0 means none.",
+  out.one("archive_timestamp_seconds", "The newest time that an archive can restore; 0 means none.",
           seconds_of_ms(backups.archived_unix_ms));
   out.one("archive_index", "The last entry that an archive has.", backups.archived_index);
 }

@@ -169,28 +169,31 @@ void check_backups(const View& view, Problems& found) {
          "intended, raise backup-max-age on all nodes."});
   }
   const BackupFacts archive = newest_archive(view);
-  if (archive.lag_max_seconds != 0 && archive.lag_seconds > archive.lag_max_seconds) {
+  if (archive.is_archive_failing()) {
     found.push_back(
         {"archive",
          Problem::Severity::kWarning,
          {},
-         fmt::format("The archive ends {} ago, with log entry {}. No later moment can be restored.",
-                     time_text(1000 * archive.lag_seconds), archive.archived_index),
+         archive.lacks_base()
+             ? "The archive lacks a base backup, so no recent moment can be restored."
+             : fmt::format(
+                   "The archive ends {} ago, with log entry {}. No later moment can be restored.",
+                   time_text(1000 * archive.lag_seconds), archive.archived_index),
          "Read the output of `holdfast backup --follow`, and start it again if it has ended. If "
          "the archive is given up, set archive-max-lag to 0 on all nodes."});
   }
 }
 
-// Returns the BackupFacts of the member that knows the newest backup or archive. `time` selects the
+// Returns the BackupFacts of the member that knows the newest backup or archive. `time` returns the
 // timestamp to compare, such as saved_unix_ms. Ties go to the smallest `age`, which can differ
 // because each member computes it by its own clock.
-BackupFacts newest_by(const View& view, std::uint64_t BackupFacts::*time,
+BackupFacts newest_by(const View& view, std::uint64_t (*time)(const BackupFacts&),
                       std::uint64_t BackupFacts::*age) {
   BackupFacts newest;
   for (const Member& member : view.members) {
     if (member.current() == nullptr) continue;
     const BackupFacts& own = member.facts->backups;
-    if (own.*time > newest.*time || (own.*time == newest.*time && own.*age < newest.*age))
+    if (time(own) > time(newest) || (time(own) == time(newest) && own.*age < newest.*age))
       newest = own;
   }
   return newest;
@@ -227,11 +230,15 @@ std::vector<ScriptFacts> stopped_scripts(const View& view) {
 }
 
 BackupFacts newest_backup(const View& view) {
-  return newest_by(view, &BackupFacts::saved_unix_ms, &BackupFacts::age_seconds);
+  const auto time = [](const BackupFacts& facts) { return facts.saved_unix_ms; };
+  return newest_by(view, time, &BackupFacts::age_seconds);
 }
 
 BackupFacts newest_archive(const View& view) {
-  return newest_by(view, &BackupFacts::archived_unix_ms, &BackupFacts::lag_seconds);
+  const auto time = [](const BackupFacts& facts) {
+    return std::max(facts.archived_unix_ms, facts.on_time_unix_ms);
+  };
+  return newest_by(view, time, &BackupFacts::lag_seconds);
 }
 
 }  // namespace holdfast::health

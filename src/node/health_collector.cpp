@@ -125,6 +125,7 @@ void HealthCollector::add_info(std::vector<std::pair<std::string, std::string>>&
   lines.emplace_back("backup_last_save_time", std::to_string(backups.saved_unix_ms / 1000));
   lines.emplace_back("archive_last_time", std::to_string(backups.archived_unix_ms / 1000));
   lines.emplace_back("archive_last_index", std::to_string(backups.archived_index));
+  lines.emplace_back("archive_status", backups.archive_status());
   const std::vector<health::CertificateEnd> certificates = node_.environment.host().certificates;
   const auto add_time_left = [&](const char* name, std::span<const health::CertificateEnd> some) {
     if (some.empty()) return;

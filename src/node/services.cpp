@@ -60,7 +60,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           [&](const frontend::MakeSnapshot&) { node_.replica.submit_snapshot(now(), key); },
           [&](const replica::FetchRequest& fetch) { node_.replica.submit_fetch(key, fetch); },
           [&](replica::EntriesRequest wanted) {
-            if (!wanted.after) health_.backups().entries_asked(wanted.first);
+            if (!wanted.after) health_.backups().entries_asked(wanted);
             node_.replica.submit_entries(now(), key, wanted);
           },
           [&](const frontend::AskPeers& ask) { cross_node_.questions.ask(clients_, key, ask); },

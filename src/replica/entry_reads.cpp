@@ -44,7 +44,8 @@ void EntryReads::read(Instant now, RequestKey key, EntriesRequest wanted, std::u
   const Index last = wanted.after ? log.last_index() : core_.commit_index();
   const Request request{key, unix_ms};
   if (first < log.first_index()) return answer(request, {});
-  note_need(key.client, {first, now});
+  const Index unsaved = std::min(wanted.saved.value_or(first), first.prev()).next();
+  note_need(key.client, {std::max(unsaved, log.first_index()), now});
   if (first > last) return answer(request, {});
   if (wanted.after && log.term_at(first.prev()) != wanted.after) return answer(request, {});
   if (first >= log.first_in_memory()) {

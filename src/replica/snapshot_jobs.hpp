@@ -20,11 +20,22 @@ struct FetchRequest {
   std::uint64_t number = 0;  // the snapshot's; zero for the newest one
 };
 
-// A client's request for committed log entries, which it adds to an archive.
+// An archive without a base backup is not failing while one of this many attempts makes progress.
+// Without a limit, attempts that each fail after some bytes would hide the failure forever.
+inline constexpr std::uint64_t kExcusedBaseAttempts = 2;
+
+// A client's request for committed log entries, which it adds to an archive. Without an option, it
+// also says that the archive can restore the state before `first`.
 struct EntriesRequest {
   Index first;
   // If this is set, it is the term of the entry before `first`, and uncommitted entries count too.
   std::optional<Term> after = {};
+  // HELD: the archive ends with this entry. The client has the later ones only in its memory,
+  // because their save is not due yet.
+  std::optional<Index> saved = {};
+  // NOBASE: the archive has no base backup for its newest log. This is the id of the attempt at one
+  // that is making progress, or zero.
+  std::optional<std::uint64_t> base_attempt = {};
 };
 
 // Work that takes too long for a turn: files, compression, and building or freeing a whole state. A

@@ -208,22 +208,30 @@ bool may_read_unapplied_entries(const LocalCall& call) {
          call.client.password_hash == password_hash(call.settings.password);
 }
 
-// RAFT ENTRIES first [AFTER term]
+// RAFT ENTRIES first [AFTER term | HELD saved | NOBASE attempt]
 std::optional<Reply> submit_raft_entries(LocalCall& call, std::uint64_t request) {
   const auto first = parse_unsigned<std::uint64_t>(call.args[2]);
   if (!first) return not_an_integer();
   replica::EntriesRequest wanted{.first = Index(*first)};
   if (call.args.size() > 3) {
-    if (call.args.size() != 5 || !same_word(call.args[3], "AFTER")) return syntax_error();
-    const auto term = parse_unsigned<std::uint64_t>(call.args[4]);
-    if (!term) return not_an_integer();
-    if (!may_read_unapplied_entries(call)) {
+    if (call.args.size() != 5) return syntax_error();
+    const auto number = parse_unsigned<std::uint64_t>(call.args[4]);
+    if (same_word(call.args[3], "AFTER")) {
+      wanted.after = Term(number.value_or(0));
+    } else if (same_word(call.args[3], "HELD")) {
+      wanted.saved = Index(number.value_or(0));
+    } else if (same_word(call.args[3], "NOBASE")) {
+      wanted.base_attempt = number;
+    } else {
+      return syntax_error();
+    }
+    if (!number) return not_an_integer();
+    if (wanted.after && !may_read_unapplied_entries(call)) {
       return Reply::error(
           "ERR this node was restarted without a quorum, so it can't tell whether this login is "
           "still valid. Log in with the password in its settings, or stop it and use `holdfast "
           "backup --data`");
     }
-    wanted.after = Term(*term);
   }
   call.services.replica.submit({call.client.id, request}, wanted);
   return std::nullopt;
@@ -240,7 +248,7 @@ constexpr LocalCommand kMemberTable[] = {
      .submit = submit_raft_add, .lets_later_pass = true},
     {.spec = {.name = "raft|entries", .arity = -3, .flags = kAdmin,
      .audit = audit::kFetchChunk, .since = "7.2.0",
-     .syntax = "first [AFTER term]",
+     .syntax = "first [AFTER term | HELD saved | NOBASE attempt]",
      .summary = "Returns committed log entries for backups, and with AFTER also uncommitted ones."},
      .submit = submit_raft_entries, .saves_survivor = true},
     {.spec = {.name = "raft|fetch", .arity = -4, .flags = kAdmin,

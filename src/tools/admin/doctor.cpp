@@ -244,7 +244,8 @@ std::string backup_note(const health::View& view) {
               ? "The cluster knows of no backup."
               : "The last backup was saved " + ago(backup.age_seconds) + ".") +
          (archive.archived_unix_ms == 0 ? ""
-                                        : " The archive ends " + ago(archive.lag_seconds) + ".");
+                                        : " The archive ends " + ago(archive.lag_seconds) + ".") +
+         (archive.lacks_base() ? " The archive waits for a base backup." : "");
 }
 
 // Adds a note with each node's fragmentation ratio. Nodes that use little memory are skipped,

@@ -41,9 +41,10 @@ function backupParts(status) {
       element("span", status.problems.find((problem) => problem.check === check)?.severity, text));
   const backup = newest("backup_unix_ms");
   const archive = newest("archive_unix_ms");
+  const none = newest("archive_on_time_unix_ms") ? "no base backup yet" : "none known";
   return [
     part("Last whole backup", "backup",
         backup ? `${span(backup.backup_age_seconds)} ago, at ${moment(backup.backup_unix_ms)}` : "none known"),
-    part("Archive", "archive", !archive ? "none known" : `up to ${moment(archive.archive_unix_ms)} ` +
+    part("Archive", "archive", !archive ? none : `up to ${moment(archive.archive_unix_ms)} ` +
         `(entry ${count(archive.archive_index)}), ${span(archive.archive_lag_seconds)} behind`)];
 }
