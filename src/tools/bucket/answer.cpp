@@ -101,6 +101,13 @@ bool Answer::is_outage(bool has_worked) const {
   return is_foreign || is_transient();
 }
 
+// S3 has no code for this. Ceph sends QuotaExceeded, and MinIO XMinioAdminBucketQuotaExceeded.
+bool Answer::is_full() const {
+  return status == status::kInsufficientStorage || error.ends_with("StorageFull") ||
+         error == "InsufficientStorage" || error == "StorageLimitExceeded" ||
+         (error.contains("Quota") && !is_transient());
+}
+
 std::string Answer::description() const {
   std::string message = is_foreign ? std::string(headline_of(body)) : xml.text_of("Message");
   while (message.ends_with('.')) message.pop_back();

@@ -16,6 +16,7 @@ inline constexpr unsigned kPreconditionFailed = 412;
 inline constexpr unsigned kTooLarge = 413;
 inline constexpr unsigned kBadRange = 416;
 inline constexpr unsigned kNotImplemented = 501;
+inline constexpr unsigned kInsufficientStorage = 507;
 }  // namespace status
 
 // A response, interpreted by the rules of S3 and of AWS's token service (STS).
@@ -34,6 +35,8 @@ struct Answer : Response {
   // Whether waiting may help after this error or foreign answer. `has_worked` says whether the
   // endpoint has answered properly before.
   bool is_outage(bool has_worked) const;
+  // Whether the server has no room, or a quota of storage is used up.
+  bool is_full() const;
   // Describes an error or a foreign answer. The text may be long, and may quote secrets.
   std::string description() const;
   // Returns ". " and a sentence that says what to do, or "" if there is no advice.

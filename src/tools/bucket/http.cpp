@@ -164,6 +164,7 @@ Response HttpClient::exchange(const Endpoint& endpoint, const tls::Context* tls,
     }
     if (*moved) {
       moved_at = environment_.now();
+      has_moved_ = true;
       reader.take(arrived);
     } else if (environment_.now() - moved_at > silence_max) {
       throw Unanswered("no answer for " + time_as_text(silence_max));

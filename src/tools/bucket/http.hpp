@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "client/environment.hpp"
 #include "tools/bucket/path.hpp"
@@ -62,11 +63,14 @@ class HttpClient {
   // no byte is sent or received for `silence_max`.
   Response exchange(const Endpoint& endpoint, const tls::Context* tls, const Request& request,
                     Duration silence_max);
+  // Whether any bytes were sent or received since the last call.
+  bool take_moved() { return std::exchange(has_moved_, false); }
 
  private:
   client::Environment& environment_;
   std::function<void()> while_waiting_;
   Endpoint connected_to_;
+  bool has_moved_ = false;
   std::unique_ptr<client::Stream> idle_;
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/integer.hpp"
@@ -11,6 +12,9 @@ namespace holdfast::tools::bucket {
 namespace {
 
 constexpr const char* kWriterHeader = "x-amz-meta-holdfast-write";
+// Servers without conditional writes answer them with these codes, and status 501 or 400.
+constexpr auto kUnknownHeaderCodes = std::to_array<std::string_view>(
+    {"BadRequest", "InvalidArgument", "InvalidRequest", "NotImplemented", "NotSupported"});
 
 // Returns the size of the whole object, given the response to a range request. The size is in
 // Content-Range, unless the server has ignored the range and sent the whole object.
@@ -58,21 +62,25 @@ std::optional<Piece> get(Session& session, const Path& path, std::uint64_t offse
   return Piece{std::move(answer.body), total, answer.header("etag"), answer.header(kWriterHeader)};
 }
 
-bool is_known_to_exist(Session& session, const Path& path) {
-  if (path.key.empty()) return false;
-  Call call = call_to_read(session, path, 0, 1);
+std::optional<std::string> peek(Session& session, const Path& path, std::uint64_t size) {
+  Call call = call_to_read(session, path, 0, size);
   call.expected.emplace_back("AccessDenied");
   const Answer answer = session.call(call);
   // Some servers answer a GET for a folder as if it were an object. That does not count.
-  if (answer.header("content-type").contains("directory")) return false;
-  return answer.error.empty() || answer.error == "InvalidRange";
+  if (answer.header("content-type").contains("directory")) return std::nullopt;
+  if (answer.error == "InvalidRange") return "";
+  return answer.error.empty() ? std::optional(answer.body.substr(0, size)) : std::nullopt;
 }
 
-Write::Write(Session& session, Path path, Headers condition)
+bool is_known_to_exist(Session& session, const Path& path) {
+  return !path.key.empty() && peek(session, path, 1).has_value();
+}
+
+Write::Write(Session& session, Path path, Headers condition, std::string_view id_prefix)
     : session_(session),
       path_(std::move(path)),
       condition_(std::move(condition)),
-      id_(fmt::format("{:016x}", session.environment().random())) {}
+      id_(fmt::format("{}{:016x}", id_prefix, session.environment().random())) {}
 
 Headers Write::object_headers() const {
   Headers headers = session_.settings().encryption;
@@ -92,14 +100,23 @@ std::optional<std::string> Write::commit(Call call) {
   conditional.request.headers.merge(Headers(condition_));
   // If the server does not support the condition if_absent(), retry without it, so that backups
   // still work. The condition if_version() is never dropped, because archives need it to be safe.
-  if (condition_ == if_absent()) conditional.expected.emplace_back("NotImplemented");
+  if (!condition_.empty())
+    std::ranges::copy(kUnknownHeaderCodes, std::back_inserter(conditional.expected));
   Answer answer = session_.call(conditional);
-  if (answer.error == "NotImplemented") answer = session_.call(call);
+  if (std::ranges::count(kUnknownHeaderCodes, answer.error) > 0) {
+    if (condition_ != if_absent()) {
+      throw ConditionRejected(
+          fmt::format("the server answers {} (status {}) to a write of {} with the header if-match",
+                      answer.error, answer.status, path_.url()));
+    }
+    answer = session_.call(call);
+  }
   if (answer.error.empty()) return etag_in(answer);
   if (answer.was_repeated) {
     if (auto now = get(session_, path_, 0, 1); now && now->writer == id_) return now->etag;
   }
-  if (answer.error != "NoSuchUpload" && !condition_.empty()) return std::nullopt;
+  if (answer.error == "PreconditionFailed" && !condition_.empty()) return std::nullopt;
+  if (answer.error == "NoSuchKey" && condition_.contains("if-match")) return std::nullopt;
   throw Trouble(fmt::format("can't write {}: the bucket answers {}", path_.url(), answer.error));
 }
 
@@ -143,11 +160,15 @@ std::map<std::string, std::uint64_t> list(Session& session, const Path& folder) 
 }
 
 bool remove(Session& session, const Path& path) {
-  const Answer answer = session.call({.action = "remove",
-                                      .path = path,
-                                      .request = {.method = "DELETE"},
-                                      .expected = {"NoSuchKey", "AccessDenied"}});
-  return answer.error != "AccessDenied";
+  try {
+    const Answer answer = session.call({.action = "remove",
+                                        .path = path,
+                                        .request = {.method = "DELETE"},
+                                        .expected = {"NoSuchKey", "AccessDenied"}});
+    return answer.error != "AccessDenied";
+  } catch (const Full&) {
+    return false;  // with versioning, a removal needs room for a marker
+  }
 }
 
 }  // namespace holdfast::tools::bucket

@@ -21,15 +21,24 @@ struct Piece {
 // exist, or does not match a non-empty `etag`. REQUIRES: size > 0.
 std::optional<Piece> get(Session& session, const Path& path, std::uint64_t offset,
                          std::uint64_t size, const std::string& etag = {});
+// Returns the first `size` bytes, or nothing if the object is missing or may not be read. S3
+// answers alike in both cases unless the user may list the bucket. REQUIRES: size > 0.
+std::optional<std::string> peek(Session& session, const Path& path, std::uint64_t size);
 // Whether the object exists. Returns false, too, if the user lacks the permission to read it.
 bool is_known_to_exist(Session& session, const Path& path);
+
+// The server rejects a write with the header if-match as unknown or invalid.
+struct ConditionRejected : Trouble {
+  using Trouble::Trouble;
+};
 
 // One write of an object. The write stores a random id in the object's metadata. If the response is
 // lost, reading that id back shows whether the write succeeded.
 class Write {
  public:
-  // `condition` has the header if-match or if-none-match, or nothing.
-  Write(Session& session, Path path, Headers condition = {});
+  // `condition` has the header if-match or if-none-match, or nothing. The write's id begins with
+  // `id_prefix`.
+  Write(Session& session, Path path, Headers condition = {}, std::string_view id_prefix = {});
 
   const Path& path() const { return path_; }
   // The headers for the request that creates the object, or begins its upload.
@@ -55,7 +64,7 @@ inline Headers if_version(const std::string& etag) {
 
 // Returns the names directly below a path, with their sizes. Folders have size zero.
 std::map<std::string, std::uint64_t> list(Session& session, const Path& folder);
-// Deletes the object, and returns false if permission is denied. A missing object is no error.
+// Deletes the object, and returns false if the server refuses. A missing object is no error.
 bool remove(Session& session, const Path& path);
 
 }  // namespace holdfast::tools::bucket

@@ -13,6 +13,10 @@ namespace holdfast::tools::bucket {
 struct Trouble : client::Failure {
   using Failure::Failure;
 };
+// The server has no room, or a quota is used up; see Patience::waits_for_room.
+struct Full : Trouble {
+  using Trouble::Trouble;
+};
 // An object was removed or replaced while it was needed.
 struct Removed : Trouble {
   explicit Removed(const std::string& path)

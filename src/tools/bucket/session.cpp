@@ -50,7 +50,8 @@ Session::Session(Environment& environment)
 Answer Session::call(const Call& call) {
   effort_ = {.what = fmt::format("can't {} {}", call.action, call.path.url()),
              .begun_at = environment_.now(),
-             .is_cleanup = call.is_cleanup};
+             .is_cleanup = call.is_cleanup,
+             .work_time = call.silence_max - Call::kUsualSilenceMax};
   std::optional<Instant> mentioned_at;
   bool was_refused = false;
   for (Duration backoff{};; backoff = std::clamp(2 * backoff, kBackoffMin, kBackoffMax)) {
@@ -62,6 +63,8 @@ Answer Session::call(const Call& call) {
       answer.was_repeated = backoff != Duration();
       return answer;
     }
+    if (!patience.waits_for_room && call.request.method != "GET" && answer.is_full())
+      throw Full(effort_.what + ": " + effort_.trouble);
     if (!is_worth_repeating(verdict, was_refused)) give_up();
     if (verdict == Verdict::kRefused) {
       was_refused = true;
@@ -107,6 +110,8 @@ void Session::check_patience() {
 // Called regularly during an HTTP exchange. An exiting tool has only a few seconds left for the
 // request. So it abandons a hanging attempt early, while there is still time for a retry.
 void Session::while_waiting() {
+  // A request that is sent again and again moves bytes, but makes no progress.
+  if (http_.take_moved() && effort_.attempts <= 2) environment_.note_progress(effort_.work_time);
   check_patience();
   if (effort_.ending_since && environment_.now() - effort_.attempted_at > stretched(kFinishTime))
     throw Unanswered("no answer");
@@ -119,6 +124,7 @@ void Session::give_up() const {
 
 Session::Verdict Session::attempt(const Call& call, Answer& answer) {
   effort_.attempted_at = environment_.now();
+  ++effort_.attempts;
   try {
     prepare_credentials();
     const Endpoint endpoint = settings_.endpoint_of(call.path.bucket);

@@ -12,6 +12,8 @@
 namespace holdfast::tools::bucket {
 
 struct Call {
+  static constexpr Duration kUsualSilenceMax = std::chrono::seconds(20);
+
   std::string action;  // a verb for error messages, such as "write"
   Path path;
   Request request;  // Session fills in request.path
@@ -19,7 +21,7 @@ struct Call {
   std::vector<std::string_view> expected = {};
   // Checks that a successful response is complete. If it returns false, the request is retried.
   std::function<bool(const Answer&)> is_whole = {};
-  Duration silence_max = std::chrono::seconds(20);
+  Duration silence_max = kUsualSilenceMax;
   // A cleanup call is attempted exactly once, even after an interruption.
   bool is_cleanup = false;
 };
@@ -31,6 +33,8 @@ struct Patience {
   // - When it returns true or the tool is interrupted, a request gets a few seconds to finish.
   // - Even an endpoint that has never answered is retried for the full `limit`.
   std::function<bool()> is_stopping = {};
+  // If this is false, a write to a full bucket throws Full at once, so the caller can make room.
+  bool waits_for_room = true;
 };
 
 // Signs requests with fresh credentials, and retries after transient failures. It may be used by
@@ -55,6 +59,8 @@ class Session {
     Instant begun_at;
     std::string trouble = "no answer";  // why the last attempt failed
     bool is_cleanup = false;
+    Duration work_time = {};  // how much longer than usual the server may need to answer
+    int attempts = 0;
     Instant attempted_at = {};
     std::optional<Instant> ending_since = {};  // set once the tool is about to exit
     // A refusal sets this, in case the credentials were rotated or revoked.
