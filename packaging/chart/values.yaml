@@ -115,6 +115,7 @@ archive:
   enabled: false
   keep: 7d
   maxSize: ""  # for each shard, such as 50gb
+  syncInterval: ""  # how often new writes are saved, if not each second
 
 backup:
   schedule: ""  # such as "0 3 * * *"

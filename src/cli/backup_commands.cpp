@@ -86,10 +86,22 @@ void add_archive_options(CLI::App& command, tools::ArchiveOptions& archive) {
     if (archive.stall_max < std::chrono::seconds(2)) throw BadValue("it must be at least 2s");
   };
   add_value(command, "--max-stall",
-            "With --follow: exit with code 1 if no node has\n"
-            "continued the archive, or it could not be written,\n"
-            "for this long. The default is to keep trying",
+            "With --follow: exit with code 1 if the archive has\n"
+            "gained no moment to restore for this long, though\n"
+            "one was due. The default is to keep trying",
             set_stall)
+      ->type_name("TIME")
+      ->needs("--follow");
+  const auto set_interval = [&archive](const std::string& text, Remarks& remarks) {
+    const Duration interval = read_time(text, BareTime::kRefused, remarks);
+    if (interval < std::chrono::milliseconds(100) || interval > std::chrono::hours(1))
+      throw BadValue("it must be between 100ms and 1h");
+    archive.sync_interval = interval;
+  };
+  add_value(command, "--sync-interval",
+            "With --follow: how often new writes are saved. The\n"
+            "default is 100ms for a folder, and 1s for a bucket",
+            set_interval)
       ->type_name("TIME")
       ->needs("--follow");
   archive.when_working = [] { server::notify_service_manager("READY=1"); };

@@ -4,14 +4,12 @@ import os
 
 from backup.commands import endpoints, says
 from backup.load import Load, assert_has_each_once
-from buckets.chores import ARCHIVE, Archive, fill
+from buckets.chores import ARCHIVE, HEAD, Archive, fill
 from buckets.stand_in import Object, error
 from harness import wait_until
 from harness.marks import WITH_SHARDS, not_in, shapeless
 from harness.store import Store
 from shards import archive_test as of_shards
-
-HEAD = "the archive/archive"
 
 
 def test_ArchiverIsKilledAndTheBucketIsDown_TheMomentBeforeAFlushComesBack(tool, s3, shape, new_shape):
@@ -82,16 +80,6 @@ class OneNode:
         other.start()
         assert "the archive belongs to cluster" in Archive(tool, other).follow().finish(1)
         assert s3.objects == before
-
-    def test_ServerIgnoresConditions_TheArchiverRefusesIt(self, tool, s3, shape):
-        def ignore_conditions(request):
-            if request.operation == "put":
-                s3.objects[request.key] = Object(request.body)
-                return 200, {"ETag": s3.objects[request.key].etag}, ""
-
-        s3.fault = ignore_conditions
-        for _ in range(2):
-            assert "needs conditional writes" in Archive(tool, shape).follow().finish(1)
 
     def test_BucketStaysDown_MaxStallAndASignalEndTheArchiver(self, tool, s3, shape):
         archives = [Archive(tool, shape, f"s3://saved/{name}") for name in "ab"]

@@ -9,12 +9,17 @@ from harness import wait_until
 
 BACKUP = "s3://saved/daily/mön day+1.backup"
 ARCHIVE = "s3://saved/the archive"
+HEAD = "the archive/archive"
 
 
 def fill(shape, keys=100, size=1000):
     client = shape.connect()
     for first in range(0, keys, 100):
         client.must_all([["SET", f"key{n}", os.urandom(size)] for n in range(first, min(keys, first + 100))])
+
+
+def archive_status(shape):
+    return {node.info("persistence")["archive_status"] for node in shape.nodes}
 
 
 class Archive:
@@ -25,6 +30,21 @@ class Archive:
         self.archiver = self.tool.cleanup.enter_context(
             self.tool.program.start("backup", "--follow", self.url, endpoints(self.shape), *options))
         return self.archiver
+
+    def begin(self, *options):
+        self.follow(*options)
+        self.catch_up()
+        return self.archiver
+
+    def write(self, key):
+        """Sets a new key, waits until the archive has it, and returns the --until for the state before it."""
+        def moments():
+            assert self.archiver.is_running(), self.archiver.log()
+            found = self.tool.run("log", self.url, "--key", key, code=None).stdout.decode()
+            return re.findall(r"--until (\S+) --id", found)
+
+        self.shape.connect().must("SET", key, 1)
+        return wait_until("the write in the archive", moments)[0]
 
     def catch_up(self):
         """Waits until the archive has reached the current time of every shard, and returns the report of `verify`."""

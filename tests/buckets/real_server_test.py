@@ -1,5 +1,7 @@
 """Tests the backup tools against real S3-compatible servers: MinIO, SeaweedFS and Ceph."""
 
+import hashlib
+import json
 import os
 
 import pytest
@@ -102,3 +104,26 @@ def test_ArchiverIsOvertaken_ItEndsAndTheOtherOnePrunes(tool, holdfast, cleanup)
         first.resume()
         assert "another `holdfast backup --follow`" in first.finish(1)
         wait_until("the pruning", lambda: archive.catch_up()["ranges"][0]["from_index"] > oldest)
+
+
+@pytest.mark.parametrize("server", [Minio], indirect=True)
+def test_QuotaIsUsedUp_AShorterKeepStillPrunes(tool, server, holdfast, cleanup):
+    def set_quota(size):
+        quota = json.dumps({"quota": size, "quotatype": "hard"})
+        digest = hashlib.sha256(quota.encode()).hexdigest()
+        assert server.ask("PUT", "minio/admin/v3/set-bucket-quota?bucket=saved", "-d", quota, digest=digest) == "200"
+
+    def count_bases():
+        return json.loads(tool.run("verify", ARCHIVE, "--json").stdout)["bases"]
+
+    shape = cleanup.enter_context(Shape("single", holdfast))
+    archive = Archive(tool, shape)
+    archive.begin("--keep=20s")
+    wait_until("a second base backup", lambda: shape.ask("INCR", "n") and count_bases() > 1)
+    assert archive.archiver.stop() == 0
+    set_quota(1)
+    archive.follow("--keep=1s").await_log("the bucket is full")
+    wait_until("the pruning", lambda: count_bases() == 1)
+    set_quota(1 << 30)
+    archive.write("later")
+    assert archive.keys_at() == 2

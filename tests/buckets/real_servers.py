@@ -32,12 +32,12 @@ class RealServer(Process):
 
         wait_until("the bucket", takes_an_object)
 
-    def ask(self, method, path, *options):
+    def ask(self, method, path, *options, digest="UNSIGNED-PAYLOAD"):
         """Sends a signed request, and returns the HTTP status code."""
         return subprocess.run(
             ["curl", "-s", "--noproxy", "*", "-m", "20", "-o", os.devnull, "-w", "%{http_code}", "-X", method, *options,
              "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{KEY_ID}:{SECRET}", "-H",
-             "x-amz-content-sha256: UNSIGNED-PAYLOAD", f"{self.url}/{path}"], capture_output=True, text=True).stdout
+             f"x-amz-content-sha256: {digest}", f"{self.url}/{path}"], capture_output=True, text=True).stdout
 
 
 class Minio(RealServer):

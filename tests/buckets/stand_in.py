@@ -86,6 +86,7 @@ class StandIn:
         self.logins = {KEY_ID: (SECRET, None)}  # maps an access key id to its secret key and session token
         self.credentials_last_s = 3600
         self.fault = lambda request: None
+        self.matches = lambda given, etag: given == etag  # judges the If-Match of a write
         self._lock = threading.Lock()
         self._server = http.server.ThreadingHTTPServer((HOST, 0), Handler)
         self._server.stand_in = self
@@ -152,7 +153,8 @@ class StandIn:
         old = self.objects.get(request.key)
         if "if-match" in request.headers and not old:
             return error(404, "NoSuchKey")
-        if old and ("if-none-match" in request.headers or request.headers.get("if-match", old.etag) != old.etag):
+        wanted = request.headers.get("if-match")
+        if old and ("if-none-match" in request.headers or wanted and not self.matches(wanted, old.etag)):
             return error(412, "PreconditionFailed")
         made = self.objects[request.key] = made or Object(request.body, request.headers)
         return 200, {"ETag": made.etag}, ""

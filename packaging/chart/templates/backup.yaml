@@ -82,10 +82,11 @@ spec:
     {{- end }}
     {{- $env := list (dict "name" "BUCKET" "value" (required "archive.enabled needs bucket.url" $url))
         (dict "name" "KEEP" "value" (.Values.archive.keep | default "7d"))
+        (dict "name" "SYNC_INTERVAL" "value" (.Values.archive.syncInterval | default ""))
         (dict "name" "MAX_SIZE" "value" (include "holdfast.size" (list "archive.maxSize" (.Values.archive.maxSize | default 0)))) }}
     {{- include "holdfast.tool" (dict "root" . "name" "archive" "restartPolicy" "Always" "usesBucket" true "env" $env
         "labels" (dict "app.kubernetes.io/name" (print $name "-archive")) "endpoints" (join "," $endpoints) "resources" $resources
-        "script" `exec holdfast backup --follow "$BUCKET/archive" --keep "$KEEP" --max-size "$MAX_SIZE"`) | nindent 4 }}
+        "script" `exec holdfast backup --follow "$BUCKET/archive" --keep "$KEEP" --max-size "$MAX_SIZE" ${SYNC_INTERVAL:+--sync-interval "$SYNC_INTERVAL"}`) | nindent 4 }}
 {{- end }}
 
 {{- if and $rescue (not $isStopped) }}

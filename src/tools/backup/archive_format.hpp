@@ -17,6 +17,8 @@ namespace holdfast::tools {
 
 inline constexpr std::uint32_t kArchiveVersion = 1;
 inline constexpr std::uint32_t kHeadWithLogVersion = 2;
+// While the store is idle, the end of an archive in a bucket moves on this often.
+inline constexpr std::chrono::seconds kIdleSaveInterval{12};
 
 // The contents of the head file, named `archive`, which says where the archive ends. The file is
 // replaced only after new entries are durable. So entries after `last` are a write in progress,

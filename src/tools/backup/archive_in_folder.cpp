@@ -49,6 +49,7 @@ class FolderStore final : public ArchiveStore {
   std::uint64_t size_of(const std::string& path) override {
     return or_throw(or_throw(disk_.open(path, storage::OpenMode::kRead))->size());
   }
+  bool has_file(const std::string& path) override { return exists(disk_, path); }
 
   // Prepares to continue an archive, by removing the files that a crashed archiver wrote but never
   // committed. Uncommitted bytes at the end of the log file are overwritten by later appends.
@@ -98,7 +99,7 @@ class FolderStore final : public ArchiveStore {
     written(draft.publish(path));
   }
   // Syncs after each removal, so that the order of the removals survives a power loss.
-  void remove(std::vector<std::string> paths) override {
+  void remove(std::vector<std::string> paths, bool /*is_full*/) override {
     for (const std::string& path : paths) {
       or_throw(disk_.remove(path));
       or_throw(disk_.sync_dir(dir_));

@@ -31,6 +31,16 @@ std::uint64_t in_ms(Duration time) {
   return static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
 }
 
+// Whether the log files lead from `base` to the newest one, which begins at `newest_log`. The names
+// in a folder don't say where a file ends, so only the first file is checked there.
+bool has_log_after(const BaseFile& base, const std::vector<LogFile>& logs, Index newest_log) {
+  Index next = base.index.next();
+  for (const LogFile& log : logs) {
+    if (log.first <= next) next = std::max(next, log.last ? log.last->next() : newest_log);
+  }
+  return next >= newest_log;
+}
+
 }  // namespace
 
 ArchiveWriter::ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string dir,
@@ -56,9 +66,16 @@ void ArchiveWriter::reopen() {
   gap_end_ = {};
   log_bytes_since_base_ = 0;
   is_head_stored_ = false;
-  open_existing();
+  for (bool is_open = false; !is_open;) {
+    try {
+      open_existing();
+      is_open = true;
+    } catch (const HeadOutdated&) {  // NOLINT(bugprone-empty-catch): the loop reads it again
+    }
+  }
   head_.keep_ms = settings.keep_ms;
   head_.bytes_max = settings.bytes_max;
+  head_.oldest_base = std::max(head_.oldest_base, settings.oldest_base);
 }
 
 void ArchiveWriter::open_existing() {
@@ -68,10 +85,26 @@ void ArchiveWriter::open_existing() {
   head_ = archive.head();
   store_->resume(archive);
   if (!archive.gaps().empty()) gap_end_ = archive.gaps().back().first;
-  if (archive.bases().empty()) return;
-  base_ = archive.bases().back();
+  find_base(list_files());
+}
+
+void ArchiveWriter::check_files() {
+  if (base_ && !store_->has_file(base_->path)) find_base(list_files());
+  if (bucket::is_url(dir_) || !head_.log) return;
+  // Appends to a removed file succeed, so they would not show the loss.
+  const std::string log = log_file_path(dir_, head_.log);
+  if (!store_->has_file(log)) throw Damage(log + " is missing.");
+}
+
+void ArchiveWriter::find_base(const ArchiveFiles& files) {
+  if (files.bases.empty() || files.bases.back().index < head_.oldest_base ||
+      !has_log_after(files.bases.back(), files.logs, head_.log))
+    return base_.reset();
+  if (base_ && base_->path == files.bases.back().path) return;
+  base_ = files.bases.back();
   base_bytes_ = store_->size_of(base_->path);
-  for (const LogFile& log : list_files().logs) {
+  log_bytes_since_base_ = 0;
+  for (const LogFile& log : files.logs) {
     if (log.first > base_->index) log_bytes_since_base_ += store_->size_of(log.path);
   }
 }
@@ -190,8 +223,10 @@ ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std
 // Removes the files beyond --keep or --max-size. Their age is measured by the local clock or the
 // cluster time, whichever is earlier. So files do not expire while the cluster is down, or when one
 // of the two clocks jumps ahead.
-ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms) {
+ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms,
+                                              bool is_full) {
   const ArchiveFiles files = list_files();
+  find_base(files);
   spare_bytes_ = head_.bytes_max;
   if (files.bases.empty()) return SizeState::kEnough;
   const std::uint64_t end_ms = std::min(now_ms, std::max(head_.last_ms, cluster_ms));
@@ -211,9 +246,10 @@ ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_
     unneeded.push_back(files.logs[i].path);
   if (bucket::is_url(dir_) && !unneeded.empty() && first.prev() > head_.oldest_base) {
     head_.oldest_base = first.prev();
-    write_head();
+    is_head_stored_ = false;
+    if (!is_full) write_head();
   }
-  store_->remove(std::move(unneeded));
+  store_->remove(std::move(unneeded), is_full);
   return size_state;
 }
 

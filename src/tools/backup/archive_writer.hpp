@@ -16,7 +16,7 @@ namespace holdfast::tools {
 // durable when its function returns, and a crash at any point leaves a sound archive.
 //
 // Errors are thrown as Failure. After an error the object may only be destroyed, except that
-// reopen() recovers from DiskFull.
+// reopen() recovers from DiskFull, bucket::Full and HeadOutdated.
 class ArchiveWriter {
  public:
   static constexpr Duration kDefaultKeep = std::chrono::days(7);
@@ -37,6 +37,12 @@ class ArchiveWriter {
                 std::optional<std::uint64_t> bytes_max = {});
   // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
   void reopen();
+  // See ArchiveStore for these two.
+  bool stand_by() { return store_->stand_by(); }
+  void announce_stop() {
+    store_->announce_stop();
+    is_head_stored_ = false;
+  }
 
   const std::string& dir() const { return dir_; }
   const ArchiveHead& head() const { return head_; }
@@ -52,6 +58,8 @@ class ArchiveWriter {
 
   // Whether a base backup exists after the last gap, so that the newest entry can be restored.
   bool has_base() const { return base_ && base_->index.next() >= gap_end_; }
+  // Updates has_base() if someone else has removed the newest base backup. prune() does that too.
+  void check_files();
   // Whether entries are missing, either within the log or because it begins after entry 1.
   bool has_gap() const { return gap_end_ > Index(1); }
   // Whether a new base backup is due, because the last one is old or much log follows it.
@@ -67,14 +75,16 @@ class ArchiveWriter {
   void end_log_file();
   // Removes the files that are not needed to restore any time within --keep. Then removes the
   // oldest files until --max-size is met. The newest base backup and its log always stay. `now_ms`
-  // is the local wall clock. `cluster_ms` is a time that the cluster has reached, or zero.
-  SizeState prune(std::uint64_t now_ms, std::uint64_t cluster_ms = 0);
+  // is the local wall clock. `cluster_ms` is a time that the cluster has reached, or zero. With
+  // `is_full`, nothing is written.
+  SizeState prune(std::uint64_t now_ms, std::uint64_t cluster_ms = 0, bool is_full = false);
   // Whether the archive has outgrown its limit since the last prune().
   bool needs_pruning() const { return head_.bytes_max != 0 && spare_bytes_ == 0; }
 
  private:
   void open_existing();
   ArchiveFiles list_files() const;
+  void find_base(const ArchiveFiles& files);
   // Advances `oldest`, the position of the first base backup to keep, until --max-size is met.
   SizeState fit_limit(const ArchiveFiles& files, std::size_t& oldest);
   void begin_log(Index first);  // takes effect with the next write_head()

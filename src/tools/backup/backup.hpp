@@ -44,7 +44,8 @@ struct ArchiveOptions {
   std::optional<Duration> keep = {};
   std::optional<std::uint64_t> bytes_max = {};  // zero: no limit
   std::optional<Duration> stall_max = {};       // fail after this long without progress
-  std::function<void()> when_working = {};      // called when the archive has first advanced
+  std::optional<Duration> sync_interval = {};   // the time between two saves of new entries
+  std::function<void()> when_working = {};      // called once, when a recent moment can be restored
 };
 
 struct LogOptions {

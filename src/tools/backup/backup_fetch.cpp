@@ -107,6 +107,7 @@ class SnapshotDownload {
     }
     received_ += part.size();
     received_at_ = environment_.now();
+    environment_.note_progress({});
     line_.show_progress("fetching", received_, size_);
     return part;
   }
@@ -148,6 +149,7 @@ class SnapshotDownload {
 };
 
 constexpr int kSnapshotsTried = 5;
+constexpr std::uint64_t kSlowDiskBytesPerSecond = 5 << 20;
 constexpr auto kAnswerTime = std::chrono::seconds(30);
 
 using DownloadReader = std::function<void(SnapshotDownload&)>;
@@ -164,11 +166,10 @@ resp::Value ask_source(Link& link, const Words& words, Duration time = kAnswerTi
 // SNAPSHOT on the first attempt at each node. A node with a hung disk still answers other commands,
 // so only this timeout makes the backup move on to the next node.
 Duration usual_snapshot_time(Link& link) {
-  constexpr std::uint64_t kBytesPerSecond = 5 << 20;
   const auto bytes =
       Fields::of_info(link.call({"INFO", "memory"}, kAnswerTime)).maybe_number("used_memory");
   if (!bytes) return kSnapshotTime;
-  return std::chrono::seconds(15 + *bytes / kBytesPerSecond);
+  return std::chrono::seconds(15 + *bytes / kSlowDiskBytesPerSecond);
 }
 
 // Makes the node at `link` write a current snapshot, and passes its download to `read`. Returns the
@@ -184,6 +185,7 @@ std::string download_from(Environment& environment, Cluster& cluster, Link& link
                                                      status.text("role")));
   const Duration snapshot_time = is_first_round ? usual_snapshot_time(link) : kSnapshotTime;
   for (int tried = 0; tried < kSnapshotsTried; ++tried) {
+    if (is_first_round) environment.note_progress(snapshot_time);
     ask_source(link, {"RAFT", "SNAPSHOT"}, snapshot_time);
     try {
       SnapshotDownload download(environment, cluster, link);
@@ -288,6 +290,7 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
     draft.reset();  // delete the old temporary file first; the new one may have its name
     draft.emplace(make_draft());
     while (!download.is_done()) written(draft->append(download.next_part()));
+    environment.note_progress(std::chrono::seconds(download.size() / kSlowDiskBytesPerSecond));
     summary = verify_arrival(environment, download.link(), draft->file(), draft->path());
   });
   return {std::move(source), std::move(summary), std::move(draft).value()};

@@ -33,9 +33,8 @@ struct Refusal : LinkLost {
   using LinkLost::LinkLost;
 };
 
-resp::Value ask_node(Link& link, const Words& words, Duration time = Link::kSilenceMax) {
+resp::Value accept_reply(resp::Value reply) {
   using enum resp::ErrorCode;
-  resp::Value reply = link.call(words, time);
   if (is_error(reply, kUnknownSubcommand)) {
     throw Refusal("it has no command RAFT ENTRIES; --follow needs Holdfast 0.3.0 or later");
   }
@@ -44,7 +43,22 @@ resp::Value ask_node(Link& link, const Words& words, Duration time = Link::kSile
   return reply;
 }
 
-std::string describe_owner(const ArchiveHead& head) {
+resp::Value ask_node(Link& link, const Words& words, Duration time = Link::kSilenceMax) {
+  return accept_reply(link.call(words, time));
+}
+
+// Releases up to 0.6.0 don't know the words of `caveat`, so they are asked again without them.
+resp::Value ask_with_caveat(Link& link, const Words& words, const Words& caveat) {
+  Words all = words;
+  all.insert(all.end(), caveat.begin(), caveat.end());
+  resp::Value reply = link.call(all, Link::kSilenceMax);
+  const std::string* error = error_in(reply);
+  if (error != nullptr && (error->contains("syntax error") || error->contains("wrong number")))
+    return ask_node(link, words);
+  return accept_reply(std::move(reply));
+}
+
+std::string describe_owner(const ArchivePosition& head) {
   return fmt::format(
       "the archive belongs to cluster {:016x}; a restored cluster needs a new archive, too",
       head.cluster);
@@ -56,9 +70,10 @@ bool has_unknown_header(const replica::EntryView& entry) {
   return entry.kind == raft::EntryKind::kCommand && !in.at_end() && !kv::get_entry_header(in);
 }
 
-NodeEntries ask_entries(Link& link, Index first, const ArchiveHead& head) {
+NodeEntries ask_entries(Link& link, Index first, const ArchivePosition& head) {
   constexpr std::size_t kEntriesAt = 4;
-  const resp::Value reply = ask_node(link, {"RAFT", "ENTRIES", std::to_string(first.value())});
+  const resp::Value reply =
+      ask_with_caveat(link, {"RAFT", "ENTRIES", std::to_string(first.value())}, head.caveat);
   const auto& items = items_in(reply);
   if (items.size() <= kEntriesAt) throw LinkLost("unexpected reply to RAFT ENTRIES");
   NodeEntries answer{.cluster = client::cluster_id_in(items[0]).value_or(0),
@@ -93,7 +108,7 @@ Refusal was_set_back(std::string_view sign) {
 
 // Returns the checksum of the node's entry at `index`, or zero if the node has compacted that entry
 // or does not know it to be committed.
-std::uint64_t ask_checksum(Link& link, Index index, const ArchiveHead& head) {
+std::uint64_t ask_checksum(Link& link, Index index, const ArchivePosition& head) {
   const NodeEntries answer = ask_entries(link, index, head);
   Reader in(answer.entries);
   const auto entry = replica::get_entry_view(in);
@@ -102,7 +117,7 @@ std::uint64_t ask_checksum(Link& link, Index index, const ArchiveHead& head) {
 
 // Throws if the node's log has diverged from the archive. A cluster that was started from copies of
 // its data folders has the same id, but may have a different history.
-void check_history(Link& link, const ArchiveHead& head) {
+void check_history(Link& link, const ArchivePosition& head) {
   if (head.last_checksum == 0) return;
   const std::uint64_t checksum = ask_checksum(link, head.last, head);
   if (checksum == 0 || checksum == head.last_checksum) return;
@@ -112,7 +127,7 @@ void check_history(Link& link, const ArchiveHead& head) {
 
 }  // namespace
 
-EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) {
+EntrySource::Delivery EntrySource::poll(const ArchivePosition& head, bool confirms) {
   if (head.cluster != 0) cluster_.group().pin(head.cluster);
   round_ = {};
   std::optional<Address> checked = std::exchange(checked_, std::nullopt);
@@ -151,7 +166,7 @@ EntrySource::Delivery EntrySource::poll(const ArchiveHead& head, bool confirms) 
 // 1. A linearizable read (DBSIZE) brings the node's cluster time up to date.
 // 2. That time is fetched.
 // 3. A second read ensures that the node has all entries committed before that time.
-std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head) {
+std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchivePosition& head) {
   ask_node(node.link, {"DBSIZE"}, kBarrierTime);
   std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
   if (!tells_cluster_time(node)) {
@@ -172,7 +187,7 @@ std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchiveHead& head)
   return time_ms;
 }
 
-EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& head,
+EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchivePosition& head,
                                         bool confirms) {
   Link& link = node.link;
   // Ask for the shard number again, because the cluster may have become a shard since this
@@ -208,7 +223,7 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchiveHead& 
           .skip_to = {}};
 }
 
-void EntrySource::note_success(const Link& link, const ArchiveHead& head) {
+void EntrySource::note_success(const Link& link, const ArchivePosition& head) {
   has_worked_ = true;
   gap_since_.reset();
   const std::string text = "following the node at " + link.name();

@@ -10,6 +10,13 @@
 
 namespace holdfast::tools {
 
+// The head that an archive will have when all fetched entries are saved.
+struct ArchivePosition : ArchiveHead {
+  // If the archive can't restore that position now, this option of RAFT ENTRIES tells the nodes
+  // why; see replica::EntriesRequest.
+  Words caveat = {};
+};
+
 // Fetches an archive's next log entries from a cluster. It reads from one node until that node
 // fails, and prints a notice about each failure and change of node.
 class EntrySource {
@@ -31,7 +38,7 @@ class EntrySource {
   // Returns the entries after `head.last`. It asks each node at most once, and returns an empty
   // Delivery if all fail. With `confirms`, it also tries to set Delivery::complete_ms. Throws
   // Failure if retrying can't help.
-  Delivery poll(const ArchiveHead& head, bool confirms);
+  Delivery poll(const ArchivePosition& head, bool confirms);
   // A time that the cluster has reached; zero if no node has reported a reliable time.
   std::uint64_t cluster_ms() const { return cluster_ms_; }
 
@@ -45,9 +52,9 @@ class EntrySource {
 
   // Waits until the node is up to date. Returns a cluster time T such that the node knows all
   // entries committed before T.
-  std::uint64_t confirm(Cluster::Node& node, const ArchiveHead& head);
-  Delivery read(Cluster::Node& node, const ArchiveHead& head, bool confirms);
-  void note_success(const Link& link, const ArchiveHead& head);
+  std::uint64_t confirm(Cluster::Node& node, const ArchivePosition& head);
+  Delivery read(Cluster::Node& node, const ArchivePosition& head, bool confirms);
+  void note_success(const Link& link, const ArchivePosition& head);
   Delivery end_round(const LinkLost& lost);
 
   Environment& environment_;

@@ -58,6 +58,8 @@ int ShardArchivers::run() {
     for (;; environment_.pause(kStoreLookInterval)) {
       look_at_store();
       check_tasks();
+      if (options_.when_working && has_common_moment())
+        std::exchange(options_.when_working, nullptr)();
     }
   } catch (const Interrupted&) {
     environment_.forget_interruption();
@@ -83,6 +85,16 @@ void ShardArchivers::check_tasks() {
     if (!running.failed_at) running.failed_at = now;
     if (now - *running.failed_at >= stretched(kFailedTaskGrace)) running.task->join();
   }
+}
+
+bool ShardArchivers::has_common_moment() const {
+  Instant from = Instant::min();
+  Instant until = Instant::max();
+  for (const Running& running : running_ | std::views::values) {
+    from = std::max(from, running.duty.restorable.from.load());
+    until = std::min(until, running.duty.restorable.until.load());
+  }
+  return !running_.empty() && from <= until;
 }
 
 // Fetches the shard map, and starts or stops tasks to match the map. The shards are asked in order,

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "tools/backup/archive_health.hpp"
 #include "tools/backup/backup.hpp"
 
 namespace holdfast::tools {
@@ -19,13 +20,14 @@ struct ShardDuty {
   std::atomic<bool> store_answers = true;
   std::atomic<bool> is_replaced = false;  // if set, the task stops without fetching final entries
   std::atomic<bool> is_stopping = false;
+  RestorableTimes restorable;
 };
 
 // Archives each shard's log in its own task, as shards are added, removed and replaced.
 class ShardArchivers {
  public:
   // Archives one shard's log until the task is told to stop, and returns an exit code.
-  using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&, const ShardDuty&)>;
+  using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&, ShardDuty&)>;
 
   // `known` has the addresses in `endpoints`, and any that were discovered since. REQUIRES: the
   // archive exists.
@@ -55,6 +57,7 @@ class ShardArchivers {
   void start(const client::ShardMap::Shard& shard, client::Group group, bool is_new_archive);
   std::string choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty);
   void check_tasks();
+  bool has_common_moment() const;
 
   Environment& environment_;
   const Endpoints& endpoints_;

@@ -13,6 +13,12 @@ namespace {
 
 constexpr std::uint64_t kArchiverLagMaxMs = 5'000;
 
+// Returns how old the end of an archive may be while its archiver works at the default pace.
+std::uint64_t end_age_max_ms(const std::string& dir) {
+  constexpr std::uint64_t kIdleMs = kIdleSaveInterval / std::chrono::milliseconds(1);
+  return kArchiverLagMaxMs + (bucket::is_url(dir) ? kIdleMs : 0);
+}
+
 // Returns the shard number in a log's name, such as "2" or "2-TAG" (see tag_of_log()). Returns zero
 // for any other text.
 ShardId shard_in_name(std::string_view name) {
@@ -90,16 +96,16 @@ std::optional<Cut> StoreArchive::find_entry(const std::string& text) const {
 }
 
 bool StoreArchive::is_growing(const ShardLog& log) const {
-  return log.archive.head().complete_ms + kArchiverLagMaxMs >= environment_.unix_ms();
+  return log.archive.head().complete_ms + end_age_max_ms(dir_) >= environment_.unix_ms();
 }
 
 void StoreArchive::await(std::uint64_t unix_ms) {
   if (unix_ms > environment_.unix_ms() + kArchiverLagMaxMs) return;
-  const Instant end = environment_.now() + std::chrono::milliseconds(kArchiverLagMaxMs);
+  const Instant end = environment_.now() + std::chrono::milliseconds(end_age_max_ms(dir_));
   for (ShardLog& log : logs_) {
     while (log.archive.head().complete_ms < unix_ms && is_growing(log) &&
            environment_.now() < end) {
-      environment_.pause(std::chrono::milliseconds(100));
+      environment_.pause(std::chrono::milliseconds(bucket::is_url(dir_) ? 500 : 100));
       Archive later(bucket::disk_for(environment_, dir_), log.archive.dir(), environment_.unix_ms(),
                     logs_.size());
       // Stop if the archiver has renamed this log's folder and started a new log in its place.

@@ -47,8 +47,8 @@ class StoreArchive {
   std::optional<Cut> find_entry(const std::string& text) const;
   // Whether an archiver seems to be writing this log.
   bool is_growing(const ShardLog& log) const;
-  // Waits until each log that is_growing() has reached `unix_ms`, but at most a few seconds.
-  // Pointers into logs() stay valid.
+  // Waits until each log that is_growing() has reached `unix_ms`, but only until its next save is
+  // overdue. Pointers into logs() stay valid.
   void await(std::uint64_t unix_ms);
 
  private:
