@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <ranges>
 #include <utility>
 
 #include "tools/backup/backup.hpp"
@@ -57,15 +59,42 @@ void check_replaced_object(const std::string& key, const std::string& old,
     throw World::Violation("an archiver overwrites the entries of another one in " + key);
 }
 
+// The last time at which each archiver has written each object named "archive". The archivers are
+// told apart by their key ids.
+class HeadWrites {
+ public:
+  void note(const std::string& key, const std::string& user, Instant now) {
+    if (key.ends_with("/archive")) times_[key][user] = now;
+  }
+  bool has_written_all(const std::string& user, Instant since) const {
+    return std::ranges::all_of(times_ | std::views::values, [&](const auto& by_user) {
+      return by_user.contains(user) && by_user.at(user) > since;
+    });
+  }
+  bool has_other_written(const std::string& user, Instant since) const {
+    return std::ranges::any_of(
+        times_ | std::views::values | std::views::join,
+        [&](const auto& write) { return write.first != user && write.second >= since; });
+  }
+
+ private:
+  std::map<std::string, std::map<std::string, Instant>> times_;
+};
+
 class ArchiveTrial {
  public:
   // Without a bucket, the archive is in a folder.
   explicit ArchiveTrial(World& world, std::shared_ptr<BucketServer> bucket = nullptr)
       : world_(world), bucket_(std::move(bucket)), writer_(world, append_number) {
     options_.keep = world.rng().chance(0.5) ? 6s : 1h;
+    if (world.rng().chance(0.3)) options_.sync_interval = world.rng().between(200ms, 6s);
+    options_.when_working = [was_ready = was_ready_] { *was_ready = true; };
     if (!bucket_) return;
     options_.dir = std::string(BucketServer::kUrl) + "/of the store";
     bucket_->check_replacement = check_replaced_object;
+    bucket_->when_stored = [writes = head_writes_, &world](const auto& key, const auto& user) {
+      writes->note(key, user, world.now());
+    };
   }
 
   void run() {
@@ -88,6 +117,7 @@ class ArchiveTrial {
       if (world_.now() < end) continue;
       throw World::Violation("the archive has not caught up:\n" + archiver_->errors());
     }
+    if (bucket_ && world_.rng().chance(0.5)) challenge_idle_archiver();
     archiver_->strike(ToolProcess::Blow::kInterrupt);
     world_.tools().await_end("archive", *archiver_);
     world_.tools().demand_success("archive", *archiver_);
@@ -105,18 +135,42 @@ class ArchiveTrial {
   struct Findings {
     tools::ArchiveHead head;
     std::vector<Restored> moments;
+    Index last_restorable;
     bool has_met_trouble = false;
   };
+  struct Start {
+    std::string user;
+    Instant at;
+  };
 
-  Tools::Command in_place(Tools::Command command) const {
-    return bucket_ ? bucket_->reaching(std::move(command)) : command;
+  Tools::Command in_place(Tools::Command command, const std::string& user = "reader") const {
+    return bucket_ ? bucket_->reaching(std::move(command), user) : command;
   }
 
   void start_archiver(std::unique_ptr<VirtualDisk> disk) {
     const auto keep = [options = options_](auto& environment, const auto& endpoints) {
       return tools::keep_archive(environment, endpoints, options);
     };
-    archiver_ = &world_.tools().start(in_place(keep), std::move(disk));
+    const Start start{fmt::format("archiver{}", starts_.size()), world_.now()};
+    archiver_ = &world_.tools().start(in_place(keep, start.user), std::move(disk));
+    starts_[archiver_] = start;
+  }
+
+  // Starts a second archiver beside one that works and has nothing to write. The second must go.
+  void challenge_idle_archiver() {
+    ToolProcess* const first = archiver_;
+    const std::string user = starts_.at(first).user;
+    const Instant begin = world_.now();
+    world_.await([&] { return head_writes_->has_written_all(user, begin); },
+                 "an idle archive's end does not move");
+    world_.run_for(2s);
+    const Instant challenged_at = world_.now();
+    start_archiver(nullptr);
+    const ToolProcess& second = *std::exchange(archiver_, first);
+    world_.await([&] { return first->has_ended() || second.has_ended(); }, "two archivers stay");
+    if (head_writes_->has_other_written(user, challenged_at))
+      throw World::Violation("a second archiver has displaced a working one:\n" + first->errors());
+    check_end(second);
   }
 
   // Starts a second archiver. Usually also suspends the first one, so that the second may take
@@ -146,7 +200,13 @@ class ArchiveTrial {
   // the bucket. A delayed request of a killed archiver can also trigger that detection.
   void check_end(const ToolProcess& archiver) {
     if (bucket_ && archiver.errors().contains("another `holdfast backup --follow`")) {
+      const Start& start = starts_.at(&archiver);
+      if (!head_writes_->has_other_written(start.user, start.at))
+        throw World::Violation("an archiver names another one that has not written:\n" +
+                               archiver.errors());
       world_.counters().add("bucket: archivers that give way");
+    } else if (archiver.errors().contains("(status 413)")) {
+      world_.counters().add("bucket: archivers whose log is refused");
     } else if (!archiver.was_struck()) {
       throw World::Violation("the archiver has ended by itself:\n" + archiver.errors());
     }
@@ -168,7 +228,17 @@ class ArchiveTrial {
       check_end(*archiver_);
       start_archiver(archiver_->copy_of_disk());
     }
+    note_claims();
     return check(archiver_->copy_of_disk());
+  }
+
+  // Notes what the signs of health promise at present. A later check() demands it.
+  void note_claims() {
+    if (*was_ready_) claimed_ = std::max(claimed_, Index(1));
+    const auto info = world_.ask(kHomeShard, {"INFO", "persistence"});
+    if (!info || info->is_error()) return;
+    claimed_ =
+        std::max(claimed_, Index(client::Fields::of_info(*info).number("archive_last_index")));
   }
 
   // For each time span that the archive covers, restores a random point in time and the span's end.
@@ -178,6 +248,7 @@ class ArchiveTrial {
     const tools::Archive archive(tools::bucket::disk_for(environment, dir), dir);
     findings.head = archive.head();
     for (const tools::ArchiveSpan& span : archive.spans()) {
+      findings.last_restorable = span.last;
       const std::uint64_t back_ms = environment.random() % (span.until_ms - span.base.time_ms);
       for (const std::uint64_t unix_ms : {span.until_ms - back_ms, span.until_ms}) {
         const tools::Moment moment{.index = {}, .unix_ms = unix_ms};
@@ -206,6 +277,10 @@ class ArchiveTrial {
     }
     if (findings->head.last < std::exchange(last_entry_, findings->head.last)) {
       throw World::Violation("an archive has lost entries that it had");
+    }
+    if (findings->last_restorable < claimed_) {
+      throw World::Violation(
+          fmt::format("an archive looks healthy, but can't restore entry {}", claimed_.value()));
     }
     for (const Restored& moment : findings->moments) check_moment(moment);
     return findings->moments.empty() ? 0 : findings->moments.back().writes;
@@ -236,6 +311,11 @@ class ArchiveTrial {
   ToolProcess* archiver_ = nullptr;
   ToolProcess* rival_ = nullptr;
   Index last_entry_;
+  Index claimed_;
+  std::map<const ToolProcess*, Start> starts_;  // only looked up, so the order does not matter
+  // The tools and the bucket may outlive this object.
+  std::shared_ptr<bool> was_ready_ = std::make_shared<bool>();
+  std::shared_ptr<HeadWrites> head_writes_ = std::make_shared<HeadWrites>();
 };
 
 // Takes backups to the same file repeatedly, with a power loss on the tool's machine after each.
@@ -268,11 +348,24 @@ void try_backup(World& world) {
   world.tools().demand_success("backup", back_up());
 }
 
+void expect_refusal_of_archive(World& world, const BucketServer& bucket) {
+  const auto keep = [](auto& environment, const auto& endpoints) {
+    return tools::keep_archive(environment, endpoints,
+                               {.dir = std::string(BucketServer::kUrl) + "/refused"});
+  };
+  const ToolProcess& tool = world.tools().run("archive", bucket.reaching(keep));
+  if (!tool.errors().contains("needs conditional writes") || bucket.has_any_below("refused"))
+    throw World::Violation("a server without conditions is not refused cleanly:\n" + tool.errors());
+}
+
 // Takes backups to a bucket, each under a new name. Every object must be a complete backup, even if
 // the tool failed or was killed.
 void try_backup_to_bucket(World& world) {
   world.moves().keep_moving(kNumbersKey);
   const auto bucket = BucketServer::add_to(world);
+  using enum BucketServer::Conditions;
+  const bool lacks_conditions = world.rng().chance(0.3);
+  if (lacks_conditions) bucket->conditions = world.rng().chance(0.5) ? kIgnored : kRejected;
   Writer writer(world, append_number);
   std::vector<std::uint64_t> promised;  // for each backup, the writes acknowledged before it began
   const auto back_up = [&]() -> const ToolProcess& {
@@ -292,6 +385,7 @@ void try_backup_to_bucket(World& world) {
   for (; world.has_faults(); world.run_for(world.rng().between(100ms, 1s))) back_up();
   world.tools().hang_a_node();
   world.tools().demand_success("backup", back_up());
+  if (lacks_conditions) expect_refusal_of_archive(world, *bucket);
   for (std::size_t number = 0; number < promised.size(); ++number) {
     const std::string* bytes = bucket->find(std::to_string(number));
     if (bytes == nullptr) continue;

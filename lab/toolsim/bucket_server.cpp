@@ -60,15 +60,18 @@ BucketServer::BucketServer(World& world)
       streams_(world.events(), rng_.fork(), *this),
       fault_rate_(rng_.pick(std::vector{0.002, 0.01, 0.04})),
       part_bytes_(rng_.between(200, 3000)),
-      has_etags_by_content_(rng_.chance(0.5)) {
+      has_etags_by_content_(rng_.chance(0.5)),
+      body_bytes_max_(rng_.between(200, 1500)) {
+  if (rng_.chance(0.3)) conditions = Conditions::kWithoutQuotes;
+  if (rng_.chance(0.2)) until_.limits_bodies = world.calm_at();
   streams_.set_conditions({.delay_max = rng_.between(1ms, 10ms)});
 }
 
-Tools::Command BucketServer::reaching(Tools::Command command) const {
-  return [command = std::move(command), part_bytes = part_bytes_](
+Tools::Command BucketServer::reaching(Tools::Command command, const std::string& user) const {
+  return [command = std::move(command), user, part_bytes = part_bytes_](
              tools::Environment& environment, const client::Endpoints& endpoints) {
     environment.variables = {{"AWS_ENDPOINT_URL", "http://bucket:9000"},
-                             {"AWS_ACCESS_KEY_ID", "id"},
+                             {"AWS_ACCESS_KEY_ID", user},
                              {"AWS_SECRET_ACCESS_KEY", "secret"},
                              {"HOLDFAST_TEST_PARTS_MAX", std::to_string(2 + part_bytes % 20)},
                              {"HOLDFAST_TEST_PART_BYTES", std::to_string(part_bytes)}};
@@ -81,8 +84,13 @@ const std::string* BucketServer::find(const std::string& key) const {
   return found == objects_.end() ? nullptr : &found->second.bytes;
 }
 
+bool BucketServer::has_any_below(const std::string& prefix) const {
+  const auto next = objects_.lower_bound(prefix);
+  return next != objects_.end() && next->first.starts_with(prefix);
+}
+
 bool BucketServer::stream_accepted(NodeId /*node*/, StreamId /*id*/) {
-  return world_.now() >= down_until_;
+  return world_.now() >= until_.down;
 }
 
 void BucketServer::stream_received(NodeId /*node*/, StreamId id, std::string_view bytes) {
@@ -118,6 +126,32 @@ bool BucketServer::has_fault(double probability, const std::string& name) {
   return true;
 }
 
+// Returns whether a lasting fault is in effect, after starting it with the given probability.
+bool BucketServer::is_in_spell(Instant& until, double probability, const std::string& name) {
+  if (world_.now() >= until && has_fault(probability, name))
+    until = std::min(world_.now() + rng_.mostly_low(500ms, 8s), world_.calm_at());
+  return world_.now() < until;
+}
+
+std::optional<BucketServer::Response> BucketServer::refusal_of(const Request& request,
+                                                               double rate) {
+  if (is_in_spell(until_.proxy_answers, rate / 5, "times in which a proxy answers")) {
+    return rng_.pick(std::vector<Response>{{404, {}, "404 page not found\n"},
+                                           {403, {}, "<html>Forbidden</html>"},
+                                           {502, {}, "Bad Gateway"},
+                                           {200, {}, "<html>Maintenance</html>"}});
+  }
+  if (request.method != "PUT") return std::nullopt;
+  if (is_in_spell(until_.limits_bodies, rate / 5, "limits on bodies") &&
+      request.body.size() > body_bytes_max_)
+    return Response{413, {}, "<html>Request Entity Too Large</html>"};
+  if (is_in_spell(until_.full, 0.02, "times without room"))
+    return rng_.chance(0.5) ? s3_error(507, "XMinioStorageFull") : s3_error(403, "QuotaExceeded");
+  if (request.headers.contains("if-match") && has_fault(rate / 4, "conditions that fail wrongly"))
+    return s3_error(412, "PreconditionFailed");
+  return std::nullopt;
+}
+
 // Answers a request, or injects a fault. Writes are rarer than GETs, so they get a higher fault
 // rate.
 void BucketServer::serve(StreamId id, Request request) {
@@ -127,9 +161,10 @@ void BucketServer::serve(StreamId id, Request request) {
     streams_.send_to_client(id, bytes_of_response(response));
   };
   if (has_fault(rate / 5, "outages")) {
-    down_until_ = std::min(world_.now() + rng_.mostly_low(100ms, 8s), world_.calm_at());
+    until_.down = std::min(world_.now() + rng_.mostly_low(100ms, 8s), world_.calm_at());
     return streams_.node_died(NodeId(1), true);
   }
+  if (const auto refusal = refusal_of(request, rate)) return answer(*refusal);
   if (has_fault(rate / 20, "requests without an answer")) return;
   if (has_fault(rate, "requests that are refused")) return answer(s3_error(503, "SlowDown"));
   if (request.headers.contains("if-match") && request.method == "PUT" &&
@@ -220,10 +255,13 @@ BucketServer::Response BucketServer::go_on_with_upload(Request& request) {
   }
   Response response{204};
   if (request.method == "POST") {
+    const std::size_t part_bytes = upload.parts["1"].size();
     std::string bytes;
     for (const auto& named : tools::bucket::Xml::parse(request.body).children) {
       const std::string& part = upload.parts[named.text_of("PartNumber")];
       if (etag_of_bytes(part) != named.text_of("ETag")) return s3_error(400, "InvalidPart");
+      if (bytes.size() % part_bytes != 0 || part.size() > part_bytes)
+        throw World::Violation("the parts of an upload have different sizes");
       bytes += part;
     }
     response = store(request, std::move(bytes), upload.writer);
@@ -236,16 +274,28 @@ BucketServer::Response BucketServer::go_on_with_upload(Request& request) {
   return response;
 }
 
+// Returns the error if the write's condition keeps it from being executed.
+std::optional<BucketServer::Response> BucketServer::check_condition(Request& request) {
+  const bool wants_version = request.headers.contains("if-match");
+  if (!wants_version && !request.headers.contains("if-none-match")) return std::nullopt;
+  if (conditions == Conditions::kIgnored) return std::nullopt;
+  if (conditions == Conditions::kRejected)
+    return rng_.chance(0.5) ? s3_error(501, "NotImplemented") : s3_error(400, "InvalidArgument");
+  const auto old = objects_.find(request.key);
+  if (old == objects_.end())
+    return wants_version ? std::optional(s3_error(404, "NoSuchKey")) : std::nullopt;
+  std::string etag = old->second.etag;
+  if (conditions == Conditions::kWithoutQuotes) std::erase(etag, '"');
+  if (wants_version && request.headers["if-match"] == etag) return std::nullopt;
+  return s3_error(412, "PreconditionFailed");
+}
+
 BucketServer::Response BucketServer::store(Request& request, std::string bytes,
                                            std::string writer) {
-  const auto old = objects_.find(request.key);
-  const bool exists = old != objects_.end();
-  if (request.headers.contains("if-match") && !exists) return s3_error(404, "NoSuchKey");
-  if (exists &&
-      (request.headers.contains("if-none-match") ||
-       (request.headers.contains("if-match") && request.headers["if-match"] != old->second.etag)))
-    return s3_error(412, "PreconditionFailed");
-  if (exists) check_replacement(request.key, old->second.bytes, bytes);
+  if (auto refusal = check_condition(request)) return std::move(*refusal);
+  if (const std::string* old = find(request.key)) check_replacement(request.key, *old, bytes);
+  const std::string scope = split_at(request.headers["authorization"], "Credential=").at(1);
+  when_stored(request.key, scope.substr(0, scope.find('/')));
   const std::string etag =
       etag_of_bytes(has_etags_by_content_ ? bytes : std::to_string(rng_.seed()));
   objects_[request.key] = {std::move(bytes), etag, std::move(writer)};

@@ -3,6 +3,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "sim/world.hpp"
@@ -11,21 +12,36 @@
 namespace holdfast::sim {
 
 // Simulates one S3 bucket, with the part of the API that the tools use. During the fault phase, the
-// server has outages. It may also refuse a request, execute it late, or lose all or part of a
-// reply.
+// server has outages and is full at times, and its proxy answers in its place or refuses large
+// bodies. It may also refuse a request, execute it late, or lose all or part of a reply.
+//
+// Like Cloudflare R2, it demands parts of one size, and quotes in the If-Match of a read.
 class BucketServer final : private Streams::NodeSide {
  public:
   static constexpr const char* kUrl = "s3://saved";
+
+  // How the server treats the conditions of writes.
+  enum class Conditions : std::uint8_t {
+    kWithQuotes,
+    kWithoutQuotes,  // as Ceph
+    kIgnored,        // as Google's server
+    kRejected,       // as Backblaze B2
+  };
 
   // Creates a server that the tools of this world can reach.
   static std::shared_ptr<BucketServer> add_to(World& world);
   explicit BucketServer(World& world);
 
-  // Wraps `command` so that its environment variables point to this server.
-  Tools::Command reaching(Tools::Command command) const;
+  // Wraps `command` so that its environment variables point to this server, with the key id `user`.
+  Tools::Command reaching(Tools::Command command, const std::string& user = "id") const;
   // Returns null if the object does not exist.
   const std::string* find(const std::string& key) const;
+  bool has_any_below(const std::string& prefix) const;
 
+  Conditions conditions = Conditions::kWithQuotes;
+  // This callback runs after each successful write of an object.
+  std::function<void(const std::string& key, const std::string& user)> when_stored =
+      [](const auto&, const auto&) {};
   // This callback runs before an object is overwritten, and may throw World::Violation.
   std::function<void(const std::string& key, const std::string& old, const std::string& next)>
       check_replacement = [](const auto&, const auto&, const auto&) {};
@@ -48,6 +64,13 @@ class BucketServer final : private Streams::NodeSide {
     std::string writer;
     std::map<std::string, std::string> parts;  // by number
   };
+  // The ends of the faults that last for a while.
+  struct Spells {
+    Instant down;
+    Instant proxy_answers;
+    Instant limits_bodies;
+    Instant full;
+  };
 
   bool stream_accepted(NodeId node, StreamId id) override;
   void stream_received(NodeId node, StreamId id, std::string_view bytes) override;
@@ -55,6 +78,9 @@ class BucketServer final : private Streams::NodeSide {
 
   static std::optional<Request> take_request(std::string& bytes);
   bool has_fault(double probability, const std::string& name);
+  bool is_in_spell(Instant& until, double probability, const std::string& name);
+  std::optional<Response> refusal_of(const Request& request, double rate);
+  std::optional<Response> check_condition(Request& request);
   void serve(StreamId id, Request request);
   Response execute(Request& request);
   Response get(Request& request);
@@ -69,7 +95,8 @@ class BucketServer final : private Streams::NodeSide {
   std::uint64_t part_bytes_;
   // Whether an ETag is a hash of the object's contents. False simulates S3 with KMS encryption.
   bool has_etags_by_content_;
-  Instant down_until_;
+  Spells until_;
+  std::uint64_t body_bytes_max_;
   std::map<StreamId, std::string> arrived_;
   std::map<std::string, Object> objects_;
   std::map<std::string, Upload> uploads_;
