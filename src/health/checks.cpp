@@ -36,6 +36,25 @@ bool has_room(const Member& member) {
   return member.is_up && !(member.facts && member.facts->disk.is_full);
 }
 
+bool has_files(const Member& member) {
+  return !member.facts || member.facts->disk.lost_files.empty();
+}
+
+bool accepts_deletes(const Member& member) {
+  return member.is_up && has_files(member) && !(member.facts && member.facts->disk.refuses_deletes);
+}
+
+// Describes a cluster in which the voters with room on their disks are no majority.
+std::string shortage_text(const View& view) {
+  if (beyond_majority(view, has_files) < 0)
+    return "Too few voters have their data folders: the cluster accepts only reads.";
+  if (beyond_majority(view, accepts_deletes) < 0)
+    return "Too few voters can store writes: the cluster accepts only reads.";
+  return fmt::format(
+      "Too few voters have {}room on their disks: the cluster accepts only reads and deletes.",
+      std::ranges::all_of(view.members, has_files) ? "" : "their data folders and ");
+}
+
 struct Voters {
   explicit Voters(const View& view) {
     for (const Member& member : view.members) {
@@ -60,8 +79,8 @@ class Examination {
       if (!member.is_up) absence(member);
       const Facts* facts = member.current();
       if (facts == nullptr) continue;
-      replication(member.id, facts->raft, facts->indexes);
-      lease(member.id, facts->raft);
+      replication(member.id, *facts);
+      if (facts->disk.read_refusal.empty()) lease(member.id, facts->raft);
       links(member.id, facts->raft);
       disk(member.id, *facts);
       memory(member.id, *facts);
@@ -110,9 +129,20 @@ class Examination {
   }
 
   // Returns the advice ", or delete keys". Returns "" if clients can't do that now, because there
-  // is no majority or an import is running.
+  // is no majority, the disks refuse it, or an import is running.
   std::string or_delete_keys(const Facts& facts) const {
+    if (facts.disk.refuses_deletes) return "";
     return has_majority(view_) && facts.obstacles.import_source.empty() ? ", or delete keys" : "";
+  }
+
+  void add_unstored_votes() {
+    add("no_majority", kCritical, {},
+        "Enough voters are up, but too few can store a vote, so they elect no leader. Reads and "
+        "writes fail.",
+        beyond_majority(view_, has_files) < 0
+            ? "Too many data folders are gone. Stop no node before `holdfast backup FILE "
+              "--without-quorum` has saved the data."
+            : "Solve the problems that are listed for the single nodes.");
   }
 
   void majority() {
@@ -127,6 +157,7 @@ class Examination {
     }
     if (has_majority(view_)) return;
     if (beyond_majority(view_, &Member::is_up) >= 0) {
+      if (beyond_majority(view_, accepts_deletes) < 0) return add_unstored_votes();
       return add("no_majority", kCritical, {},
                  "Enough voters are up, but they form no majority with a leader. Reads and writes "
                  "fail with CLUSTERDOWN." +
@@ -163,7 +194,9 @@ class Examination {
                  : ""));
   }
 
-  void replication(NodeId id, const RaftFacts& raft, const IndexFacts& indexes) {
+  void replication(NodeId id, const Facts& facts) {
+    const RaftFacts& raft = facts.raft;
+    const IndexFacts& indexes = facts.indexes;
     if (!raft.snapshot_trouble.empty()) {
       add("snapshot_failed", kWarning, id,
           fmt::format("Node {} has trouble with a snapshot: {}.", id.value(),
@@ -177,6 +210,10 @@ class Examination {
               "Node {} runs, but is cut off from the majority, so it serves no clients.{}{}",
               id.value(), link_failures(id, {}), link_failures({}, id)),
           "Check the network between it and the others, its settings, and its log.");
+    } else if (!facts.disk.read_refusal.empty()) {
+      add("behind", kWarning, id,
+          fmt::format("Node {} refuses reads: {}.", id.value(), facts.disk.read_refusal),
+          "Let load balancers probe /servez, which fails until the node can follow again.");
     } else if (!raft.is_caught_up) {
       add("behind", kWarning, id,
           fmt::format("Node {} is behind: {}. Its clients wait.", id.value(), behind_text(raft)),
@@ -454,14 +491,8 @@ std::string survival(const View& view) {
     return fmt::format("No node serves requests. Node {} says: {}.", member.id.value(),
                        refusal_at(view, *member.facts));
   }
-  if (beyond_majority(view, has_room) < 0 && beyond_majority(view, &Member::is_up) >= 0) {
-    const auto has_files = [](const Member& member) {
-      return !member.facts || member.facts->disk.lost_files.empty();
-    };
-    if (beyond_majority(view, has_files) < 0)
-      return "Too few voters have their data folders: the cluster accepts only reads.";
-    return "Too few voters have room on their disks: the cluster accepts only reads and deletes.";
-  }
+  if (beyond_majority(view, has_room) < 0 && beyond_majority(view, &Member::is_up) >= 0)
+    return shortage_text(view);
   if (voters.all == 1) return "The cluster has a single voter, and can't survive its loss.";
   const int spare = spare_voters(view);
   const bool is_whole = spare == static_cast<int>(voters.all - 1) / 2 && voters.down.empty();

@@ -52,6 +52,10 @@ struct DiskFacts {
   // Describes the files that have vanished from the data directory. If set, `is_full` is set too.
   std::string lost_files = {};
   AuditFacts audit = {};
+  // These say what the node refuses because of its own disk or those of others, and why.
+  std::string read_refusal = {};
+  std::string write_refusal = {};
+  bool refuses_deletes = false;
 };
 
 // A limit of zero means that there is none, or that it is not known.
@@ -378,6 +382,9 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("archive_on_time_unix_ms", facts.backups.on_time_unix_ms);
   visit("archive_base_attempts", facts.backups.base_attempts);
   visit("archive_base_attempt_id", facts.backups.base_attempt_id);
+  visit("read_refusal", facts.disk.read_refusal);
+  visit("write_refusal", facts.disk.write_refusal);
+  visit("refuses_deletes", facts.disk.refuses_deletes);
 }
 
 struct Member {

@@ -23,9 +23,10 @@ std::string standstill_of(const Facts& facts) {
   return {};
 }
 
-std::string refusal_of_writes(const ObstacleFacts& obstacles) {
+std::string refusal_of_writes(const Facts& facts) {
+  const ObstacleFacts& obstacles = facts.obstacles;
   if (obstacles.paused_ms != 0) return "CLIENT PAUSE holds all writes";
-  if (obstacles.import_source.empty()) return {};
+  if (obstacles.import_source.empty()) return facts.disk.write_refusal;
   return "the cluster follows a Redis, and refuses other writers";
 }
 
@@ -47,7 +48,8 @@ std::vector<Condition> conditions_of(const View& view, const Facts& facts) {
                              {"disk", trouble_of(facts.disk), true}};
   // Programs may compare a ready node's response with a fixed text. To keep that text unchanged,
   // the remaining conditions are listed only if they fail.
-  if (std::string refusal = refusal_of_writes(facts.obstacles); !refusal.empty() && is_ready(all))
+  if (!facts.disk.read_refusal.empty()) all.push_back({"reads", facts.disk.read_refusal});
+  if (std::string refusal = refusal_of_writes(facts); !refusal.empty() && is_ready(all))
     all.push_back({"writes", std::move(refusal), true});
   if (facts.indexes.is_rebuilding) all.push_back(rebuilding_condition(facts));
   return all;

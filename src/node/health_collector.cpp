@@ -182,6 +182,9 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   facts.waits_to_stop = shutdown_.is_waiting();
   facts.disk.is_full = status.storage_stalled;
   facts.disk.lost_files = node_.lost_files;
+  facts.disk.read_refusal = node_.replica.read_refusal();
+  facts.disk.write_refusal = node_.replica.write_refusal();
+  facts.disk.refuses_deletes = !node_.replica.can_log_reads();
   facts.caches.evicted_keys = status.removals.keys_evicted;
   for (const replica::CacheStatus& cache : status.caches) {
     facts.caches.bytes += cache.bytes;

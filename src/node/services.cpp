@@ -141,6 +141,8 @@ Reply Services::transfer_leadership(NodeId target) {
     return Reply::error(resp::ErrorCode::kNotLeader, {"RAFT STATUS names it"});
   if (!node_.replica.transfer_leadership(node_.now(), target)) {
     if (node_.raft().is_transferring()) return Reply::error(resp::ErrorCode::kTransferInProgress);
+    if (!node_.replica.can_elect())
+      return Reply::error("ERR no other leader could be elected: " + node_.replica.write_refusal());
     if (!target) return Reply::error("ERR there is no other voter");
     return Reply::error("ERR node " + std::to_string(target.value()) + " does not answer");
   }

@@ -33,6 +33,7 @@ class Services final : public frontend::LocalReplica,
   void submit(replica::RequestKey key, const frontend::Request& request) override;
   std::optional<kv::Reply> read_at_once(const kv::Call& call) override;
   bool can_log_reads() const override { return node_.replica.can_log_reads(); }
+  bool is_log_blocked() const override { return !can_log_reads(); }
   void cancel_write(replica::RequestKey key) override {
     if (!shards_.cancel_write(key)) node_.replica.cancel_write(key);
   }

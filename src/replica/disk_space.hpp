@@ -1,8 +1,11 @@
 #pragma once
 
-#include <map>
+#include <optional>
+#include <string>
+#include <vector>
 
 #include "raft/core.hpp"
+#include "replica/member_disks.hpp"
 #include "replica/read_queue.hpp"
 #include "replica/types.hpp"
 #include "storage/disk/disk_reserve.hpp"
@@ -10,49 +13,62 @@
 
 namespace holdfast::replica {
 
-// Knows how much room this node's disk has, and which other disks are full. Decides which writes
-// are accepted, and makes a leader with a full disk transfer its leadership to a node that has
-// room.
+// Whether this refusal of a write comes from a cluster in which too many voters have lost their
+// files. Other shards stop waiting for its writes then; see Replica::has_writes_in_doubt().
+bool says_quorum_lost_files(const kv::Reply& refusal);
+
+// Decides which requests this node refuses because disks are full or have lost their files, and
+// whether it should lead then.
 //
 // A full disk still has a reserve for writes that remove data. Every node stores what the leader
 // accepts, so the reserves only last if all nodes refuse other writes. They do so as soon as the
 // nodes that have room are no majority.
 class DiskSpace {
  public:
-  explicit DiskSpace(const Config& config) : config_(config) {}
+  // REQUIRES: the arguments outlive this object.
+  DiskSpace(const Config& config, raft::Core& core) : config_(config), core_(core), disks_(core) {}
 
-  void set_room(storage::DiskRoom room) { room_ = room; }
-  bool is_full() const { return room_ != storage::DiskRoom::kEnough; }
-  // Whether the log can be written. A full disk may still have its reserve.
-  bool can_write() const { return room_ != storage::DiskRoom::kNone && !are_files_lost(); }
-  // Such a node counts as one with a full disk, for itself and for the others.
-  bool are_files_lost() const { return room_ == storage::DiskRoom::kLost; }
-  // Another node has reported on its disk. A full one is forgotten unless the node repeats it.
-  void note_peer(Instant now, NodeId peer, bool is_full);
-  void add_to(wire::Report& report, bool is_complete);  // see Replica::take_report()
+  MemberDisks& members() { return disks_; }
+  const MemberDisks& members() const { return disks_; }
+  // A node whose files are lost counts as full, too.
+  bool is_full() const { return disks_.own_room() != storage::DiskRoom::kEnough; }
+  bool can_write() const { return disks_.can_write(core_.id()); }
+  bool are_files_lost() const { return disks_.own_room() == storage::DiskRoom::kLost; }
+  // Whether a request that adds no data can go through the log.
+  bool can_commit() const { return can_write() && !disks_.block_commits(); }
+  // The leader has committed the entries up to `index`.
+  void note_committed(Index index);
 
-  // The reply to a client's write if it is refused because of a full disk.
-  std::optional<kv::Reply> refuse(const kv::Call& write, const raft::Membership& membership) const;
+  // The reply to a client's write if it is refused because of a disk.
+  std::optional<kv::Reply> refuse(const kv::Call& write) const;
+  // These say why such requests are refused. They return an empty text if they are not.
+  std::string write_refusal(bool frees_space) const;
+  std::string read_refusal(Instant now) const;
+  // Whether the core must not get this message, because it may begin a term that can't be stored.
+  bool must_drop(const raft::Message& message) const;
   // While this disk is full and this node leads, tries every Config::resend_interval to transfer
-  // leadership. If no other node has room, this one stays the leader as long as it can write. A
-  // leader that has lost files then stays as well, so that reads and backups still work. To be
-  // called in each turn.
-  void step(Instant now, raft::Core& core);
+  // leadership. If no other node has room, this one stays the leader as long as it can write. It
+  // also stays if no quorum can write, so that reads and backups still work. To be called in each
+  // turn.
+  void step(Instant now, std::vector<std::string>& warnings);
   // Follower: while nothing can be written, refuses the reads that would wait for room. These need
   // missing entries, or a request to the leader in a term that is not on disk.
-  void maybe_refuse_reads(const raft::Core& core, ReadQueue& reads) const;
+  void maybe_refuse_reads(Instant now, ReadQueue& reads);
 
  private:
-  void transfer_leadership(Instant now, raft::Core& core) const;
-  bool has_quorum_with_room(const raft::Membership& membership) const;
-  kv::Reply refusal(const char* consequence) const;
+  bool may_refuse_reads() const { return !can_write() && !core_.is_leader(); }
+  bool lacks_entries() const;
+  void transfer_leadership(Instant now);
+  std::string own_trouble(const char* consequence) const;
 
   const Config& config_;
-  storage::DiskRoom room_ = storage::DiskRoom::kEnough;
-  std::map<NodeId, Instant> full_peers_;  // until when the last report of each node counts
-  bool was_full_ = false;                 // in this node's last report
-  bool were_files_lost_ = false;          // at the last step
+  raft::Core& core_;
+  MemberDisks disks_;
+  bool were_files_lost_ = false;       // at the last step
+  bool were_commits_blocked_ = false;  // at the last step
   Instant next_transfer_;
+  Index committed_;  // see note_committed(); zero while this node can write
+  Instant lags_until_;
 };
 
 }  // namespace holdfast::replica

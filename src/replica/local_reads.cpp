@@ -19,9 +19,10 @@ void LocalReads::receive(Instant now, NodeId from, const wire::LeaseRequest& req
   grants_.receive(now, from, request, clock_.read(now, machine_.cluster_time_ms()));
 }
 
-void LocalReads::before_effects(Instant now) {
+void LocalReads::before_effects(Instant now, bool can_elect) {
   raft::LeaseControl(core_).set_lease_reads(has_leader_lease_ || is_on());
-  grants_.set_on(is_on());
+  // A leader renews a void lease by an election, which would end its leadership if it fails.
+  grants_.set_on(is_on() && (can_elect || !raft::LeaseControl(core_).is_lease_void()));
   held_.set_on(is_on() && !is_stopping_);
   grants_.step(now);
 }

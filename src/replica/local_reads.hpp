@@ -30,8 +30,9 @@ class LocalReads {
   void receive(Instant now, NodeId from, const wire::LeaseGrant& grant) {
     held_.receive(now, from, grant);
   }
-  // To be called before and after the core's effects are taken.
-  void before_effects(Instant now);
+  // To be called before and after the core's effects are taken. `can_elect` says whether the disks
+  // could store the votes of a new term.
+  void before_effects(Instant now, bool can_elect);
   void after_effects(Instant now) { held_.step(now); }
   Instant next_deadline() const { return grants_.next_deadline(); }
 

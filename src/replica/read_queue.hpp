@@ -78,7 +78,7 @@ class ReadQueue {
   // The cluster time at which the leader confirmed the last read that was answered.
   std::uint64_t cluster_time_ms() const { return cluster_time_ms_; }
   // If wants_expiry(), the caller must begin a round, have an entry proposed, and end the round
-  // when that is applied or has failed.
+  // when that is applied or has failed. That also ends all earlier rounds.
   bool wants_expiry() const { return wants_expiry_; }
   std::uint64_t begin_expiry_round();
   void end_expiry_round(std::uint64_t round);
@@ -88,6 +88,7 @@ class ReadQueue {
   std::vector<LongRead> take_long_reads();
   void add_long_read(LongRead job);  // REQUIRES: its client has no other one
   void long_read_done(Completion completion);
+  bool needs_entries_after(Index index) const;
   // Completes the reads that need entries after `index` with `refusal`.
   void refuse_above(Index index, const kv::Reply& refusal);
   // Completes the reads that have no index yet with `refusal`.

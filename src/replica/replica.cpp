@@ -32,8 +32,7 @@ Replica::~Replica() = default;
 void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   state_->now = now;
   State& s = *state_;
-  if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(call, s.core.membership())))
-    return;
+  if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(call))) return;
   if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
   // A node that replays its log may know neither the users nor the rules yet. All its clients are
   // `default` then, and the replicas must check their writes.
@@ -105,7 +104,7 @@ const LocalReads& Replica::local_reads() const {
 }
 
 bool Replica::can_log_reads() const {
-  return state_->disk.can_write();
+  return state_->disk.can_commit();
 }
 
 void Replica::submit_long_read(LongRead job) {
@@ -135,6 +134,7 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
   std::visit(
       Overload{
           [&](raft::Message& m) {
+            if (state_->disk.must_drop(m)) return;
             if (std::holds_alternative<raft::Heartbeat>(m)) state_->local_reads.heartbeat_arrived();
             state_->core.receive(now, {from, state_->core.id(), std::move(m)});
           },
@@ -221,7 +221,7 @@ void Replica::persisted(Instant now, Ticket ticket) {
 }
 
 void Replica::set_disk_room(storage::DiskRoom room) {
-  state_->disk.set_room(room);
+  state_->disk.members().set_own_room(room);
   state_->snapshots.set_files_lost(state_->disk.are_files_lost());
 }
 
@@ -231,11 +231,12 @@ void Replica::set_disk_bytes(std::uint64_t bytes) {
 
 bool Replica::transfer_leadership(Instant now, NodeId target) {
   state_->now = now;
-  return state_->core.transfer(now, target);
+  return can_elect() && state_->core.transfer(now, target);
 }
 
 void Replica::set_peer_hints(PeerHints hints) {
   raft::Hints(state_->core).set_peers_behind(std::move(hints.behind));
+  state_->disk.members().set_unreachable(std::move(hints.down));
   state_->proposer.set_peers_listen(hints.have_listeners);
 }
 
@@ -262,7 +263,7 @@ void Replica::set_unix_time(Instant now, std::uint64_t unix_ms) {
 wire::Report Replica::take_report(Instant now, bool is_complete) {
   State& s = *state_;
   wire::Report report{.digests = std::exchange(s.digests_to_tell, {})};
-  s.disk.add_to(report, is_complete);
+  s.disk.members().add_to(report, is_complete);
   s.snapshots.turns().add_to(report, is_complete);
   if (is_complete && s.core.is_leader()) report.cluster_ms = s.clock.estimate(now);
   s.evictor.add_to(report, now, is_complete);
@@ -313,7 +314,7 @@ Output Replica::take_output(Instant now) {
   s.machine.show_activity_in(s.config.activity);  // a snapshot may have replaced the state
   s.yields_to_readers = s.reads.has_woken();
   s.notice_leader();
-  s.disk.step(now, s.core);
+  s.follow_disks();
   s.change_members();
   s.request_expiry();
   s.send_writes();
@@ -339,7 +340,7 @@ Output Replica::take_output(Instant now) {
   }
   s.evictor.end_turn(s.work_in_turn);
   if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads();
-  s.disk.maybe_refuse_reads(s.core, s.reads);
+  s.disk.maybe_refuse_reads(now, s.reads);
   s.snapshots.step(now, s.disk.is_full());
   s.change_members();
   s.notice_membership();

@@ -168,7 +168,12 @@ class Replica {
   const WallClocks& wall_clocks() const;
   LocalReads& local_reads();
   const LocalReads& local_reads() const;
-  bool can_log_reads() const;  // false if the disk would refuse even a read in the log
+  bool can_log_reads() const;  // false if the disks would refuse even a read in the log
+  bool can_elect() const;      // false if too few disks could store the votes for another leader
+  // These say why the disks make this node refuse linearizable reads, or writes that add data. They
+  // return an empty text if that is not the case.
+  std::string read_refusal() const;
+  std::string write_refusal() const;
   // Whether this node knows a leader, and has applied all entries from before its start.
   bool is_current() const;
   // Whether it has applied those entries, is a full member, and has sound data. An election does
@@ -179,6 +184,7 @@ class Replica {
   // Whether writes wait here to be forwarded or proposed.
   bool has_unsent_writes() const;
   // Whether a write that got UNKNOWN, or one of an earlier process, may still be executed.
+  // If too many voters have lost their files, this is false, or reads would wait for ever.
   bool has_writes_in_doubt() const;
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.

@@ -34,7 +34,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
     : config(std::move(c)),
       core(config.raft, std::move(restored), start),
       machine(first_state(initial, config.limits)),
-      disk(config),
+      disk(config, core),
       writes(config.raft.id, nonce, config),
       reads(nonce, config),
       members(config),
@@ -84,6 +84,15 @@ void Replica::State::send_writes() {
   }
 }
 
+// Requests that came before the disks failed need not wait for entries that can't be committed.
+// Only the writes that were sent must wait, because the disks may recover and commit them.
+void Replica::State::follow_disks() {
+  disk.step(now, output.warnings);
+  if (!disk.members().block_commits()) return;
+  writes.refuse_if([this](kv::Args args) { return disk.refuse(kv::parse_logged_call(args)); });
+  reads.end_expiry_round(UINT64_MAX);
+}
+
 // Any entry that is proposed from now on has a later time than the reads that wait. A write that
 // changes nothing brings one about, at the leader as at a follower.
 void Replica::State::request_expiry() {
@@ -92,7 +101,7 @@ void Replica::State::request_expiry() {
   const std::string null = null_reply();
   const std::array<std::string_view, 2> words{kv::kLocalReply, null};
   const kv::Call call = kv::parse_logged_call(words);
-  if (disk.refuse(call, core.membership()) || writes.add(now, {kExpiryClient, round}, call)) {
+  if (disk.refuse(call) || writes.add(now, {kExpiryClient, round}, call)) {
     reads.end_expiry_round(round);
   }
 }
@@ -189,8 +198,8 @@ void Replica::State::run_core() {
 
 void Replica::State::take_effects() {
   const auto cluster_time_ms = [this] { return clock.read(now, machine.cluster_time_ms()); };
-  local_reads.before_effects(now);
   if (kv::has(machine.rules(), kv::feature::kLoggedCommits)) core.log_commits();
+  local_reads.before_effects(now, disk.can_commit());
   raft::Effects effects = core.take_effects(now);
   std::ranges::move(effects.persist, std::back_inserter(output.persist));
   for (raft::Envelope& envelope : effects.messages) {
@@ -260,7 +269,8 @@ bool Replica::State::apply(const raft::Committed& next) {
 
 void Replica::State::note_report(NodeId peer, const wire::Report& report) {
   if (report.unix_ms) wall_clocks.reported(peer, now, *report.unix_ms);
-  if (report.is_disk_full) disk.note_peer(now, peer, *report.is_disk_full);
+  disk.members().receive(now, peer, report);
+  if (report.serving && peer == core.leader()) disk.note_committed(report.serving->applied);
   for (const wire::StateDigest& state : report.digests) note_digest(peer, state);
   if (report.cluster_ms && peer == core.leader()) clock.reported(now, *report.cluster_ms);
   snapshots.turns().receive(now, peer, report);

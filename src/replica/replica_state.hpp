@@ -42,6 +42,7 @@ struct Replica::State {
     members.step(now, core);
     if (core.membership_index() != before) proposer.set_known_rules(0);
   }
+  void follow_disks();
   void request_expiry();
   void request_read_index();
   std::optional<std::uint64_t> admit_locally(const kv::Call& read, bool is_barrier);

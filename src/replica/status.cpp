@@ -127,6 +127,18 @@ bool Replica::is_ready() const {
   return state_->writes.has_opened() && !state_->is_joining && !state_->state_check.is_damaged();
 }
 
+bool Replica::can_elect() const {
+  return !state_->disk.members().block_commits();
+}
+
+std::string Replica::read_refusal() const {
+  return state_->disk.read_refusal(state_->now);
+}
+
+std::string Replica::write_refusal() const {
+  return state_->disk.write_refusal(false);
+}
+
 bool Replica::is_receiving_snapshot() const {
   return state_->snapshots.is_receiving();
 }
@@ -136,7 +148,7 @@ std::size_t Replica::pending_bytes() const {
 }
 
 bool Replica::has_writes_in_doubt() const {
-  return state_->writes.awaits_epoch();
+  return state_->writes.awaits_epoch() && !state_->disk.members().has_quorum_lost_files();
 }
 
 bool Replica::has_unsent_writes() const {

@@ -127,10 +127,11 @@ struct Completion {
   std::shared_ptr<kv::DetachedRead> unfinished = {};  // a LongRead must go on with this
 };
 
-// The peers have reported this about themselves. It only makes the cluster serve sooner.
+// The node knows this about its peers. It only makes the cluster serve sooner.
 struct PeerHints {
   std::set<NodeId> behind;      // these have not applied their logs, so they should not lead
   bool have_listeners = false;  // their clients wait for entries, so they learn of commits at once
+  std::set<NodeId> down = {};   // this node has no connection to these, or does not hear them
 };
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };

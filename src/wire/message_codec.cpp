@@ -163,6 +163,9 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(11, m.shard);
   visit(14, m.can_serve);
   visit(20, m.moves);
+  visit(24, m.is_reserve_used_up);
+  visit(25, m.are_files_lost);
+  visit(26, m.peers_down);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });

@@ -193,6 +193,11 @@ struct Report {
   std::optional<Payload> shard = {};   // a node::ShardReport for a peer without a working channel
   std::optional<bool> can_serve = {};  // see node::Context::can_serve()
   std::optional<Payload> moves = {};   // see node::own_move_report()
+  // These three count only together with `is_disk_full`, which is also true if files are lost.
+  // Releases up to 0.6.0 don't know them. See replica::MemberDisks.
+  bool is_reserve_used_up = false;
+  bool are_files_lost = false;
+  std::vector<NodeId> peers_down = {};  // only from a leader
 
   bool operator==(const Report&) const = default;
 };

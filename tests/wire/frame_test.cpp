@@ -59,6 +59,7 @@ std::vector<PeerMessage> one_of_each() {
              .cache_reads = Payload("12345678"),
              .waiters = Waiters{true, Payload("places")}},
       Report{.is_disk_full = true},
+      Report{.is_reserve_used_up = true, .are_files_lost = true, .peers_down = {NodeId(3)}},
       Report{.snapshot_place = 0, .cluster_ms = 7, .can_serve = false},
       Question{5, Payload("words")},
       Answer{5, Payload("reply")},

@@ -76,6 +76,8 @@ class LocalReplica {
   // See replica::Replica::read_at_once() and can_log_reads().
   virtual std::optional<kv::Reply> read_at_once(const kv::Call& call) = 0;
   virtual bool can_log_reads() const = 0;
+  // Whether the disks make this node refuse every request that needs the log.
+  virtual bool is_log_blocked() const { return false; }
   // The client no longer wants what this write takes for it. See replica::Replica::cancel_write().
   virtual void cancel_write(replica::RequestKey key) = 0;
   virtual replica::Status status() const = 0;

@@ -24,10 +24,15 @@ bool may_write(const kv::StateMachine& machine, const kv::Call& call) {
 std::optional<DataRequests::Path> DataRequests::choose_path(const kv::Call& call,
                                                             bool writes) const {
   if (writes) return Path::kLog;
+  if (must_await_writes()) return std::nullopt;
   if (c_.out.replies.waiting(Path::kLog) > 0)
     return fits_log(c_, call, c_.log_work) ? std::optional(Path::kLog) : std::nullopt;
   const bool follows_others = producer_.follows_tries() || c_.executor->reads_through_log();
   return follows_others && fits_log(c_, call, {}) ? Path::kLog : Path::kRead;
+}
+
+bool DataRequests::must_await_writes() const {
+  return c_.out.replies.waiting(Path::kLog) > 0 && c_.services.replica.is_log_blocked();
 }
 
 bool DataRequests::may_bypass_log() const {

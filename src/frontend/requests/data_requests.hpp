@@ -24,6 +24,8 @@ class DataRequests {
   // Whether a read-only transaction may bypass the log. False if only the log can keep the
   // transaction in order with the connection's other requests.
   bool may_bypass_log() const;
+  // Whether a read must wait for the earlier writes, because it can't follow them into the log.
+  bool must_await_writes() const;
 
  private:
   using Path = ReplyQueue::Path;

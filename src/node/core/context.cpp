@@ -98,7 +98,8 @@ bool Context::is_up(NodeId node) const {
 bool Context::can_serve(NodeId node) const {
   if (node == options.id) {
     return replica.is_ready() && accepts_clients && link != frontend::Link::kCutOff &&
-           !is_catching_up() && !is_asking_shards && !shard_refusal;
+           !is_catching_up() && !is_asking_shards && !shard_refusal &&
+           replica.read_refusal().empty();
   }
   const wire::ServingState* serving = serving_state_of(node);
   return serving != nullptr && is_up(node) &&

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "health/facts.hpp"
 #include "node/exchange/move_status.hpp"
 
 namespace holdfast::node {
@@ -17,6 +18,14 @@ using wire::kReportInterval;
 // A node counts as cut off after this long without a leader, enough time for several elections.
 Duration cut_off_after(const Options& options) {
   return std::max<Duration>(std::chrono::seconds(3), 5 * options.replica.raft.election_timeout_max);
+}
+
+// Releases up to 0.6.0 report lost files as a full disk, and name the cause only in their facts.
+wire::Report with_lost_files(wire::Report report) {
+  if (report.is_disk_full != true || report.are_files_lost || !report.health) return report;
+  const auto facts = health::decode_facts(report.health->view());
+  report.are_files_lost = facts && !facts->disk.lost_files.empty();
+  return report;
 }
 
 }  // namespace
@@ -36,7 +45,7 @@ void PeerMonitor::heard(NodeId peer, Instant now) {
 }
 
 void PeerMonitor::receive(NodeId peer, const wire::Report& report) {
-  node_.replica.receive(node_.now(), peer, report);
+  node_.replica.receive(node_.now(), peer, with_lost_files(report));
   if (report.health) node_.reports[peer].health = *report.health;
   if (report.moves) node_.reports[peer].moves = *report.moves;
   if (!report.serving) return;
@@ -123,6 +132,9 @@ void PeerMonitor::give_hints() {
     const auto& state = known.serving;
     if (!state || !state->is_current || state->unapplied > 0) hints.behind.insert(peer);
     hints.have_listeners |= state && state->has_listeners && node_.is_up(peer);
+  }
+  for (const raft::Member& member : node_.raft().membership().members) {
+    if (!node_.is_up(member.id)) hints.down.insert(member.id);
   }
   node_.replica.set_peer_hints(std::move(hints));
 }

@@ -20,6 +20,14 @@ std::size_t shared_bytes_of(const kv::Reply& reply) {
   return bytes;
 }
 
+// A blocked log can open no epoch, so a read may then come without one; see
+// UpstreamRequests::may_send().
+bool may_skip_log(const kv::StateMachine& machine, const kv::Call& read, bool is_log_blocked) {
+  kv::Routing routing = kv::Routing::decode(read.routing).value_or(kv::Routing());
+  if (is_log_blocked && routing.source && routing.source->epoch == 0) routing.source.reset();
+  return !machine.shards().forwarders.check(routing);
+}
+
 }  // namespace
 
 forwarded::Answer answer_of(replica::Completion&& completion) {
@@ -53,15 +61,16 @@ bool HostedRequests::try_submit(Client& client, replica::RequestKey key,
   }
   bool is_read = how.kind == frontend::FarRequest::Kind::kRead;
   if (!is_read) {
-    const bool is_long_read = !how.may_write && client.log_work.keeps_out(machine, call);
+    // While the log is blocked, each read is handled like a long one.
+    const bool is_blocked = services_.replica.is_log_blocked();
+    const bool is_long_read =
+        !how.may_write && (is_blocked || client.log_work.keeps_out(machine, call));
     if (client.under_way > 0 && (is_long_read || client.has_long_read || client.log_work.is_full()))
       return false;
     // Execute a long read outside the log, where it delays no writers. The exception is a read that
-    // check() refuses, for example because the client's earlier write was refused. Such a read goes
-    // through the log, and gets its refusal when its entry is applied.
-    is_read = client.has_long_read =
-        is_long_read && !machine.shards().forwarders.check(
-                            kv::Routing::decode(call.routing).value_or(kv::Routing()));
+    // Forwarders refuses, for example because the client's earlier write was refused. Such a read
+    // goes through the log, and gets its refusal when its entry is applied.
+    is_read = client.has_long_read = is_long_read && may_skip_log(machine, call, is_blocked);
     client.log_work.add(machine, call);
   }
 

@@ -21,7 +21,9 @@ json::value node_json(NodeId node) {
   return node ? json::value(node.value()) : json::value(nullptr);
 }
 
-json::object facts_json(const health::Facts& facts) {
+json::object facts_json(health::Facts facts) {
+  // Nodes tell each other of lost files as of a full disk, but operators must see the true cause.
+  if (!facts.disk.lost_files.empty()) facts.disk.is_full = false;
   json::object object;
   health::for_each_field(
       facts,
