@@ -131,7 +131,7 @@ holdfast_use_jemalloc(holdfast)
 holdfast_module(lincheck LAB DEPENDS base LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(lincheck page/page.html kPage)
 holdfast_module(explore  LAB DEPENDS base raft LINK Boost::boost)
-holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica frontend node client tools lincheck
+holdfast_module(sim      LAB DEPENDS base raft kv storage resp wire replica health frontend node client tools lincheck
                          LINK Boost::boost Boost::json fmt::fmt)
 holdfast_page(sim page/page.html kTimelinePage)
 holdfast_module(toolsim  LAB DEPENDS base raft kv storage resp client tools lincheck sim

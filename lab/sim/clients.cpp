@@ -8,6 +8,7 @@
 #include "lincheck/check.hpp"
 #include "sim/any_node_check.hpp"
 #include "sim/cache_client.hpp"
+#include "sim/folder_checks.hpp"
 #include "sim/message_client.hpp"
 #include "sim/pipeline_client.hpp"
 #include "sim/refused_client.hpp"
@@ -161,6 +162,7 @@ void Clients::check_nodes() {
   const std::uint64_t draw = world_.rng().below(6);
   if (draw == 0) check_new_user_after_restart(world_);
   if (draw == 1) check_replies_at_stop(world_);
+  if (draw == 2) check_deleted_folders(world_);
 }
 
 // Checks that the short-lived keys expire. The clients have stopped writing, so the leader must

@@ -100,6 +100,8 @@ class Cluster final : private Process::Surroundings,
   // Deletes the folder of a running node, or some of its files, if the cluster survives that. The
   // node must notice it; see Process::delete_files(). It gets an empty disk before its next start.
   void delete_files(NodeId id, Rng& rng);
+  // Deletes the whole folder, even if the cluster does not survive that. REQUIRES: the node runs.
+  void delete_folder(NodeId id, Rng& rng);
   void replace_if_files_are_deleted(NodeId id);
   // Copies the node's disk. Later, put_disk_back() stops the node and gives it this copy, as if a
   // snapshot of its volume was restored. The node then lacks the log entries that it has stored

@@ -112,6 +112,11 @@ void Cluster::delete_files(NodeId id, Rng& rng) {
   process(id).delete_files(rng);
 }
 
+void Cluster::delete_folder(NodeId id, Rng& rng) {
+  if (with_deleted_files_.insert(id).second)
+    process(id).delete_files(rng, /*takes_whole_folder=*/true);
+}
+
 void Cluster::replace_if_files_are_deleted(NodeId id) {
   if (with_deleted_files_.contains(id)) lose_data(id);
 }

@@ -94,13 +94,13 @@ VirtualDisk Process::replace_disk(VirtualDisk disk) {
   return std::exchange(disk_, std::move(disk));
 }
 
-void Process::delete_files(Rng& rng) {
+void Process::delete_files(Rng& rng, bool takes_whole_folder) {
   const std::string log = storage::log_dir(kFolder);
   const std::string snapshots = storage::snapshot_dir(kFolder);
   std::vector<std::string> segments = disk_.paths();
   std::erase_if(segments, [](const std::string& path) { return !path.ends_with(".seg"); });
   has_deleted_files_ = true;
-  const std::uint64_t choice = rng.below(4);
+  const std::uint64_t choice = takes_whole_folder ? 0 : rng.below(4);
   if (choice == 0) {
     for (const std::string& dir : {log, snapshots, std::string(kFolder)}) disk_.erase_dir(dir);
   } else if (choice < 3) {

@@ -81,7 +81,7 @@ class Process final : private node::Environment,
   // Deletes the data folder, the log, the oldest segment or the snapshots. If the last segment is
   // among them, nothing may become durable after the log has looked for its files, which it does
   // within a second, as in the server. REQUIRES: the program runs.
-  void delete_files(Rng& rng);
+  void delete_files(Rng& rng, bool takes_whole_folder = false);
   void free_disk() { disk_.set_space(disk_size_); }  // undoes VirtualDisk::fill()
   void fragment_heap() { is_fragmented_ = true; }    // for good
   // Installs the version of Holdfast that knows these rules (kv::kRules). It runs from the next

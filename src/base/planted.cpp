@@ -279,6 +279,10 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "a local read is executed before an earlier read of its connection"},
     {Bug::kLocalSearchIgnoresEntries, "local-search-ignores-entries",
      "a local search does not wait for received writes of its documents"},
+    {Bug::kBlockedLeaderStepsDown, "blocked-leader-steps-down",
+     "a leader steps down although no quorum could store the votes for another one"},
+    {Bug::kReadRefusalNotReported, "read-refusal-not-reported",
+     "a node that refuses reads passes /servez"},
 });
 
 }  // namespace

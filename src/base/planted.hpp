@@ -168,6 +168,8 @@ enum class Bug : std::uint8_t {
   kLocalReadIgnoresTime,
   kLocalReadOvertakesRead,
   kLocalSearchIgnoresEntries,
+  kBlockedLeaderStepsDown,
+  kReadRefusalNotReported,
 };
 
 struct PlantedBug {

@@ -189,6 +189,11 @@ constexpr auto kHuntsInLocalReads = std::to_array<Hunt>({
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInLocalReads, testing::ValuesIn(kHuntsInLocalReads),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
+INSTANTIATE_TEST_SUITE_P(WithoutFolders, PlantedInSwarm,
+                         testing::Values(Hunt{Bug::kBlockedLeaderStepsDown, 100},
+                                         Hunt{Bug::kReadRefusalNotReported, 200}),
+                         [](const auto& hunt) { return name_of(hunt.param.bug); });
+
 // Returns why the scenario fails with one of the first seeds, or an empty text.
 std::string failure_with(Bug bug, std::span<const Scenario> suite, std::string_view name,
                          std::uint64_t seeds) {
