@@ -193,8 +193,8 @@ class Connection {
                      c_.out.replies, c_.now};
   DataRequests data_{c_, blocked_, producer_};
   CloseOrder order_ =
-      CloseOrder(c_.services.shared.abandoned_writes, c_.settings, c_.services.machine, c_.client,
-                 c_.out.replies, c_.earlier, Refusals(c_), c_.now);
+      CloseOrder(c_.services.shared.abandoned_writes, c_.settings, c_.services.machine,
+                 c_.services.replica, c_.client, c_.out.replies, c_.earlier, Refusals(c_), c_.now);
   Subscriber subscriber_{c_};
   Messenger messenger_{c_, subscriber_, [this] { drop_output(); }};
   IndexSteps index_steps_{c_};

@@ -20,8 +20,6 @@ constexpr Duration kOthersNoticeLoss = std::chrono::seconds(2);
 // A follower that acknowledges nothing gets new entries only when the leader repeats a request. It
 // is then up to date until the next write, which is too short a time to send it clients.
 constexpr Duration kLagLasts = std::chrono::seconds(1);
-// Nodes of other shards look for this end of an error, so it must not change.
-constexpr const char* kQuorumLostFiles = " (too few voters have their data folders)";
 
 kv::Reply disk_error(const std::string& text) {
   return kv::Reply::error(resp::ErrorCode::kDiskFull, {text});
@@ -29,16 +27,11 @@ kv::Reply disk_error(const std::string& text) {
 
 }  // namespace
 
-bool says_quorum_lost_files(const kv::Reply& refusal) {
-  const auto* error = std::get_if<kv::Reply::Error>(&refusal.value);
-  return error != nullptr && error->text.ends_with(kQuorumLostFiles);
-}
-
 std::optional<kv::Reply> DiskSpace::refuse(const kv::Call& write) const {
   if (disks_.all_have_room()) return std::nullopt;
   const std::string refusal = write_refusal(kv::frees_space(write));
   if (refusal.empty()) return std::nullopt;
-  return disk_error(refusal + (disks_.has_quorum_lost_files() ? kQuorumLostFiles : ""));
+  return disk_error(refusal);
 }
 
 std::string DiskSpace::write_refusal(bool frees_space) const {

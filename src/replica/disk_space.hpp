@@ -13,10 +13,6 @@
 
 namespace holdfast::replica {
 
-// Whether this refusal of a write comes from a cluster in which too many voters have lost their
-// files. Other shards stop waiting for its writes then; see Replica::has_writes_in_doubt().
-bool says_quorum_lost_files(const kv::Reply& refusal);
-
 // Decides which requests this node refuses because disks are full or have lost their files, and
 // whether it should lead then.
 //

@@ -89,11 +89,6 @@ bool MemberDisks::block_commits() const {
       [this](NodeId node) { return can_write(node) && !is_down(node); });
 }
 
-bool MemberDisks::has_quorum_lost_files() const {
-  return block_commits() && !core_.membership().has_quorum(
-                                [this](NodeId node) { return room_of(node) != DiskRoom::kLost; });
-}
-
 std::string MemberDisks::trouble_of(NodeId node) const {
   if (room_of(node) == DiskRoom::kLost)
     return fmt::format("files in the data folder of node {} are gone", node.value());

@@ -37,9 +37,6 @@ class MemberDisks {
   // Whether some voters can't write, and the others that are up are no quorum. No entry can then be
   // committed, and no leader elected, because votes must be stored too.
   bool block_commits() const;
-  // Whether the voters that have their files are no quorum. Neither free space nor a node that
-  // returns can end this.
-  bool has_quorum_lost_files() const;
 
   // Returns a clause such as "the disk of node 2 is full". REQUIRES: !has_room(node).
   std::string trouble_of(NodeId node) const;

@@ -184,7 +184,6 @@ class Replica {
   // Whether writes wait here to be forwarded or proposed.
   bool has_unsent_writes() const;
   // Whether a write that got UNKNOWN, or one of an earlier process, may still be executed.
-  // If too many voters have lost their files, this is false, or reads would wait for ever.
   bool has_writes_in_doubt() const;
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.

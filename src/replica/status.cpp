@@ -148,7 +148,7 @@ std::size_t Replica::pending_bytes() const {
 }
 
 bool Replica::has_writes_in_doubt() const {
-  return state_->writes.awaits_epoch() && !state_->disk.members().has_quorum_lost_files();
+  return state_->writes.awaits_epoch();
 }
 
 bool Replica::has_unsent_writes() const {

@@ -59,21 +59,37 @@ def test_NoQuorumCanWrite_ReadsAndBackupGoOnAndNoDiskIsBlamed(holdfast, tmp_path
     assert restored_value(holdfast, tmp_path / "backup", "k") == "v"
 
 
-def test_ShardLosesItsFoldersDuringWrites_AllNodesReadItsKeys(holdfast, tmp_path):
+def test_ShardLosesItsFoldersDuringWrites_OtherKeysAreReadAndSaved(holdfast, tmp_path):
     with Store(holdfast, (1, 3), ["--request-timeout=8s"]) as store:
         store.join()
         key, counter = store.key_of(2), store.key_of(2, "n")
         leader, *followers = store[2].leader_first()
         far = store[1][1]
         far.connect().must("SET", key, "v")
-        with repeating(lambda: far.ask("INCR", counter)), repeating(lambda: leader.ask("INCR", counter)):
+        with repeating(lambda: leader.ask("INCR", counter)):
             wait_until("a write", lambda: leader.ask("GET", counter))
             lose_folders(followers)
             leader.await_log("the cluster accepts only reads")
+        assert leader.ask("DBSIZE") == 2
         for node in (leader, far):
-            node.await_answer("GET", counter)
             expect_only_reads(node.connect(), key)
         store.tool.must("backup", tmp_path / "backup")
+
+
+def test_ClosedConnectionHasAWriteInDoubt_OnlyReadsOfItsSlotFail(holdfast, tmp_path):
+    with Cluster(holdfast, 3, ["--request-timeout=8s"]) as cluster:
+        leader, *followers = cluster.leader_first()
+        leader.connect().must("SET", "k", "v")
+        for node in followers:
+            delete_folder(node)
+        with leader.connect() as writer:
+            while not isinstance(reply := writer.do("INCR", "n"), Error):
+                pass
+        # The loss may also be reported between two writes, and then none is in doubt.
+        if str(reply).startswith("UNKNOWN"):
+            assert str(leader.ask("GET", "n")).startswith("CLUSTERDOWN an earlier write")
+        assert leader.ask("GET", "k") == "v" and leader.ask("DBSIZE") in (1, 2)
+        holdfast.must("backup", tmp_path / "backup", "--endpoints", leader.address)
 
 
 @pytest.mark.parametrize("mode", READ_MODES)

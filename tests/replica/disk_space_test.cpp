@@ -110,13 +110,13 @@ TEST(LostFiles, LeaderPauses_FollowersBeginNoTerm) {
   EXPECT_EQ(trial.cluster.at(trial.node(1)).status().term, term);
 }
 
-TEST(LostFiles, OnlyTheirLossOnAQuorum_EndsTheDoubtAboutAWrite) {
+TEST(LostFiles, WriteIsUnderWay_StaysInDoubt) {
   for (const std::string_view mix : {".xx", ".xd", ".ff"}) {
     DiskTrial trial(3);
     const auto write = trial.cluster.write(trial.leader, {"LPOP", "jobs"});
     trial.strike(mix);
     trial.cluster.await(write);
-    EXPECT_EQ(trial.cluster.at(trial.leader).has_writes_in_doubt(), mix != ".xx") << mix;
+    EXPECT_TRUE(trial.cluster.at(trial.leader).has_writes_in_doubt()) << mix;
   }
 }
 

@@ -84,6 +84,8 @@ Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
   const bool is_stale_read = call.is_on_data() && !executes_transaction(call) &&
                              earlier_.max_stale(client_) > Duration() && !may_write(machine_, call);
   if (is_stale_read || !client_.authenticated) return Verdict::pass();
+  // A write can't end while the log is blocked. A backup must work then, and it begins with DBSIZE.
+  if (same_word(call.args[0], "dbsize") && replica_.is_log_blocked()) return Verdict::pass();
   if (!follows_) follows_ = abandoned_.last_close();
   const std::uint64_t until = close_ == 0 ? *follows_ : std::min(*follows_, close_ - 1);
   slots_.clear();

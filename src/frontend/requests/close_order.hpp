@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "frontend/core/node_services.hpp"
 #include "frontend/requests/earlier_requests.hpp"
 #include "frontend/requests/gate_chain.hpp"
 #include "frontend/requests/refusals.hpp"
@@ -25,11 +26,12 @@ class CloseOrder final : public HoldReason {
   static constexpr CallKinds kGuards = calls::kData | calls::kExec | calls::kWatch;
 
   CloseOrder(AbandonedWrites& abandoned, const Settings& settings, const kv::StateMachine& machine,
-             ClientState& client, const ReplyQueue& replies, const EarlierRequests& earlier,
-             Refusals refusals, const Instant& now)
+             const LocalReplica& replica, ClientState& client, const ReplyQueue& replies,
+             const EarlierRequests& earlier, Refusals refusals, const Instant& now)
       : abandoned_(abandoned),
         settings_(settings),
         machine_(machine),
+        replica_(replica),
         client_(client),
         replies_(replies),
         earlier_(earlier),
@@ -107,6 +109,7 @@ class CloseOrder final : public HoldReason {
   AbandonedWrites& abandoned_;
   const Settings& settings_;
   const kv::StateMachine& machine_;
+  const LocalReplica& replica_;
   ClientState& client_;
   const ReplyQueue& replies_;
   const EarlierRequests& earlier_;

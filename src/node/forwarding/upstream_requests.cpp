@@ -3,7 +3,6 @@
 #include <ranges>
 
 #include "base/check.hpp"
-#include "replica/disk_space.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -46,7 +45,6 @@ void UpstreamRequests::opened(Instant now, const kv::Reply& reply) {
   constexpr Duration kRetryPause = std::chrono::milliseconds(100);
   opening_ = 0;
   is_disk_full_ = reply.is_error(resp::ErrorCode::kDiskFull);
-  if (replica::says_quorum_lost_files(reply)) has_doubt_ = false;
   const auto* numbers = std::get_if<kv::Reply::Array>(&reply.value);
   if (numbers == nullptr || numbers->size() < 2) {
     opens_at_ = now + kRetryPause;
