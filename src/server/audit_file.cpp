@@ -39,7 +39,7 @@ AuditFile::Result AuditFile::follow_path() {
   return {};
 }
 
-// A part of a line is cut off again. If the file forbids that, the next line begins with a break.
+// A partly written line is removed. If the file forbids that, the next line begins with a break.
 AuditFile::Result AuditFile::append(std::string_view line) {
   if (may_be_torn_ && ends_inside_line() && ::write(fd(), "\n", 1) != 1) return error("write");
   may_be_torn_ = false;

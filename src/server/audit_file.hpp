@@ -18,7 +18,7 @@ class AuditFile {
 
   explicit AuditFile(std::string path) : path_(std::move(path)) {}
 
-  // Tells whether follow_path() would succeed, without creating the file.
+  // Tells whether follow_path() would succeed on a disk with room. It creates no file.
   [[nodiscard]] Result examine() const;
   // Opens or creates the file, unless the open one is still at the path. If that fails, a file that
   // was only renamed stays in use.

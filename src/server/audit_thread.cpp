@@ -5,23 +5,37 @@
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <span>
 #include <utility>
 
 #include "base/patience.hpp"
 #include "server/monitoring/log_format.hpp"
 
 namespace holdfast::server {
+namespace {
+
+// The server's log gets each lost administrative line, so that a client can't hide one by filling
+// the disk or the queue.
+void log_lost_audit_line(const std::string& line) {
+  log_unfiltered(spdlog::level::err, "the audit log lacks " + line.substr(0, line.size() - 1));
+}
+
+}  // namespace
 
 class AuditThread::Writer {
  public:
   explicit Writer(AuditFile file) : file_(std::move(file)) {}
 
   void push(const frontend::AuditEntry& entry, const node::AuditStamp& stamp) {
-    std::vector<std::string> lines = node::audit_lines(entry, stamp);
-    const std::lock_guard lock(mutex_);
+    const std::vector<std::string> lines = node::audit_lines(entry, stamp);
+    std::unique_lock lock(mutex_);
     stamp_ = stamp;
-    facts_.lost_lines += queue_.push(entry, std::move(lines));
+    const std::size_t lost = queue_.push(entry, lines);
+    facts_.lost_lines += lost;
+    lock.unlock();
     wake_.notify_one();
+    if (entry.is_routine()) return;
+    for (const std::string& line : std::span(lines).last(lost)) log_lost_audit_line(line);
   }
 
   void stop() {
@@ -62,8 +76,7 @@ class AuditThread::Writer {
     node::AuditStamp stamp;
   };
 
-  // Returns the losses of this batch. Lost administrative lines go to the server's log instead, so
-  // that a client can't hide them by filling the disk.
+  // Returns the losses of this batch.
   health::AuditFacts write(const Batch& batch) {
     AuditFile::Result result = file_.follow_path();
     if (result && batch.before.lost_lines > announced_losses_) result = announce_losses(batch);
@@ -80,9 +93,7 @@ class AuditThread::Writer {
     if (batch.before.trouble.empty())
       spdlog::error("{}. The node goes on, and counts the lost lines", result.error());
     for (const auto& [text, is_routine] : std::span(batch.lines).subspan(written)) {
-      if (!is_routine)
-        log_unfiltered(spdlog::level::err,
-                       "the audit log lacks " + text.substr(0, text.size() - 1));
+      if (!is_routine) log_lost_audit_line(text);
     }
     return {batch.lines.size() - written, result.error()};
   }

@@ -126,10 +126,11 @@ std::optional<Exit> open_http_port(const node::Options& options, HttpPort& port)
   return std::nullopt;
 }
 
+// Only a wrong path stops the node. If the disk has no room for the file, the thread keeps trying.
 bool open_audit_log(const node::Options& options, Monitoring& monitoring) {
   if (options.audit_log.empty()) return true;
   AuditFile file(options.audit_log);
-  if (const auto opened = file.follow_path(); !opened) {
+  if (const auto opened = file.follow_path(); !opened && !file.examine()) {
     spdlog::critical("{}", opened.error());
     return false;
   }

@@ -88,6 +88,28 @@ def test_FileHasNoRoom_LossesAreCountedAndNoLineIsTorn(cluster, path):
     assert [(line["event"], line.get("count")) for line in events()] == [("start", None), ("lost", 2)]
 
 
+def test_DiskIsFullAtTheStart_TheNodeServesAndCreatesTheFileLater(cluster, tmp_path, cleanup):
+    disk = tmp_path / "disk"
+    disk.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=2", "none", disk], capture_output=True).returncode:
+        pytest.skip("this user can't mount a file system")
+    cleanup.callback(subprocess.run, ["umount", "--lazy", disk], check=True)
+    (disk / "filler").touch()
+    cluster[1].options.append(f"--audit-log={disk}/audit.log")
+    cluster.start()
+    wait_until("the first line is lost", lambda: cluster[1].info("stats")["audit_lost_lines"] == "1")
+    (disk / "filler").unlink()
+    lines = wait_until("the file", lambda: lines_of(disk / "audit.log"))
+    assert [(line["event"], line["count"]) for line in lines] == [("lost", 1)]
+
+
+def test_PaddingOverflowsTheQueue_TheNodesLogHasTheRest(cluster):
+    cluster.start()
+    cluster[1].connect().must("ACL", "DELUSER", *[b"\xff" * 256] * 4000, "victim")
+    assert int(cluster[1].info("stats")["audit_lost_lines"]) > 0
+    cluster[1].await_log('"victim"]}')
+
+
 def test_WritesHang_TheNodeServesAndStops(cluster, path):
     os.mkfifo(path)
     cluster.start()
