@@ -115,7 +115,7 @@ archive:
   enabled: false
   keep: 7d
   maxSize: ""  # for each shard, such as 50gb
-  syncInterval: ""  # how often new writes are saved, if not each second
+  syncInterval: ""  # how often new writes are saved; the default is 1s
 
 backup:
   schedule: ""  # such as "0 3 * * *"

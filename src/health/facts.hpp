@@ -52,7 +52,8 @@ struct DiskFacts {
   // Describes the files that have vanished from the data directory. If set, `is_full` is set too.
   std::string lost_files = {};
   AuditFacts audit = {};
-  // These say what the node refuses because of its own disk or those of others, and why.
+  // The texts say why the node refuses reads or writes because of its own disk or those of others.
+  // They are empty if it does not.
   std::string read_refusal = {};
   std::string write_refusal = {};
   bool refuses_deletes = false;

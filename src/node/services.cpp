@@ -26,7 +26,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             kv::Call call = write.call;
             call.sender = sender_in(call);
             if (!kv::has(node_.rules(), kv::feature::kForwarding)) call.routing = {};
-            // The client's node may be of a shard that has raised its rules before this one.
+            // The forwarding node's shard may have raised its rules before this shard.
             if (!kv::has(node_.rules(), kv::feature::kScriptAddress)) call.limits.address = {};
             if (shards_.take_write(key, call)) return;
             node_.replica.submit_write(now(write.at), key, call);

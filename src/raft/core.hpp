@@ -174,8 +174,8 @@ class Core {
   Position votes_from() const { return hard_state_.votes_from; }
   // The last entry that this node, or an earlier process on its disk, has known to be committed.
   Position last_committed() const;
-  // Each later batch carries the index of last_committed(), so that a crash does not erase it. A
-  // core that starts with a Restored::logged_commit needs no such call.
+  // Makes each later batch carry the index of last_committed(), so that it survives a crash. This
+  // is already on if the core starts with a Restored::logged_commit.
   void log_commits() { logs_commits_ = true; }
   // The value of SnapshotMeta::terms, which meta_at() leaves empty. It requires the same.
   std::vector<TermRun> terms_until(Index index) const;

@@ -17,8 +17,9 @@ namespace {
 // Whatever has deleted one data folder may have deleted all. The other nodes need this long to
 // notice and report that.
 constexpr Duration kOthersNoticeLoss = std::chrono::seconds(2);
-// A follower that acknowledges nothing gets new entries only when the leader repeats a request. It
-// is then up to date until the next write, which is too short a time to send it clients.
+// A follower still counts as lagging for this long after it last lacked an entry. Since it
+// acknowledges nothing, it gets new entries only when the leader repeats a request. It is then up
+// to date only until the next write, which is too brief to route clients to it.
 constexpr Duration kLagLasts = std::chrono::seconds(1);
 
 kv::Reply disk_error(const std::string& text) {

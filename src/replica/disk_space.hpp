@@ -37,7 +37,7 @@ class DiskSpace {
 
   // The reply to a client's write if it is refused because of a disk.
   std::optional<kv::Reply> refuse(const kv::Call& write) const;
-  // These say why such requests are refused. They return an empty text if they are not.
+  // These return why writes or reads are refused, or an empty string if they are accepted.
   std::string write_refusal(bool frees_space) const;
   std::string read_refusal(Instant now) const;
   // Whether the core must not get this message, because it may begin a term that can't be stored.

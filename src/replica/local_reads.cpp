@@ -21,7 +21,7 @@ void LocalReads::receive(Instant now, NodeId from, const wire::LeaseRequest& req
 
 void LocalReads::before_effects(Instant now, bool can_elect) {
   raft::LeaseControl(core_).set_lease_reads(has_leader_lease_ || is_on());
-  // A leader renews a void lease by an election, which would end its leadership if it fails.
+  // Renewing a void lease takes an election, and a failed election would depose this leader.
   grants_.set_on(is_on() && (can_elect || !raft::LeaseControl(core_).is_lease_void()));
   held_.set_on(is_on() && !is_stopping_);
   grants_.step(now);

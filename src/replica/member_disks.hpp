@@ -20,7 +20,7 @@ class MemberDisks {
 
   void set_own_room(storage::DiskRoom room) { own_room_ = room; }
   void set_unreachable(std::set<NodeId> peers) { unreachable_ = std::move(peers); }
-  // A peer's trouble is forgotten unless the peer repeats it.
+  // A report of a full disk or of lost files expires unless the peer repeats it.
   void receive(Instant now, NodeId peer, const wire::Report& report);
   void add_to(wire::Report& report, bool is_complete);  // see Replica::take_report()
   // Must be called in each turn.
@@ -34,8 +34,8 @@ class MemberDisks {
   bool all_have_room() const { return own_room_ == storage::DiskRoom::kEnough && peers_.empty(); }
   bool has_quorum_with_room() const;
   bool has_voter_with(storage::DiskRoom room) const;
-  // Whether some voters can't write, and the others that are up are no quorum. No entry can then be
-  // committed, and no leader elected, because votes must be stored too.
+  // Whether some voters can't write, and the others that are up form no quorum. No entry can then
+  // be committed, and no leader elected, because votes must be stored too.
   bool block_commits() const;
 
   // Returns a clause such as "the disk of node 2 is full". REQUIRES: !has_room(node).

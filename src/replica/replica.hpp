@@ -122,8 +122,8 @@ class Replica {
   // The log and the snapshots may take this many bytes together.
   void set_disk_bytes(std::uint64_t bytes);
   // Starts to transfer leadership to `target`, or to the follower with the longest log if `target`
-  // is zero. False if this node is not the leader or the target can't become one. The transfer
-  // succeeds or is given up within an election timeout.
+  // is zero. False if this node is not the leader, the target can't become one, or can_elect() is
+  // false. The transfer succeeds or is given up within an election timeout.
   bool transfer_leadership(Instant now, NodeId target = {});
   void set_peer_hints(PeerHints hints);
   // All members know this version of the rules for log entries, so the leader may put them in

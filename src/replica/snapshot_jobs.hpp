@@ -20,8 +20,9 @@ struct FetchRequest {
   std::uint64_t number = 0;  // the snapshot's; zero for the newest one
 };
 
-// An archive without a base backup is not failing while one of this many attempts makes progress.
-// Without a limit, attempts that each fail after some bytes would hide the failure forever.
+// An archive without a base backup does not count as failing while an attempt to make one
+// progresses, but only for this many attempts. Without a limit, attempts that each fail after some
+// bytes would hide the failure forever.
 inline constexpr std::uint64_t kExcusedBaseAttempts = 2;
 
 // A client's request for committed log entries, which it adds to an archive. Without an option, it
@@ -33,8 +34,8 @@ struct EntriesRequest {
   // HELD: the archive ends with this entry. The client has the later ones only in its memory,
   // because their save is not due yet.
   std::optional<Index> saved = {};
-  // NOBASE: the archive has no base backup for its newest log. This is the id of the attempt at one
-  // that is making progress, or zero.
+  // NOBASE: the archive has no base backup for its newest log. The value identifies the current
+  // attempt to make one, and is zero if no attempt is making progress.
   std::optional<std::uint64_t> base_attempt = {};
 };
 

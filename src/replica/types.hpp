@@ -127,7 +127,7 @@ struct Completion {
   std::shared_ptr<kv::DetachedRead> unfinished = {};  // a LongRead must go on with this
 };
 
-// The node knows this about its peers. It only makes the cluster serve sooner.
+// The node's view of its peers. It affects only availability and latency, never safety.
 struct PeerHints {
   std::set<NodeId> behind;      // these have not applied their logs, so they should not lead
   bool have_listeners = false;  // their clients wait for entries, so they learn of commits at once

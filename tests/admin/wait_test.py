@@ -10,7 +10,7 @@ pytestmark = not_in("single", "moving", reason="it needs three voters")
 
 @pytest.mark.parametrize("options", [["--all"], []])
 def test_MemberHasCaughtUpButHasNoVoteYet_WaitGoesOn(new_shape, cleanup, holdfast, options):
-    """A proxy holds this state, which a real repair leaves within milliseconds."""
+    """A proxy simulates this state, because in a real repair it lasts only milliseconds."""
     shape = new_shape()
     proxies = cleanup.enter_context(NewerStore(shape))
     shape.start()

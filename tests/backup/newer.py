@@ -60,7 +60,7 @@ def with_newer_rules(first):
 
 
 def split_off_shards(first):
-    """Returns the first chunk up to its shards, and these. They are its last field, and begin with a shard's id."""
+    """Splits the first chunk before its last field, the shards, which begin with a shard's id."""
     for at in range(len(first) - 12):
         size, shard = struct.unpack_from("<IQ", first, at)
         if size == len(first) - at - 4 and 1 <= shard <= 3:

@@ -57,10 +57,11 @@ bool is_kept_out(const ClientState& client, const Settings& settings, const Node
 // The user that a client of the sentinel port would be at the port for data: by the password that
 // it has sent, or else without one. Returns nullopt if it would have to authenticate there.
 std::optional<kv::User> user_of_data(const ClientState& client, const DataPort& data);
-// The name of that user.
+// Returns the user name that a client of the sentinel port would have at the data port. It does not
+// check the password.
 std::optional<std::string> name_at_sentinel(const ClientState& client, const DataPort& data);
 
-// Returns the name if the data has such a user. Any other name may be a password in the wrong
+// Returns the name if the data port has such a user. Any other name may be a password in the wrong
 // place, and must not be logged.
 std::optional<std::string> name_if_known(std::string_view name, const NodeServices& services);
 // If the client has shown a certificate, records whether its user may log in.

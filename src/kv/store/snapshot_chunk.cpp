@@ -173,7 +173,7 @@ StateHeader get_header(Reader& in) {
   header.next_keys = {.slot = in.u16(), .position = in.u64()};
   if (header.next_keys.slot >= kSlotCount || !has(header.rules, feature::kHistory)) in.fail();
   get_databases(header, in);
-  // Newer rules may allow more values, and `holdfast backup` needs the shards behind them.
+  // Newer rules may allow more values, and `holdfast backup` must still read the later `shards`.
   const auto check_setting = [&](bool is_allowed) {
     if (!is_allowed && !are_newer(header.rules, kRules)) in.fail();
   };

@@ -22,7 +22,7 @@ json::value node_json(NodeId node) {
 }
 
 json::object facts_json(health::Facts facts) {
-  // Nodes tell each other of lost files as of a full disk, but operators must see the true cause.
+  // Between nodes, lost files also count as a full disk, but operators must see the true cause.
   if (!facts.disk.lost_files.empty()) facts.disk.is_full = false;
   json::object object;
   health::for_each_field(

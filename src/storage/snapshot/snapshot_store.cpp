@@ -25,8 +25,9 @@ bool is_same(const SnapshotId& a, const SnapshotId& b) {
 }
 
 // Returns the number for a snapshot that replaces one of the same position. It must be higher,
-// because a start and prune() take the last name for the newest. The step is random, since another
-// node may replace the same file. It changes the upper half, in which a backup may have a tag.
+// because recovery and prune() treat the name that sorts last as the newest. The step is random,
+// since another node may replace the same file. It changes the upper 32 bits, in which a backup may
+// have a tag.
 std::uint64_t number_after(std::uint64_t replaced, std::uint64_t random) {
   constexpr std::uint64_t kStepMin = std::uint64_t{1} << 32;
   return random > replaced ? random : replaced + kStepMin + random % kStepMin;

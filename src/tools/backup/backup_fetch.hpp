@@ -43,8 +43,9 @@ std::pair<std::string, BackupSummary> pass_backup(Environment& environment, Clus
 void read_newest_snapshot(Environment& environment, Cluster& cluster, Link& link,
                           const std::function<void(storage::File&)>& read);
 
-// Verifies a snapshot of the node at `link`, and says so if a newer version leaves only the
-// checksums to verify. Throws LinkLost if it is damaged, and TooNew if it can't be saved.
+// Verifies a snapshot of the node at `link`. If a newer version wrote it, this verifies only the
+// checksums, and prints a notice. Throws LinkLost if it is damaged, and TooNew if it can't be
+// saved.
 BackupSummary verify_arrival(Environment& environment, Link& link, storage::File& file,
                              const std::string& name);
 

@@ -14,7 +14,7 @@ namespace holdfast::tools {
 struct DiskFull : Failure {
   using Failure::Failure;
 };
-// Only a newer version of Holdfast can do this, so another attempt or node won't help.
+// The operation needs a newer version of Holdfast, so another attempt or node won't help.
 struct TooNew : Failure {
   using Failure::Failure;
 };
@@ -61,7 +61,7 @@ struct BackupVisitor {
   ScriptVisitor script = {};
   std::function<void(const kv::Session&)> session = {};
   std::optional<SlotSet> slots = {};        // of database 0; by default those that the shard serves
-  NewerState newer = NewerState::kRefused;  // the functions get nothing of a newer state
+  NewerState newer = NewerState::kRefused;  // newer chunks never reach the callbacks
 };
 std::expected<BackupSummary, storage::StorageError> visit_backup(storage::File& file,
                                                                  const std::string& path,

@@ -35,7 +35,8 @@ class FileSlice final : public ReadOnlyFile {
   std::uint64_t size_;
 };
 
-// A head that differs only in its version has the checksum of the known version, so it is damaged.
+// If only the version byte differs, the checksum is still that of the known version. Such a head is
+// damaged, not newer.
 bool is_newer_part_head(std::string_view head, std::string_view expected) {
   return head[kPartVersionAt] > kPartMagic.back() && head[kPartVersionAt] <= '9' &&
          head.substr(kPartMagic.size()) != expected.substr(kPartMagic.size());

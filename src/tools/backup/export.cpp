@@ -26,8 +26,8 @@ namespace {
 
 constexpr std::size_t kBufferBytes = 256 << 10;
 
-// The result is an upper bound for a string. A collection has none, because its commands repeat the
-// key, and spell out what a backup packs.
+// The result is an upper bound for a string. For a collection it is only a guess, because the
+// exported commands repeat the key, and are less compact than a backup.
 std::uint64_t estimate_exported_bytes(const kv::Pair& pair) {
   constexpr std::uint64_t kCommandBytes = 80;
   constexpr std::uint64_t kGrowthOfCollections = 4;

@@ -23,8 +23,8 @@ inline constexpr unsigned kInsufficientStorage = 507;
 struct Answer : Response {
   Xml xml = {};
   std::string error = {};  // S3's code, such as NoSuchKey; empty after a success
-  // The response lacks the form of S3, as a proxy's does, so it says nothing about any object.
-  // Session::call() never returns such an answer.
+  // The response does not look like S3's, and may be a proxy's, so it says nothing about any
+  // object. Session::call() never returns such an answer.
   bool is_foreign = false;
   bool was_repeated = false;  // if true, an earlier attempt may have had an effect
 

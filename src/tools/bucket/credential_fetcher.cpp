@@ -131,7 +131,7 @@ Grant CredentialFetcher::ask_sts(const WebIdentity& identity, Duration time_max)
   return {given, lifetime};
 }
 
-// Messages leave out the path, because in ECS it suffices to get the credentials.
+// Messages leave out the URL's path, because in ECS the path alone gives access to the credentials.
 Grant CredentialFetcher::ask_container(const ContainerAgent& agent, Duration time_max) {
   const std::string subject = "the container's credentials endpoint ";
   token_ = agent.token_file.empty()

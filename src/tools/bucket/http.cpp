@@ -63,7 +63,8 @@ class ResponseReader {
       throw Unanswered("the answer is not HTTP (" + error.message() + ")");
   }
   // Call this when the connection closes. A response that declares no length ends that way, and is
-  // then complete, and a 413 needs no body. For any other response, this throws Unanswered.
+  // then complete. So is a 413 with a truncated body. Any other incomplete response makes this
+  // throw Unanswered.
   void take_end(const std::string& cause) {
     if (is_done()) return;
     if (parser_.is_header_done() && parser_.get().result() == http::status::payload_too_large)

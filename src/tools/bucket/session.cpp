@@ -158,7 +158,7 @@ void Session::prepare_credentials() {
   }
 }
 
-// If the server refuses the request and the secret has another reading, this tries that one too.
+// If the server refuses the request, this also tries Credentials::other_secret, if there is one.
 // Any 403 counts, because servers differ in their code for a wrong signature.
 Answer Session::send(const Endpoint& endpoint, const Call& call) {
   Answer first = sign_and_send(endpoint, call);

@@ -11,8 +11,8 @@ struct Credentials {
   std::string key_id = {};
   std::string secret = {};
   std::string token = {};  // only temporary credentials have one
-  // A secret in a file has a second reading if it seems to have quotes or a comment, because these
-  // may be part of it. Only the server can tell which reading is right.
+  // Quotes or a comment in a file may really be part of the secret, and only the server can tell.
+  // `secret` and this field then hold the two candidates, with and without those characters.
   std::string other_secret = {};
 };
 

@@ -9,7 +9,7 @@
 
 namespace holdfast::tools::bucket {
 
-// The rules for the parts of an upload. Tests lower the numbers, to get there with little data.
+// The limits on the parts of an upload. Tests lower them, to reach them with little data.
 struct PartLimits {
   static constexpr std::uint64_t kBytesMax = 512 << 20;  // keeps an object below R2's 5 TiB
 

@@ -81,7 +81,7 @@ class Environment : public client::Environment {
 
   // The prefix of this task's notices and status lines, which distinguishes parallel tasks.
   std::string label;
-  // A transfer of a backup calls this whenever it has moved on. The argument is the time that the
+  // A transfer of a backup calls this whenever it makes progress. The argument is the time that the
   // next step may take without a further call.
   std::function<void(Duration)> note_progress = [](Duration) {};
   // The S3 settings, keyed by environment variable name. A spawned task gets a copy.
