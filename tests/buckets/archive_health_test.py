@@ -109,6 +109,21 @@ class OneNode:
         wait_until("health", lambda: archive_status(shape) == {"ok"})
         assert archive.keys_at() == 1
 
+    def test_NoBaseFollowsAGap_TheNodeCountsNoEntryOfTheGap(self, archive, s3, shape):
+        assert archive.begin().stop() == 0
+        last = shape.entry.status()["commit_index"]
+        shape.cluster.kill()
+        shape.start()
+        shape.entry.await_answer("EXISTS", "key")
+        for _ in range(5):  # exceeds the 16 MiB of log that a node retains after compaction
+            shape.ask("SET", "key", b"x" * (5 << 20))
+        shape.ask("RAFT", "SNAPSHOT")
+        shape.ask("RAFT", "ENTRIES", last + 1)  # the node now waits for an archiver to pass its newest entry
+        shape.ask("DEL", "key")
+        s3.fault = lambda request: request.method != "GET" and "/base-" in request.key and error(403, "AccessDenied")
+        archive.follow().await_log("gap in the archive")
+        assert int(shape.entry.info("persistence")["archive_last_index"]) <= last
+
     def test_BaseIsRemovedFromAFolder_ANewOneIsMade(self, tool, shape, tmp_path):
         archiver = Archive(tool, shape, "folder").begin()
         next(tmp_path.glob("folder/base-*")).unlink()

@@ -79,3 +79,58 @@ def test_IntervalIsLong_WritesWaitUntilTheClusterIsLostAndAllStaysHealthy(tool, 
     shape.cluster.kill()
     assert "has not advanced" in archive.archiver.finish(1)
     assert archive.keys_at() == 2
+
+
+@not_in("single", "follower", "moving", reason="it needs idle shards")
+def test_IdleShardsSaveAtDifferentSpeeds_NoneSavesTwice(tool, s3, shape):
+    saves = []
+
+    def delay_first_save(request):
+        if request.method == "PUT" and request.key.endswith("/archive"):
+            saves.append((request.key, time.monotonic()))
+            time.sleep(2 if len(saves) == 1 else 0)
+
+    Archive(tool, shape).begin()
+    await_idleness(s3)
+    s3.fault = delay_first_save
+    wait_until("a second save of a shard", lambda: len(saves) > len(shape.clusters))
+    for (key, earlier), (next_key, later) in itertools.pairwise(sorted(saves)):
+        assert key != next_key or later - earlier > 8
+
+
+@not_in("single", "follower", "moving", reason="it needs idle shards")
+def test_OneIdleShardHasNotSavedYet_ThatIsNoGap(tool, s3, shape):
+    archiver = Archive(tool, shape).begin()
+    await_idleness(s3)
+    s3.fault = lambda request: request.method == "PUT" and request.key != HEAD and error(503, "SlowDown")
+    head = s3.objects[HEAD]
+    wait_until("a save of the first shard", lambda: s3.objects[HEAD] is not head)
+    archiver.kill()
+    assert b"gap" not in tool.run("verify", ARCHIVE).stdout
+
+
+@not_in("follower", *WITH_SHARDS, reason="it is about the archiver")
+class SecondArchiver:
+    def test_BucketIsSlow_TheFirstStays(self, tool, s3, shape):
+        archive = Archive(tool, shape)
+        first = archive.begin("--sync-interval=1h")
+        await_idleness(s3)
+        s3.fault = lambda request: time.sleep(1.5 if request.key.startswith(HEAD) else 0)
+        second = archive.follow()
+        wait_until("a decision", lambda: not second.is_running() or "keeps the last" in second.log())
+        assert "another `holdfast backup --follow`" in second.log()
+        s3.fault = lambda _: None
+        assert first.stop() == 0
+
+    @started_with(steady=False)
+    def test_ClusterIsDown_TheFirstStays(self, tool, s3, shape):
+        archive = Archive(tool, shape)
+        first = archive.begin("--sync-interval=1h")
+        await_idleness(s3)
+        shape.cluster.kill()
+        second = archive.follow("--keep=1h")
+        second.await_log("refused")
+        shape.cluster.start()
+        wait_until("a decision", lambda: not (first.is_running() and second.is_running()))
+        assert first.stop() == 0
+        assert "another `holdfast backup --follow`" in second.finish(1)

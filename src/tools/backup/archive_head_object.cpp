@@ -13,8 +13,10 @@ namespace holdfast::tools {
 namespace {
 
 constexpr auto kKnockLookInterval = std::chrono::seconds(1);
-// A working archiver answers a knock within this time.
-constexpr auto kHeadWatchTime = std::chrono::seconds(3);
+// A working archiver answers a knock within this time, plus that of its requests.
+constexpr Duration kHeadWatchTime = std::chrono::seconds(3);
+// A knock is answered for at most this long, because a killed archiver leaves its knock behind.
+constexpr Duration kKnockAnswerTimeMax = std::chrono::minutes(1);
 // A write is repeated for this long if the server refuses a condition that holds.
 constexpr Duration kFalseConflictTimeMax = std::chrono::seconds(30);
 // The id of a write contains this mark if its archiver was about to stop.
@@ -44,7 +46,7 @@ std::string HeadObject::acquire() {
 std::optional<bucket::Piece> HeadObject::await_silence() {
   Duration watch_time = kHeadWatchTime;
   try {
-    knock();
+    watch_time = knock();
   } catch (const bucket::Full&) {
     watch_time += kIdleSaveInterval;  // an idle archiver also writes without a knock
   }
@@ -57,7 +59,7 @@ std::optional<bucket::Piece> HeadObject::await_silence() {
     const std::string etag = stored->etag;
     const auto is_unchanged = [&] { return stored && stored->etag == etag; };
     for (Duration waited{}; waited < watch_time && is_unchanged(); waited += kHeadWatchTime) {
-      environment_.pause(kHeadWatchTime);
+      environment_.pause(std::min(kHeadWatchTime, watch_time - waited));
       stored = read();
     }
     if (is_unchanged()) break;
@@ -67,9 +69,12 @@ std::optional<bucket::Piece> HeadObject::await_silence() {
   return stored;
 }
 
-// The test of the server's conditions writes the object, and so serves as the knock.
-void HeadObject::knock() {
+// The test of the server's conditions writes the object, and so serves as the knock. Returns how
+// long to wait for an answer. A bucket that is slow to take the knock also delays the answer.
+Duration HeadObject::knock() {
+  const Instant begin = environment_.now();
   form_ = bucket::try_conditions(session_, knock_path_);
+  return kHeadWatchTime + std::min<Duration>(environment_.now() - begin, kIdleSaveInterval);
 }
 
 void HeadObject::end_knock() {
@@ -86,7 +91,7 @@ bool HeadObject::needs_write() {
   if (now < lookout_.next_look) return false;
   lookout_.next_look = now + kKnockLookInterval;
   if (const std::string seen = read_knock(); std::exchange(lookout_.knock, seen) != seen)
-    lookout_.answers_until = environment_.now() + 2 * kHeadWatchTime;
+    lookout_.answers_until = now + (seen.empty() ? 2 * kHeadWatchTime : kKnockAnswerTimeMax);
   if (now < lookout_.answers_until) return true;
   if (now - seen_at_ < 2 * kIdleSaveInterval) return false;
   seen_at_ = now;
@@ -94,10 +99,11 @@ bool HeadObject::needs_write() {
 }
 
 void HeadObject::write(const std::string& bytes) {
-  if (!form_) {
-    // The archive is new, or the bucket was full. An archiver that has waited for room goes first.
-    knock();
-    if (may_have_rival_) environment_.pause(kHeadWatchTime);
+  // An earlier archiver is silent while the bucket is full or the cluster is down. So a first write
+  // that had to wait knocks again. In a new archive, the knock only tests the server.
+  if (!form_ || (may_have_rival_ && environment_.now() - seen_at_ >= kKnockLookInterval)) {
+    const Duration watch_time = knock();
+    if (may_have_rival_) environment_.pause(watch_time);
     end_knock();
   }
   const Instant end = environment_.now() + std::min(kFalseConflictTimeMax, session_.patience.limit);
@@ -111,6 +117,7 @@ void HeadObject::write(const std::string& bytes) {
     environment_.sleep(std::chrono::milliseconds(200));
   }
   seen_at_ = environment_.now();
+  may_have_rival_ = false;
 }
 
 // A failed condition does not show who has changed the head, if anyone, so the head is read again.

@@ -14,7 +14,7 @@ namespace holdfast::tools {
 // however seldom it writes, so a new one knocks first:
 // 1. The new archiver writes the object `archive.tmp`.
 // 2. A working archiver reads that object once a second, unless it writes the head anyway. When it
-//    sees a change, it keeps rewriting the head for some seconds.
+//    sees a change, it keeps rewriting the head until the object is gone.
 // 3. The new archiver watches the head, and gives up if that keeps changing.
 class HeadObject {
  public:
@@ -43,7 +43,7 @@ class HeadObject {
 
   std::optional<bucket::Piece> read();
   std::optional<bucket::Piece> await_silence();
-  void knock();
+  Duration knock();
   void end_knock();
   std::string read_knock();
   bool try_write(const std::string& bytes);
@@ -59,8 +59,8 @@ class HeadObject {
   Version version_;
   Instant seen_at_;  // when the head was last known to exist
   Lookout lookout_;
-  bool may_have_rival_ =
-      false;  // the head was written by an archiver that did not announce its stop
+  // Whether the head's last writer is another archiver, which did not announce its stop.
+  bool may_have_rival_ = false;
   bool is_stopping_ = false;
 };
 

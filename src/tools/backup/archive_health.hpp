@@ -13,8 +13,8 @@ struct BaseProgress {
   Instant until = Instant::min();  // may be in the future, while a long step is under way
 };
 
-// The times at which this process has seen that one cluster's archive can restore the present. It
-// is empty while a base backup is missing. Other tasks may read it.
+// The span of time, within this run, to which one cluster's archive can be restored. The span is
+// empty while a base backup is missing. Other tasks may read it.
 struct RestorableTimes {
   std::atomic<Instant> from = Instant::max();
   std::atomic<Instant> until = Instant::min();

@@ -37,6 +37,8 @@ ArchivePace ArchivePace::of(const ArchiveOptions& options) {
 
 bool SaveRounds::is_due(const Poll& poll) const {
   const std::lock_guard lock(mutex_);
+  // An idle save begins no round, because that would make a shard that has just saved save again.
+  if (poll.asked_at >= poll.saved_as_of + pace_.idle_interval) return true;
   return poll.saved_as_of < round_at_ || begins_round(poll);
 }
 
@@ -49,7 +51,7 @@ void SaveRounds::note_saved(const Poll& poll, Instant now) {
 bool SaveRounds::begins_round(const Poll& poll) const {
   if (poll.is_urgent) return true;
   if (entries_saved_at_ >= round_at_) return poll.asked_at >= round_at_ + pace_.sync_interval;
-  return poll.has_entries || poll.asked_at >= round_at_ + pace_.idle_interval;
+  return poll.has_entries;
 }
 
 }  // namespace holdfast::tools

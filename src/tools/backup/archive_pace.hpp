@@ -24,8 +24,8 @@ struct ArchivePace {
 // Decides when the logs of a store are saved. The tasks of all shards share one object.
 //
 // A moment can be restored only if all logs reach it, so they are saved in rounds: when one shard
-// saves, all others follow, even idle ones. A round with entries is followed by another round,
-// which takes all logs past those entries.
+// saves entries, all others follow, even idle ones. A round with entries is followed by another
+// round, which takes all logs past those entries.
 class SaveRounds {
  public:
   // One shard's situation after it has asked its cluster for entries.

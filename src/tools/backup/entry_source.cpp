@@ -205,7 +205,10 @@ EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchivePositi
     answer = ask_entries(link, next, head);
     const bool takes_all = !head.log && from_birth_ && answer.first_in_log == Index(1);
     const Index skipped = takes_all ? Index() : answer.commit;
-    const std::uint64_t checksum = ask_checksum(link, skipped, head);
+    // A plain request would tell the node that the archive can restore the entries in the gap.
+    ArchivePosition after_gap = head;
+    after_gap.caveat = {"NOBASE", "0"};
+    const std::uint64_t checksum = ask_checksum(link, skipped, after_gap);
     round_.after_gap = {.entries = {},
                         .skip_to = skipped.next(),
                         .cluster = answer.cluster,

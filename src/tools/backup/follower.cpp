@@ -50,8 +50,8 @@ ArchiveWriter open_archive(Environment& environment, const ArchiveOptions& optio
   }
 }
 
-// Tells a shard that the store's archive lacks it. If the shard's folder can't be created, its
-// nodes would otherwise know of no archive, while those of the other shards call it healthy.
+// Tells a shard that its log is not archived yet. Otherwise no node would warn if the shard's
+// folder can't be created: its own nodes would know of no archive, and the others of a healthy one.
 void report_missing_log(Cluster& shard) {
   try {
     shard.run({Choice::kAny, Duration()}, [](Cluster::Node& node) {

@@ -43,11 +43,13 @@ LogCopier::Copied LogCopier::copy(bool is_urgent) {
   round.is_urgent = is_urgent || (round.has_entries && !may_hold);
   if (!rounds_.is_due(round) && is_confirmed) round.is_urgent = archive_.stand_by();
   const bool is_due = rounds_.is_due(round);
-  if (is_due) save(delivery.complete_ms);
   const Copied copied{.is_much = delivery.entries.size() >= rounds_.pace().busy_bytes,
                       .has_written = is_due && (round.has_entries || is_confirmed),
                       .is_confirmed = is_due && is_confirmed};
-  if (copied.has_written) rounds_.note_saved(round, environment_.now());
+  if (copied.has_written) {
+    save(delivery.complete_ms);
+    rounds_.note_saved(round, environment_.now());
+  }
   if (copied.is_confirmed) health_.note_saved_as_of(round.asked_at);
   if (copied.has_written || is_confirmed) health_.note_advance(environment_.now());
   if (is_confirmed) confirm_due_ = environment_.now() + kConfirmInterval;

@@ -15,8 +15,7 @@ constexpr std::uint64_t kArchiverLagMaxMs = 5'000;
 
 // Returns how old the end of an archive may be while its archiver works at the default pace.
 std::uint64_t end_age_max_ms(const std::string& dir) {
-  constexpr std::uint64_t kIdleMs = kIdleSaveInterval / std::chrono::milliseconds(1);
-  return kArchiverLagMaxMs + (bucket::is_url(dir) ? kIdleMs : 0);
+  return kArchiverLagMaxMs + idle_lag_ms(dir);
 }
 
 // Returns the shard number in a log's name, such as "2" or "2-TAG" (see tag_of_log()). Returns zero
@@ -93,6 +92,11 @@ std::optional<Cut> StoreArchive::find_entry(const std::string& text) const {
   }
   if (!found) throw Failure(fmt::format("{} has no entry {}", dir_, text));
   return found;
+}
+
+std::uint64_t idle_lag_ms(const std::string& dir) {
+  constexpr std::uint64_t kIdleMs = kIdleSaveInterval / std::chrono::milliseconds(1);
+  return bucket::is_url(dir) ? kIdleMs : 0;
 }
 
 bool StoreArchive::is_growing(const ShardLog& log) const {

@@ -61,4 +61,7 @@ class StoreArchive {
 // entries (an ArchiveSpan), in which case the run's end time is returned.
 std::optional<std::uint64_t> time_of_entry(const Archive& archive, Index index);
 
+// Returns how far the end of a log in `dir` may lag just because its shard is idle.
+std::uint64_t idle_lag_ms(const std::string& dir);
+
 }  // namespace holdfast::tools

@@ -72,7 +72,7 @@ void add_moves_of_log(const ShardLog& log, OwnerChanges& changes) {
 
 StoreHistory::StoreHistory(const StoreArchive& archive)
     : has_shards_(archive.has_shards()),
-      usual_lag_ms_(bucket::is_url(archive.dir()) ? 5'000 : 2'000) {
+      usual_lag_ms_((bucket::is_url(archive.dir()) ? 5'000 : 2'000) + idle_lag_ms(archive.dir())) {
   OwnerChanges changes;
   std::uint64_t end_ms = 0;
   for (const ShardLog& log : archive.logs()) {

@@ -97,7 +97,8 @@ DraftedBackup save_cuts(Environment& environment, const std::vector<Cut>& cuts,
     if (!is_shard && cut.log->shard == kHomeShard)
       return save_cut(environment, cut, options.replay, make_draft());
     if (is_shard) parts.push_back(std::move(part));
-    if (!options.replay.until.empty() || last_ms - end_of_cut_log(cut) <= kEndsApartMaxMs) continue;
+    const std::uint64_t apart_max_ms = kEndsApartMaxMs + idle_lag_ms(options.dir);
+    if (!options.replay.until.empty() || last_ms - end_of_cut_log(cut) <= apart_max_ms) continue;
     environment.notice(fmt::format("warning: the log of shard {} ends before the others, at {}",
                                    cut.log->shard.value(), local_time_text(end_of_cut_log(cut))));
   }
