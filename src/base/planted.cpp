@@ -229,6 +229,8 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "a backup is taken from a node that lacks acknowledged writes"},
     {Bug::kArchiveClaimsTooMuch, "archive-claims-too-much",
      "an archive calls a moment restorable for which it lacks writes"},
+    {Bug::kArchiveHealthyWithoutBase, "archive-healthy-without-base",
+     "an archive without a base backup counts as healthy"},
     {Bug::kBackupIgnoresMaps, "backup-ignores-maps",
      "a backup has shards from before and after a slot has changed its owner"},
     {Bug::kRestoreCutsByIndex, "restore-cuts-by-index",

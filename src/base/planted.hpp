@@ -135,6 +135,7 @@ enum class Bug : std::uint8_t {
   // tools
   kBackupOfStaleNode,
   kArchiveClaimsTooMuch,
+  kArchiveHealthyWithoutBase,
   kBackupIgnoresMaps,
   kRestoreCutsByIndex,
   kRestoreKeepsNumbers,

@@ -121,6 +121,7 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kHungNodeAwaited, 20, "backup"},
     {Bug::kBackupOfStaleNode, 30, "backup"},
     {Bug::kArchiveClaimsTooMuch, 50, "archive"},
+    {Bug::kArchiveHealthyWithoutBase, 20, "bucket"},
     {Bug::kSwitchOverBeforeLastWrite, 30, "import"},
     {Bug::kReplaceAfterSwitchOver, 20, "import"},
     {Bug::kWatchIgnoresGap, 30, "watch"},
