@@ -86,9 +86,9 @@ void add_archive_options(CLI::App& command, tools::ArchiveOptions& archive) {
     if (archive.stall_max < std::chrono::seconds(2)) throw BadValue("it must be at least 2s");
   };
   add_value(command, "--max-stall",
-            "With --follow: exit with code 1 if the archive has\n"
-            "gained no moment to restore for this long, though\n"
-            "one was due. The default is to keep trying",
+            "With --follow: exit with code 1 if the newest\n"
+            "moment that can be restored is overdue for this\n"
+            "long. The default is to keep trying",
             set_stall)
       ->type_name("TIME")
       ->needs("--follow");

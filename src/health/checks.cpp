@@ -142,7 +142,7 @@ class Examination {
         beyond_majority(view_, has_files) < 0
             ? "Too many data folders are gone. Stop no node before `holdfast backup FILE "
               "--without-quorum` has saved the data."
-            : "Solve the problems that are listed for the single nodes.");
+            : "Solve the problems that are listed for the individual nodes.");
   }
 
   void majority() {

@@ -81,7 +81,7 @@ bool is_safe_for_credentials(const Endpoint& server) {
 std::pair<Endpoint, std::string> split_agent_url(const std::string& variable,
                                                  const std::string& url) try {
   if (!url.contains("://") || !std::ranges::all_of(url, absl::ascii_isgraph))
-    throw BadValue("it is no valid URL");
+    throw BadValue("it is not a valid URL");
   const std::size_t server_end =
       std::min(url.find_first_of("/?#", url.find("://") + 3), url.size());
   const Endpoint server = Endpoint::of(url.substr(0, server_end));
@@ -142,7 +142,7 @@ CredentialSource choose_credentials(const Sources& sources) {
       "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
       "or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or AWS_CONTAINER_CREDENTIALS_FULL_URI. Or "
       "put keys or a credential_process into ~/.aws/credentials, as lines NAME = VALUE below "
-      "[default]. Holdfast asks no metadata service of EC2");
+      "[default]. Holdfast asks no metadata service for an EC2 instance's role");
 }
 
 Headers encryption_headers(const Sources& sources) {
