@@ -74,11 +74,23 @@ void DiskSpace::step(Instant now, std::vector<std::string>& warnings) {
     // A leader that has committed nothing in its term answers no reads, so it need not stay.
     if (core_.log().term_at(core_.commit_index()) == core_.term())
       raft::Hints(core_).excuse_delay(now);
-    return;
+    return yield_to_better_leader(now);
   }
+  better_leader_since_.reset();
   if (!is_full() || now < next_transfer_) return;
   next_transfer_ = now + config_.resend_interval;
   if (core_.is_leader()) transfer_leadership(now);
+}
+
+// A voter that this leader does not hear may still be connected to the others. But if it is down,
+// a transfer would leave the cluster without a leader. So the others first get time to notice that.
+void DiskSpace::yield_to_better_leader(Instant now) {
+  const NodeId better = core_.is_leader() ? disks_.find_better_leader() : NodeId();
+  if (!better) return better_leader_since_.reset();
+  if (!better_leader_since_) better_leader_since_ = now;
+  if (now - *better_leader_since_ < kOthersNoticeLoss + 3 * config_.raft.election_timeout_max)
+    return;
+  if (core_.transfer(now, better)) better_leader_since_.reset();
 }
 
 void DiskSpace::transfer_leadership(Instant now) {

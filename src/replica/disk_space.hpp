@@ -54,6 +54,7 @@ class DiskSpace {
  private:
   bool may_refuse_reads() const { return !can_write() && !core_.is_leader(); }
   bool lacks_entries() const;
+  void yield_to_better_leader(Instant now);
   void transfer_leadership(Instant now);
   std::string own_trouble(const char* consequence) const;
 
@@ -63,6 +64,7 @@ class DiskSpace {
   bool were_files_lost_ = false;       // at the last step
   bool were_commits_blocked_ = false;  // at the last step
   Instant next_transfer_;
+  std::optional<Instant> better_leader_since_;
   Index committed_;  // see note_committed(); zero while this node can write
   Instant lags_until_;
 };

@@ -30,9 +30,7 @@ void MemberDisks::receive(Instant now, NodeId peer, const wire::Report& report) 
   if (!report.is_disk_full) return;
   peers_.erase(peer);
   if (*report.is_disk_full) peers_[peer] = {room_in(report), now + stretched(kDiskReportLasts)};
-  if (peer != core_.leader()) return;
-  down_ = report.peers_down;
-  down_seen_by_ = peer;
+  down_at_[peer] = report.peers_down;
 }
 
 void MemberDisks::add_to(wire::Report& report, bool is_complete) {
@@ -41,18 +39,17 @@ void MemberDisks::add_to(wire::Report& report, bool is_complete) {
   report.is_disk_full = own_room_ != DiskRoom::kEnough;
   report.is_reserve_used_up = own_room_ == DiskRoom::kNone;
   report.are_files_lost = own_room_ == DiskRoom::kLost;
-  if (core_.is_leader()) report.peers_down = down_;
+  report.peers_down = down_at_[core_.id()];
 }
 
 void MemberDisks::step(Instant now) {
   std::erase_if(peers_, [&](const auto& peer) { return peer.second.until <= now; });
-  if (!core_.is_leader()) return;
-  down_.clear();
-  down_seen_by_ = core_.id();
-  if (all_have_room()) return;
+  if (all_have_room()) return down_at_.clear();
+  std::vector<NodeId>& down = down_at_[core_.id()];
+  down.clear();
   for (const raft::Member& member : core_.membership().members) {
-    if (unreachable_.contains(member.id) || !core_.answers(now - kSilenceTolerated, member.id))
-      down_.push_back(member.id);
+    const bool is_silent = core_.is_leader() && !core_.answers(now - kSilenceTolerated, member.id);
+    if (is_silent || unreachable_.contains(member.id)) down.push_back(member.id);
   }
 }
 
@@ -67,9 +64,22 @@ bool MemberDisks::can_write(NodeId node) const {
   return room == DiskRoom::kEnough || room == DiskRoom::kReserve;
 }
 
+bool MemberDisks::is_down(NodeId node, NodeId observer) const {
+  const auto down = down_at_.find(observer);
+  return down != down_at_.end() && std::ranges::count(down->second, node) > 0;
+}
+
 bool MemberDisks::is_down(NodeId node) const {
-  return node != core_.id() && down_seen_by_ == core_.leader() &&
-         std::ranges::find(down_, node) != down_.end();
+  return node != core_.id() && is_down(node, core_.leader());
+}
+
+NodeId MemberDisks::find_better_leader() const {
+  for (const raft::Member& peer : core_.membership().members) {
+    if (peer.id == core_.id() || !peer.votes || !can_write(peer.id) || is_down(peer.id)) continue;
+    const auto helps = [&](NodeId node) { return can_write(node) && !is_down(node, peer.id); };
+    if (core_.membership().has_quorum(helps)) return peer.id;
+  }
+  return {};
 }
 
 bool MemberDisks::has_quorum_with_room() const {

@@ -37,6 +37,8 @@ class MemberDisks {
   // Whether some voters can't write, and the others that are up form no quorum. No entry can then
   // be committed, and no leader elected, because votes must be stored too.
   bool block_commits() const;
+  // Returns a peer that can write and reaches a quorum that can, or zero if there is none.
+  NodeId find_better_leader() const;
 
   // Returns a clause such as "the disk of node 2 is full". REQUIRES: !has_room(node).
   std::string trouble_of(NodeId node) const;
@@ -48,6 +50,8 @@ class MemberDisks {
     storage::DiskRoom room = storage::DiskRoom::kEnough;
     Instant until;
   };
+  bool is_down(NodeId node, NodeId observer) const;
+  // The leader is the observer here, because only its links matter for a commit.
   bool is_down(NodeId node) const;
 
   const raft::Core& core_;
@@ -55,9 +59,7 @@ class MemberDisks {
   storage::DiskRoom reported_room_ = storage::DiskRoom::kEnough;
   std::map<NodeId, Trouble> peers_;
   std::set<NodeId> unreachable_;
-  // Only the leader's links matter for a commit, so followers take this list from its reports.
-  std::vector<NodeId> down_;
-  NodeId down_seen_by_;
+  std::map<NodeId, std::vector<NodeId>> down_at_;  // the members that each member does not hear
 };
 
 }  // namespace holdfast::replica

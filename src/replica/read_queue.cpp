@@ -302,7 +302,8 @@ std::uint64_t ReadQueue::begin_expiry_round() {
 
 void ReadQueue::end_expiry_round(std::uint64_t round) {
   for (auto at = busy_.begin(); at != busy_.end();) {
-    const bool ends = at->second.expiry_round != 0 && at->second.expiry_round <= round;
+    const bool ends =
+        round == kAllExpiryRounds ? at->second.expiry_round != 0 : at->second.expiry_round == round;
     if (ends) put_first(at->second.next_reads);
     at = ends ? busy_.erase(at) : std::next(at);
   }

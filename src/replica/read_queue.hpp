@@ -78,9 +78,10 @@ class ReadQueue {
   // The cluster time at which the leader confirmed the last read that was answered.
   std::uint64_t cluster_time_ms() const { return cluster_time_ms_; }
   // If wants_expiry(), the caller must begin a round, have an entry proposed, and end the round
-  // when that is applied or has failed. That also ends all earlier rounds.
+  // when that is applied or has failed.
   bool wants_expiry() const { return wants_expiry_; }
   std::uint64_t begin_expiry_round();
+  static constexpr std::uint64_t kAllExpiryRounds = UINT64_MAX;
   void end_expiry_round(std::uint64_t round);
   void set_memory(const kv::MemoryBudget& memory) { memory_ = memory; }  // see kv::ReadContext
   // A client has one long read at a time. Its further reads wait until that one is done.

@@ -90,7 +90,7 @@ void Replica::State::follow_disks() {
   disk.step(now, output.warnings);
   if (!disk.members().block_commits()) return;
   writes.refuse_if([this](kv::Args args) { return disk.refuse(kv::parse_logged_call(args)); });
-  reads.end_expiry_round(UINT64_MAX);
+  reads.end_expiry_round(ReadQueue::kAllExpiryRounds);
 }
 
 // Any entry that is proposed from now on has a later time than the reads that wait. A write that

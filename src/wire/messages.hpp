@@ -197,7 +197,7 @@ struct Report {
   // Releases up to 0.6.0 don't know them. See replica::MemberDisks.
   bool is_reserve_used_up = false;
   bool are_files_lost = false;
-  std::vector<NodeId> peers_down = {};  // only from a leader
+  std::vector<NodeId> peers_down = {};  // empty while all disks have room
 
   bool operator==(const Report&) const = default;
 };

@@ -32,7 +32,15 @@ struct DiskTrial {
       if (mix[place] == 'x') cluster.set_disk_room(node(place), DiskRoom::kLost);
       if (mix[place] == 'f') cluster.set_disk_room(node(place), DiskRoom::kNone);
       if (mix[place] == 'r') cluster.set_disk_room(node(place), DiskRoom::kReserve);
-      if (mix[place] == 'd') cluster.crash(node(place));
+      if (mix[place] == 'd') crash(node(place));
+    }
+  }
+
+  void crash(std::uint64_t victim) {
+    cluster.crash(victim);
+    for (std::uint64_t id = 1; id <= size; ++id) {
+      if (cluster.is_up(id))
+        cluster.at(id).set_peer_hints({.behind = {}, .down = {NodeId(victim)}});
     }
   }
 
@@ -88,6 +96,16 @@ TEST_P(NoQuorumCanWrite, Delete_IsRefusedWithItsCausesUntilTheyEnd) {
 INSTANTIATE_TEST_SUITE_P(Mix, NoQuorumCanWrite,
                          testing::Values("x", ".x", ".xx", "xx.", "xxx", ".xf", ".xd", "x.d", ".ff",
                                          "fff", "..xxx", "xxx..", "..xxd"));
+
+TEST(LostFiles, OnlyTheLeaderIsCutOffFromAVoter_AnotherNodeLeadsAndWritesGoOn) {
+  DiskTrial trial(3);
+  TestCluster& cluster = trial.cluster;
+  cluster.apart = {trial.leader, trial.node(2)};
+  cluster.run_for(2000);
+  trial.strike("x..");
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(trial.node(1)).core().is_leader(); }));
+  EXPECT_EQ(cluster.await(cluster.write(trial.node(1), {"LPOP", "jobs"})), kv::Reply::bulk("a"));
+}
 
 TEST(LostFiles, OthersHaveAReserve_DeletesGoOn) {
   DiskTrial trial(3);

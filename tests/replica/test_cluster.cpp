@@ -131,6 +131,7 @@ void TestCluster::collect(std::uint64_t id, Node& node) {
   for (Outgoing& out : output.messages) {
     const std::uint64_t to = out.to.value();
     if (lost(out.message) || cut_.contains(id) || cut_.contains(to)) continue;
+    if (apart.contains(id) && apart.contains(to)) continue;
     const auto delay = prng_.between(1, static_cast<std::uint64_t>(delay_ms_max));
     network_.emplace(now_ + milliseconds(delay) + milliseconds(further_ms[id] + further_ms[to]),
                      Flight{id, to, std::move(out.message)});

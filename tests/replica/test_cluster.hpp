@@ -60,6 +60,7 @@ class TestCluster {
   std::map<std::uint64_t, int> further_ms;  // the messages from and to a node take so much longer
   std::map<std::uint64_t, int> disk_ms;     // the writes of a node take so much longer
   ReplyEncoder encoder = nullptr;           // for reads; see Replica::submit_read()
+  std::set<std::uint64_t> apart;            // the messages between any two of these nodes are lost
   Config config;
   // The nodes that have a wall clock, and what it showed at the instant zero.
   std::map<std::uint64_t, std::uint64_t> wall_ms;
