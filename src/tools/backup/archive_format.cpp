@@ -89,6 +89,8 @@ std::optional<LogFile> log_file_named(std::string_view indexes, const std::strin
   return LogFile{Index(*first), path, Index(*last)};
 }
 
+}  // namespace
+
 ArchiveFiles sort_archive_files(storage::Disk& disk, const std::string& dir,
                                 const std::vector<std::string>& names) {
   const auto number = [](std::string_view text) { return parse_unsigned<std::uint64_t>(text); };
@@ -110,8 +112,6 @@ ArchiveFiles sort_archive_files(storage::Disk& disk, const std::string& dir,
   }
   return files;
 }
-
-}  // namespace
 
 std::string archive_head_path(const std::string& dir) {
   return fmt::format("{}/{}", dir, kHeadName);

@@ -118,6 +118,9 @@ struct ArchiveFiles {
   bool is_archive() const { return has_head || !bases.empty() || !logs.empty(); }
 };
 ArchiveFiles list_archive(storage::Disk& disk, const std::string& dir);
+// Does the same with the `names` from an earlier listing of `dir`.
+ArchiveFiles sort_archive_files(storage::Disk& disk, const std::string& dir,
+                                const std::vector<std::string>& names);
 // Whether `path` is a readable directory that contains files of an archive.
 bool is_archive(storage::Disk& disk, const std::string& path);
 // The same check for a path from the user, which may also be a bucket URL.

@@ -38,7 +38,9 @@ class BucketStore final : public ArchiveStore {
         head_(environment, dir_) {
     if (bucket::is_known_to_exist(session_, bucket::Path::of(dir_)))
       throw Failure(dir_ + " is a file, and no archive. Name a path that does not exist yet.");
-    if (disk().list(dir_)) refuse_other_files(list_archive(disk(), dir_), dir_);
+    // The folder is listed only once, because it vanishes if its only object is a temporary one.
+    if (const auto names = disk().list(dir_))
+      refuse_other_files(sort_archive_files(disk(), dir_, *names), dir_);
   }
 
   storage::Disk& disk() override { return bucket::disk_for(environment_, dir_); }
