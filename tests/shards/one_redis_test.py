@@ -59,7 +59,9 @@ class OneRedis:
         assert sorted(client.keys("key*")) == wanted
         assert sorted(client.scan_iter(count=7)) == wanted
         assert sorted(client.scan_iter(count=10000, match="key1?")) == [f"key{n}" for n in range(10, 20)]
-        assert {key_slot(client.randomkey().encode()) * 3 // 16384 for _ in range(200)} == {0, 1, 2}
+        # RANDOMKEY weighs the shards by their last reports, which may be older than these keys.
+        wait_until("random keys of all shards",
+                   lambda: {key_slot(client.randomkey().encode()) * 3 // 16384 for _ in range(200)} == {0, 1, 2})
         with pytest.raises(redis.ResponseError, match="invalid cursor"):
             client.scan("x")
         with pytest.raises(redis.ResponseError, match="covers all shards"):
