@@ -47,6 +47,7 @@ Upload::Upload(Session& session, Path path, Headers condition)
       limits_(PartLimits::of(session.environment().variables)),
       part_bytes_(limits_.bytes_min) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): drop_parts() catches every failure of its request.
 Upload::~Upload() {
   drop_parts();
 }
