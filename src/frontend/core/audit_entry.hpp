@@ -11,7 +11,7 @@
 namespace holdfast::frontend {
 
 // One event for the audit log. Its texts have no secrets, but may have any bytes and any length.
-// Its views are of static texts.
+// The string_view members must point to static strings.
 struct AuditEntry {
   kv::AuditEvent event = kv::AuditEvent::kNone;
   kv::AuditOutcome outcome = kv::AuditOutcome::kOk;

@@ -43,7 +43,7 @@ bool may_be_secret(const kv::Command& row, kv::Args args, std::size_t at) {
           (args[at].contains('@') || args[at].contains('?')));
 }
 
-// A long argument is cut later. So a selector is split into its rules, or padding could hide some.
+// An ACL selector is split into its rules, so that padding can't push one past the length limit.
 std::vector<std::string> audited_arguments(const kv::Command& row, kv::Args args) {
   std::vector<std::string> shown;
   for (std::size_t at = first_argument_of(row); at < args.size(); ++at) {
@@ -116,7 +116,7 @@ std::optional<Auditor::Attempt> Auditor::attempt_of(const ClientCall& call,
 }
 
 // Most held commands have not begun. But FT.DROPINDEX deletes its documents while it is held, and
-// the wait of a login may tell the client that its password is wrong.
+// a held login's delay may already tell the client that its password is wrong.
 void Auditor::note_held(const ClientCall& call) {
   if (!held_.empty()) return;
   auto attempt = attempt_of(call, false);

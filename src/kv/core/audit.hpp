@@ -20,7 +20,7 @@ enum class AuditEvent : std::uint8_t {
   kMembers,
   kSlots,
   kShutdown,
-  kScript,  // a script has an unknown outcome, so nobody may have reported its commands
+  kScript,  // a script has an unknown outcome, so its commands may be missing from the log
   kStart,
   kStop,
   kLost,

@@ -204,7 +204,7 @@ Reply ScriptCalls::run_audited(const Command& spec, Args args) {
     ++execution_->audited_calls.counts[{spec.name, spec.audit.event, reading_.database, outcome}];
   };
   const auto is_denied = [&] {
-    const WorkMeter uncounted;  // earlier releases must count the same work
+    const WorkMeter uncounted;  // older releases don't count this check's work
     return rights_.user != nullptr && spec.accepts(args.size()) && rights_.user->check(spec, args);
   };
   try {

@@ -196,7 +196,7 @@ class Archiver {
   const ArchivePace& pace_;
   const ShardDuty* duty_;
   ArchiveWriter archive_;
-  RestorableTimes restorable_;  // a shard uses that of its duty instead
+  RestorableTimes restorable_;  // unused for a shard, whose ShardDuty has its own
   ArchiveHealth health_;
   ArchiveSpace space_;
   LogCopier log_;

@@ -23,7 +23,7 @@ bool fits_header(std::string_view value) {
   return std::ranges::none_of(value, absl::ascii_iscntrl);
 }
 
-// Parses a time of ISO 8601, and returns the time until then. A time without a zone is in UTC.
+// Returns the time until an ISO 8601 time, but at most 12 hours. A time without a zone is in UTC.
 std::optional<Duration> lifetime_until(const std::string& expiration, std::uint64_t unix_ms) {
   const absl::Duration longest = absl::Hours(12);
   for (const char* format :

@@ -26,7 +26,7 @@ class Sources {
   bool is_on(std::initializer_list<std::string> names) const;
   // Returns a value with any quotes and comment, as AWS's command line reads it.
   std::string literal(const std::string& name) const;
-  // Works like first_of(), but keeps what looks like a comment if a file has that whole name.
+  // Works like first_of(), but keeps an apparent comment if the whole text names an existing file.
   std::string file_name(const std::string& variable, const std::string& setting) const;
   // Splits a setting into words, with the quotes and backslashes of a shell. Nothing is expanded.
   std::vector<std::string> command(const std::string& setting) const;
