@@ -134,3 +134,21 @@ class SecondArchiver:
         wait_until("a decision", lambda: not (first.is_running() and second.is_running()))
         assert first.stop() == 0
         assert "another `holdfast backup --follow`" in second.finish(1)
+
+
+# Kills: a second listing, in which the new folder passes for an earlier log (seed 10400158 of the workload bucket).
+@not_in("single", "follower", "moving", reason="it needs a shard's folder")
+def test_AnotherArchiverCreatesAShardsFolderAfterTheListing_TheShardGetsNoSecondLog(tool, s3, shape):
+    def create_folder(request):
+        if request.query.get("prefix", "").endswith("/shard-3/"):
+            s3.objects.update(hidden)
+            hidden.clear()
+
+    archive = Archive(tool, shape)
+    assert archive.begin().stop() == 0
+    hidden = {name: s3.objects.pop(name) for name in s3.names("/shard-3/")}
+    s3.fault = create_folder
+    archive.begin()
+    archive.write("key")
+    assert not hidden and s3.names("/shard-3-") == []
+    assert archive.keys_at() == 1

@@ -237,8 +237,11 @@ void ShardArchivers::start(const client::ShardMap::Shard& shard, client::Group g
 // Returns the folder for the shard's log. A new log is started if another cluster has taken over
 // the shard's number, or if the shard was removed and added again.
 std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty) {
+  // One listing must decide. In a second one, a folder that another archiver has just created for
+  // this very log would pass for an earlier log, and the shard would get two.
+  const std::vector<ShardFolder> folders = folders_of_archive(disk_, options_.dir);
   std::optional<std::string> chosen;
-  for (const ShardFolder& folder : folders_of_archive(disk_, options_.dir)) {
+  for (const ShardFolder& folder : folders) {
     if (folder.shard != shard.id) continue;
     const ArchiveHead head = read_archive_head(disk_, folder.dir);
     if (head.cluster == 0 && !chosen) chosen = folder.dir;
@@ -250,7 +253,7 @@ std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, 
   }
   if (chosen) return *chosen;
   std::string dir = fmt::format("{}/shard-{}", options_.dir, shard.id.value());
-  if (!is_archive(disk_, dir)) return dir;
+  if (std::ranges::count(folders, dir, &ShardFolder::dir) == 0) return dir;
   // An earlier log of this shard occupies `dir`. On a disk, the earlier log moves to `dir`-TAG. A
   // bucket can't rename, so there the earlier log stays, and the new log goes to `dir`-TAG.
   if (bucket::is_url(dir))
