@@ -65,6 +65,22 @@ class OneNode:
         assert "was removed" in archive.archiver.log() and "another" not in archive.archiver.log()
         assert archive.keys_at() == written
 
+    # Kills: a reader that expects such a file to reach the next one (seed 10400788 of the workload bucket).
+    def test_PrunedLogFileArrivesAgain_ItIsNoDamage(self, tool, s3, shape):
+        removed = {}
+
+        def note_removal(request):
+            if request.operation == "delete" and "/log-" in request.key and request.key in s3.objects:
+                removed[request.key] = s3.objects[request.key]
+
+        s3.fault = note_removal
+        archive = Archive(tool, shape)
+        archive.begin("--keep=1s", "--sync-interval=100ms")
+        wait_until("several removals", lambda: shape.ask("INCR", "n") and len(removed) > 2)
+        assert archive.archiver.stop() == 0
+        s3.objects[min(removed)] = removed[min(removed)]
+        assert says(tool.run("verify", ARCHIVE), "undamaged")
+
     def test_BucketFillsUpWhileRunning_ExpiredObjectsGo(self, tool, s3, shape):
         archive = Archive(tool, shape)
         archive.begin("--keep=12s")

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from backup.commands import Commands
-from buckets.chores import ARCHIVE, Archive, archive_status, fill
+from buckets.chores import ARCHIVE, HEAD, Archive, archive_status, fill
 from buckets.stand_in import error
 from harness import wait_until
 from harness.marks import WITH_SHARDS, not_in, started_with
@@ -30,6 +30,16 @@ def manager(shape):
 @pytest.fixture
 def archive(tool, shape, manager):
     return Archive(Commands(tool.program.having(NOTIFY_SOCKET=manager.getsockname()), tool.cleanup), shape)
+
+
+def drop_the_log(shape):
+    """Makes the only node forget its archiver and drop its log, so that the archive gets a gap."""
+    shape.cluster.kill()
+    shape.start()
+    shape.entry.await_answer("EXISTS", "key")
+    for _ in range(5):  # exceeds the 16 MiB of log that a node retains after compaction
+        shape.ask("SET", "key", b"x" * (5 << 20))
+    shape.ask("RAFT", "SNAPSHOT")
 
 
 def is_ready(manager):
@@ -112,17 +122,33 @@ class OneNode:
     def test_NoBaseFollowsAGap_TheNodeCountsNoEntryOfTheGap(self, archive, s3, shape):
         assert archive.begin().stop() == 0
         last = shape.entry.status()["commit_index"]
-        shape.cluster.kill()
-        shape.start()
-        shape.entry.await_answer("EXISTS", "key")
-        for _ in range(5):  # exceeds the 16 MiB of log that a node retains after compaction
-            shape.ask("SET", "key", b"x" * (5 << 20))
-        shape.ask("RAFT", "SNAPSHOT")
+        drop_the_log(shape)
         shape.ask("RAFT", "ENTRIES", last + 1)  # the node now waits for an archiver to pass its newest entry
         shape.ask("DEL", "key")
         s3.fault = lambda request: request.method != "GET" and "/base-" in request.key and error(403, "AccessDenied")
         archive.follow().await_log("gap in the archive")
         assert int(shape.entry.info("persistence")["archive_last_index"]) <= last
+
+    # Kills: a stop that goes on with the state of an interrupted write (seed 10400591 of the workload bucket).
+    def test_SignalComesWhileAGapIsWritten_TheStopStillMakesABase(self, archive, s3, shape):
+        steps = []
+
+        def interrupt_second_knock(request):
+            if request.key == HEAD + ".tmp" and request.method == "DELETE" and not steps:
+                steps.append("has knocked")
+            elif request.operation == "list" and len(steps) == 1:
+                steps.append("is delayed")
+                time.sleep(1.5)  # a first write that had to wait knocks again
+            elif request.key == HEAD + ".tmp" and request.method == "PUT" and len(steps) == 2:
+                steps.append("is interrupted")
+                archive.archiver.terminate()
+
+        archive.begin().kill()
+        drop_the_log(shape)
+        s3.fault = interrupt_second_knock
+        said = archive.follow().finish()
+        assert len(steps) == 3 and "gap in the archive" in said and "made a base backup of 1 keys" in said
+        assert archive.keys_at() == 1
 
     def test_BaseIsRemovedFromAFolder_ANewOneIsMade(self, tool, shape, tmp_path):
         archiver = Archive(tool, shape, "folder").begin()

@@ -38,7 +38,7 @@ std::string HeadObject::acquire() {
   if (!stored) return {};
   if (!is_first && !is_own(*stored)) throw has_other_writer();
   version_ = {stored->etag, checksum(stored->bytes)};
-  seen_at_ = environment_.now();
+  if (is_first) seen_at_ = environment_.now();  // a later read must not spare write() its knock
   return std::move(stored->bytes);
 }
 

@@ -73,6 +73,7 @@ void ArchiveWriter::reopen() {
     } catch (const HeadOutdated&) {  // NOLINT(bugprone-empty-catch): the loop reads it again
     }
   }
+  is_writing_ = false;
   head_.keep_ms = settings.keep_ms;
   head_.bytes_max = settings.bytes_max;
   head_.oldest_base = std::max(head_.oldest_base, settings.oldest_base);
@@ -262,7 +263,9 @@ void ArchiveWriter::begin_log(Index first) {
 }
 
 void ArchiveWriter::write_head() {
+  is_writing_ = true;
   store_->write_head(head_);
+  is_writing_ = false;
   is_head_stored_ = true;
 }
 

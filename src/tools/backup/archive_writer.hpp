@@ -16,7 +16,7 @@ namespace holdfast::tools {
 // durable when its function returns, and a crash at any point leaves a sound archive.
 //
 // Errors are thrown as Failure. After an error the object may only be destroyed, except that
-// reopen() recovers from DiskFull, bucket::Full and HeadOutdated.
+// reopen() recovers from DiskFull, bucket::Full, HeadOutdated and Interrupted.
 class ArchiveWriter {
  public:
   static constexpr Duration kDefaultKeep = std::chrono::days(7);
@@ -37,6 +37,8 @@ class ArchiveWriter {
                 std::optional<std::uint64_t> bytes_max = {});
   // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
   void reopen();
+  // Whether an exception has ended a write, so that this writer is ahead of the archive.
+  bool needs_reopening() const { return is_writing_; }
   // See ArchiveStore for these two.
   bool stand_by() { return store_->stand_by(); }
   void announce_stop() {
@@ -93,6 +95,7 @@ class ArchiveWriter {
   std::unique_ptr<ArchiveStore> store_;
   std::string dir_;
   ArchiveHead head_;
+  bool is_writing_ = false;
   bool is_head_stored_ = false;
   storage::Compressor compressor_;
   Index gap_end_;                 // the first entry after the newest gap

@@ -167,6 +167,7 @@ class Archiver {
 
   int stop() {
     wait_through_outages(environment_, {.dir = archive_.dir()}, [] { return true; });
+    if (archive_.needs_reopening()) reopen();  // the signal has interrupted a write
     archive_.announce_stop();
     archive_.check_files();
     Instant end = environment_.now() + stretched(kStopTime);
