@@ -57,6 +57,7 @@ ClerkCore::Action ClerkCore::next(Instant now) {
   }
   if (is_at_shard_) {
     if (route_->is_map_stale) return send(now, Stage::kShardStatus, {"SHARD", "STATUS"});
+    maybe_drop_session();
     const ShardMap::Shard* wanted = route_->shard();
     if (wanted == nullptr || wanted->id != shard_) return leave_to_other_shard();
   }
@@ -67,6 +68,18 @@ ClerkCore::Action ClerkCore::next(Instant now) {
   if (kind_ == Kind::kWrite && !session_ && !repeats_for_other_shard())
     return send(now, Stage::kSessionOpen, opening_words());
   return send_request(now);
+}
+
+// A session is not valid for a slot that its shard has got later. The shard would answer NOSESSION,
+// but if that reply were lost, the write's outcome would stay unknown. So it gets a new session.
+// REQUIRES: the route's map is not stale.
+void ClerkCore::maybe_drop_session() {
+  const ShardMap::Shard* own = route_->map.find(shard_);
+  if (!session_ || own == nullptr) return;
+  if (!session_slots_) session_slots_ = own->slots;
+  if (kind_ != Kind::kWrite || may_be_executed() || !route_->slot) return;
+  if (own->slots.contains(*route_->slot) && !session_slots_->contains(*route_->slot))
+    session_.reset();
 }
 
 // With one of its keys, a shard keeps the session to itself. The command's own key is best: if its
@@ -184,6 +197,7 @@ ClerkCore::Action ClerkCore::session_opened(Instant now, const resp::Value& repl
   const auto* id = std::get_if<std::int64_t>(&reply.value);
   if (id == nullptr) return fail(ClerkError::Kind::kProtocol, "SESSION OPEN returned no number");
   session_ = *id;
+  session_slots_.reset();
   request_ = 1;
   if (!is_at_shard_) return next(now);
   // The session will move with the slots that the shard has now. If a request for another slot got

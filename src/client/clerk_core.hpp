@@ -127,6 +127,7 @@ class ClerkCore {
   Action session_gone(Instant now, const std::string& text);
   // Handles the reply to SESSION OPEN.
   Action session_opened(Instant now, const resp::Value& reply);
+  void maybe_drop_session();
   std::vector<std::string> opening_words() const;
   Action fail_before_request(const std::string& text);
   Action follow_redirect(Instant now, const std::string& moved);
@@ -156,6 +157,8 @@ class ClerkCore {
   std::optional<std::int64_t> session_;
   std::uint64_t session_cluster_ = 0;  // the id of the cluster that has the session, if known
   std::uint64_t request_ = 0;          // the last request number used in the session
+  // The slots of this shard in the first map after the session was opened.
+  std::optional<SlotSet> session_slots_;
 
   Kind kind_ = Kind::kRead;
   std::vector<std::string> args_;

@@ -373,8 +373,8 @@ class ClerkAtShard : public Script {
   }
 
   static Value bulk(std::string text) { return {Value::Bulk{std::move(text)}}; }
-  static Value all_slots_at(std::int64_t shard) {
-    const Value slots{Value::Array{{integer(0), integer(16383)}}};
+  static Value all_slots_at(std::int64_t shard, std::int64_t last = 16383) {
+    const Value slots{Value::Array{{integer(0), integer(last)}}};
     const Value fields{Value::Array{
         {bulk("shard"), integer(shard), bulk("cluster"), bulk("a1"), bulk("slots"), slots}}};
     return {Value::Array{std::vector<Value>(1, fields)}};
@@ -394,6 +394,20 @@ TEST_F(ClerkAtShard, OpeningWasForwarded_TheOtherShardsSessionIsNotUsed) {
   received(integer(1026));
   EXPECT_EQ(received(all_slots_at(1)), "send CLUSTER SLOTS");
   EXPECT_EQ(received({Value::Array{}}), "send SESSION OPEN k");
+}
+
+// Kills: a write in the older session, whose NOSESSION may be lost (seed 10401744 of bucket).
+TEST_F(ClerkAtShard, SlotHasArrivedAfterTheOpening_OnlyItsWriteGetsANewSession) {
+  received(integer(1025));
+  received(all_slots_at(1, 16382));
+  received(integer(1));
+  route.map = ShardMap::of(all_slots_at(1));
+  EXPECT_EQ(start(Kind::kWrite, kAppend), "send ONCE 1025 2 ACK 2 APPEND k x");
+  received(integer(2));
+  route.slot = 16383;
+  EXPECT_EQ(start(Kind::kWrite, {"INCR", "hia"}), "send SESSION OPEN hia");
+  received(integer(2049));
+  EXPECT_EQ(received(all_slots_at(1)), "send ONCE 2049 1 ACK 1 INCR hia");
 }
 
 TEST_F(ClerkAtShard, ForwardedWriteFindsNoSession_AsksForRedirects) {
