@@ -88,6 +88,17 @@ TEST(SeedsWithTools, ThoseThatFoundBugs_BreakNothing) {
     EXPECT_EQ(run(plan_of_seed(seed)).violation, std::nullopt) << "seed " << seed;
 }
 
+// These seeds found the following bugs, in this order:
+// - Two archivers gave a shard two logs.
+// - An archiver took an interrupted write for a stored one.
+// - A late log file of an overtaken archiver passed for damage.
+// - A Clerk wrote to a slot in a session from before the slot's arrival.
+// - An archiver stopped without its first base backup after a gap.
+TEST(SeedsWithTools, ThoseThatFoundBugsInBuckets_BreakNothing) {
+  for (const std::uint64_t seed : {10400158, 10400591, 10400788, 10401744, 10501300})
+    EXPECT_EQ(run(plan_of_seed(seed, "bucket")).violation, std::nullopt) << "seed " << seed;
+}
+
 TEST(SeedsWithTools, WithoutShards_BreakNothing) {
   for (const std::string tool : {"member", "watch", "backup", "archive", "import", "cluster"}) {
     const Counters counters =

@@ -172,16 +172,15 @@ class Archiver {
     archive_.check_files();
     Instant end = environment_.now() + stretched(kStopTime);
     bool is_confirmed = false;
-    bool had_base = archive_.has_base();
+    bool has_met_gap = false;
     while (!(is_confirmed && archive_.has_base()) && environment_.now() < end) {
       const LogCopier::Copied copied = log_.copy(true);
       is_confirmed = is_confirmed || copied.is_confirmed;
-      if (!archive_.has_base()) {
-        // If a gap has just appeared in the log, a new base backup is needed. Detecting the gap has
-        // used up seconds, so restart the deadline to leave time for that backup.
-        if (std::exchange(had_base, false)) end = environment_.now() + stretched(kStopTime);
-        bases_.step();
-      }
+      // If a gap has just appeared in the log, a new base backup is needed. Detecting the gap has
+      // used up seconds, so restart the deadline once to leave time for that backup.
+      if (copied.has_skipped && !std::exchange(has_met_gap, true))
+        end = environment_.now() + stretched(kStopTime);
+      if (!archive_.has_base()) bases_.step();
       if (!copied.is_much && !(is_confirmed && archive_.has_base())) environment_.pause(kPollPause);
     }
     if (!is_confirmed) environment_.notice("the cluster may have later entries");

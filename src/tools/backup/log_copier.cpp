@@ -32,7 +32,7 @@ LogCopier::Copied LogCopier::copy(bool is_urgent) {
   const EntrySource::Delivery delivery = poll(confirms);
   if (delivery.skip_to) {
     skip(delivery);
-    return {};
+    return {.has_skipped = true};
   }
   hold(delivery.entries);
   const bool is_confirmed = delivery.complete_ms != 0;
