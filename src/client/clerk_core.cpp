@@ -70,8 +70,8 @@ ClerkCore::Action ClerkCore::next(Instant now) {
   return send_request(now);
 }
 
-// A session is not valid for a slot that its shard has got later. The shard would answer NOSESSION,
-// but if that reply were lost, the write's outcome would stay unknown. So it gets a new session.
+// A session does not cover slots that reach its shard later. A write there would get NOSESSION, and
+// if that reply were lost, the outcome would stay unknown. So such a write opens a new session.
 // REQUIRES: the route's map is not stale.
 void ClerkCore::maybe_drop_session() {
   const ShardMap::Shard* own = route_->map.find(shard_);

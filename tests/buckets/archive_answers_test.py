@@ -65,7 +65,7 @@ class OneNode:
         assert "was removed" in archive.archiver.log() and "another" not in archive.archiver.log()
         assert archive.keys_at() == written
 
-    # Kills: a reader that expects such a file to reach the next one (seed 10400788 of the workload bucket).
+    # Kills: a reader that reports the entries missing after a pruned file (seed 10400788 of the workload bucket).
     def test_PrunedLogFileArrivesAgain_ItIsNoDamage(self, tool, s3, shape):
         removed = {}
 

@@ -221,8 +221,8 @@ void Archive::read(Index first, const EntryVisitor& visit, const DamageVisitor& 
     try {
       if (first <= log.last && !read_log(log, first, visit)) return;
     } catch (const Damage& error) {
-      // An archiver that was overtaken may still write a file that has been pruned. Such a file
-      // need not reach the next one, and no restore needs it.
+      // An overtaken archiver may upload a log file again after it was pruned. The entries between
+      // that file and the next one are then missing, but no restore needs them.
       if (log.last <= head_.oldest_base) continue;
       damaged(head_damage_ && &log == &logs_.back() ? *head_damage_ : error);
     } catch (const bucket::Removed&) {

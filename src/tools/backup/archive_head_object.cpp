@@ -38,7 +38,8 @@ std::string HeadObject::acquire() {
   if (!stored) return {};
   if (!is_first && !is_own(*stored)) throw has_other_writer();
   version_ = {stored->etag, checksum(stored->bytes)};
-  if (is_first) seen_at_ = environment_.now();  // a later read must not spare write() its knock
+  // If a later read renewed `seen_at_`, write() would skip its second knock.
+  if (is_first) seen_at_ = environment_.now();
   return std::move(stored->bytes);
 }
 

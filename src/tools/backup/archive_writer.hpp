@@ -37,7 +37,7 @@ class ArchiveWriter {
                 std::optional<std::uint64_t> bytes_max = {});
   // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
   void reopen();
-  // Whether an exception has ended a write, so that this writer is ahead of the archive.
+  // Whether a write of the head ended with an exception, so that head() may not be stored.
   bool needs_reopening() const { return is_writing_; }
   // See ArchiveStore for these two.
   bool stand_by() { return store_->stand_by(); }

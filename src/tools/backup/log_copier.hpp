@@ -15,7 +15,7 @@ class LogCopier {
   struct Copied {
     bool is_much = false;
     bool has_written = false;
-    bool has_skipped = false;  // the nodes had dropped the next entries
+    bool has_skipped = false;  // the log begins, or goes on after a gap
     // Whether the archive has every write that was acknowledged before the call of copy().
     bool is_confirmed = false;
   };

@@ -237,8 +237,8 @@ void ShardArchivers::start(const client::ShardMap::Shard& shard, client::Group g
 // Returns the folder for the shard's log. A new log is started if another cluster has taken over
 // the shard's number, or if the shard was removed and added again.
 std::string ShardArchivers::choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty) {
-  // One listing must decide. In a second one, a folder that another archiver has just created for
-  // this very log would pass for an earlier log, and the shard would get two.
+  // The folders are listed only once, because another archiver may create this log's folder. A
+  // second listing would mistake that folder for an earlier log, and the shard would get two logs.
   const std::vector<ShardFolder> folders = folders_of_archive(disk_, options_.dir);
   std::optional<std::string> chosen;
   for (const ShardFolder& folder : folders) {
