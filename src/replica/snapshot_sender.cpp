@@ -56,10 +56,18 @@ void SnapshotSender::step(Instant now, raft::Core& core, const storage::Snapshot
   pin(std::move(leased), output);
 }
 
-// Pins the files that peers have accepted. A peer that has not answered yet can get a newer one.
+// A peer that has not answered the offer can get a newer file. But if the offer is only repeated
+// after a lost chunk, the peer would have to begin again, so its file stays for a few offers.
+bool SnapshotSender::needs_file(const Transfer& transfer) const {
+  if (transfer.paused_until) return false;
+  const bool has_part = transfer.acked > 0 && transfer.acked < transfer.id.bytes;
+  return transfer.is_accepted ||
+         (has_part && transfer.patience < config_.resend_interval * kPatienceGrowthMax);
+}
+
 void SnapshotSender::pin(std::vector<storage::SnapshotId> pinned, Output& output) {
   for (const auto& [peer, transfer] : transfers_) {
-    if (!transfer.is_accepted || transfer.paused_until) continue;
+    if (!needs_file(transfer)) continue;
     if (std::ranges::find(pinned, transfer.id) == pinned.end()) pinned.push_back(transfer.id);
   }
   if (pinned == pinned_) return;

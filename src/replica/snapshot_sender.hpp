@@ -65,6 +65,7 @@ class SnapshotSender {
     std::uint32_t times_overtaken = 0;  // by the log; each one doubles the rate
     std::optional<Instant> paused_until;  // the end of the pause after a failure
   };
+  bool needs_file(const Transfer& transfer) const;
   void pin(std::vector<storage::SnapshotId> pinned, Output& output);
   void begin(raft::Core& core, NodeId peer, Transfer& transfer, const storage::SnapshotId& newest);
   void send(Instant now, const raft::Core& core, NodeId peer, Transfer& transfer, Output& output);

@@ -136,6 +136,21 @@ TEST_F(SnapshotSent, PeerFallsSilent_FileIsNoLongerPinned) {
   EXPECT_TRUE(pinned.empty());
 }
 
+// Kills: each lost chunk releases the file, so a long transfer never ends (seed 943102048).
+TEST_F(SnapshotSent, OfferIsRepeatedInMidTransfer_FileStaysPinnedUntilThePeerIsGone) {
+  receive_rejection();
+  pass(milliseconds(1));
+  receive_ack(1);
+  offers = 0;
+  for (int i = 0; i < 40; ++i) {
+    pass(milliseconds(50));
+    ASSERT_EQ(pinned.size(), 1u);
+  }
+  EXPECT_GT(offers, 0);
+  for (int i = 0; i < 200; ++i) pass(milliseconds(50));
+  EXPECT_TRUE(pinned.empty());
+}
+
 // Kills: the leader tries to read a damaged file again and again.
 TEST_F(SnapshotSent, FileCannotBeRead_AnotherOneOfTheSameStateTakesItsPlace) {
   node->submit_snapshot(now, {1, 1});
