@@ -51,6 +51,16 @@ Corpus::Corpus(Definition definition)
     fields_.emplace_back(each, schema_->tokenizer, schema_->definition.language);
 }
 
+Hits Corpus::all(const Scope& scope, Budget& budget) const {
+  budget.spend(end_ * 2 * price::kStep);
+  Hits hits;
+  hits.reserve(size());
+  for (DocumentId id = 0; id < end_; ++id) {
+    if (is_visible(id, scope)) hits.push_back({id, 0});
+  }
+  return hits;
+}
+
 std::optional<DocumentId> Corpus::find(std::string_view key) const {
   return keys_.find(key_term(key).view(),
                     [&](DocumentId id) { return records_[id].content->key == key; });

@@ -10,6 +10,7 @@
 
 #include "search/budget.hpp"
 #include "search/document_update.hpp"
+#include "search/hits.hpp"
 #include "search/index.hpp"
 
 namespace holdfast::search {
@@ -52,6 +53,7 @@ class Corpus {
   // as a plain set of ids here, all stored under the term "".
   const Postings& erased() const { return erased_; }
   bool is_erased(DocumentId id) const { return records_[id].state == State::kErased; }
+  Hits all(const Scope& scope, Budget& budget) const;  // the visible documents, with the score 0
   std::optional<DocumentId> find(std::string_view key) const;
   // REQUIRES, for the next four functions: `id` is an indexed document, or an erased document that
   // clean_up() has not yet removed.

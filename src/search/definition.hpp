@@ -29,9 +29,10 @@ struct VectorFormat {
   std::uint32_t dimensions = 0;
   bool is_double = false;
   Metric metric = Metric::kCosine;
-  // The next four options appear in FT.INFO but have no effect, because vector searches are exact.
+  // A field with either algorithm gets codes instead of a graph; see VectorColumn.
   bool is_vamana = false;
   bool is_hnsw = false;
+  // These two options appear in FT.INFO, but have no effect.
   std::uint32_t edges = 16;
   std::uint32_t ef_construction = 200;
 

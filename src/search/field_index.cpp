@@ -26,13 +26,13 @@ bool FieldIndex::step(Change& change, std::uint64_t& work) {
   const FieldValues& now = change.now != nullptr ? *change.now : none;
   work += price::kValue;
   const bool begins = change.old_terms.is_at_start() && change.new_terms.is_at_start();
-  if (begins && !update_columns(change, old, now)) return true;
+  if (begins && !update_columns(change, old, now, work)) return true;
   update_terms(change, old, now, work);
   return change.old_terms.is_at_end(old) && change.new_terms.is_at_end(now);
 }
 
 bool FieldIndex::update_columns(const Change& change, const FieldValues& old,
-                                const FieldValues& now) {
+                                const FieldValues& now, std::uint64_t& work) {
   if (field_.indexes_missing) {
     const bool was_missing = missing_.payload("", change.id).has_value();
     const bool is_missing = change.now != nullptr && !now.is_present;
@@ -40,7 +40,7 @@ bool FieldIndex::update_columns(const Change& change, const FieldValues& old,
     if (was_missing && !is_missing) missing_.erase("", change.id);
   }
   if (field_.type == FieldType::kVector) {
-    update_vectors(change.id, now);
+    work += vectors_.set(change.id, now);
     return false;
   }
   if (change.old != nullptr && old.items == now.items) return false;
@@ -123,16 +123,6 @@ void FieldIndex::update_vocabulary(std::string_view term, bool is_added, std::ui
   }
 }
 
-void FieldIndex::update_vectors(DocumentId id, const FieldValues& now) {
-  Vectors& stored = vectors_.edit(id);
-  if (stored.copy) copied_bytes_ -= stored.copy->memory_bytes();
-  stored = {now.shared_vector, {}};
-  if (now.items.empty()) return;
-  stored.copy = collection::Blob::make(now.items[0]);
-  stored.bytes = stored.copy->view();
-  copied_bytes_ += stored.copy->memory_bytes();
-}
-
 bool FieldIndex::discard_part(collection::Garbage& garbage) {
   for (Postings* postings : {&postings_, &missing_, &stems_}) postings->discard(garbage);
   return numbers_.drop_last_page() || vectors_.drop_last_page();
@@ -147,7 +137,7 @@ std::vector<std::string_view> FieldIndex::inflections(std::string_view stem) con
 
 std::uint64_t FieldIndex::bytes() const {
   return postings_.bytes() + missing_.bytes() + stems_.bytes() + numbers_.bytes() +
-         vectors_.bytes() + copied_bytes_;
+         vectors_.bytes();
 }
 
 }  // namespace holdfast::search

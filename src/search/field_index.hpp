@@ -11,6 +11,7 @@
 #include "search/postings.hpp"
 #include "search/source.hpp"
 #include "search/term_reader.hpp"
+#include "search/vector_column.hpp"
 
 namespace holdfast::search {
 
@@ -19,7 +20,7 @@ class FieldIndex {
  public:
   // REQUIRES: all arguments outlive this object and its copies.
   FieldIndex(const Field& field, const Tokenizer& tokenizer, const char* language)
-      : field_(field), tokenizer_(tokenizer), language_(language) {}
+      : field_(field), tokenizer_(tokenizer), language_(language), vectors_(field.vector) {}
 
   // The state of an incremental update of one document's values in this field.
   struct Change {
@@ -47,22 +48,16 @@ class FieldIndex {
   std::vector<std::string_view> inflections(std::string_view stem) const;
   double first_number(DocumentId id) const { return numbers_[id]; }  // NaN if there is none
   bool has_lists() const { return lists_ > 0; }
-  std::string_view vectors(DocumentId id) const { return vectors_[id].bytes; }
+  const VectorColumn& vectors() const { return vectors_; }
 
   std::uint64_t terms() const { return terms_; }
   std::uint64_t bytes() const;
 
  private:
-  struct Vectors {
-    std::string_view bytes;
-    collection::Ref<collection::Blob> copy;  // owns `bytes`; null if they point into the document
-  };
-
   using Terms = std::span<const Occurrence>;
 
   // Updates everything but the terms' postings. Returns whether update_terms() must run as well.
-  bool update_columns(const Change& change, const FieldValues& old, const FieldValues& now);
-  void update_vectors(DocumentId id, const FieldValues& now);
+  bool update_columns(const Change& change, const FieldValues& old, const FieldValues& now, std::uint64_t& work);
   void update_terms(Change& change, const FieldValues& old, const FieldValues& now,
                     std::uint64_t& work);
   // Writes the posting for `occurrences`, which all have the same term. If `appends` is set, their
@@ -77,10 +72,9 @@ class FieldIndex {
   Postings missing_;
   Postings stems_;  // maps stems to words; each term is stem + '\0' + word
   Column<double> numbers_;
-  Column<Vectors> vectors_;
+  VectorColumn vectors_;
   std::uint64_t lists_ = 0;  // the number of documents with several values in this field
   std::uint64_t terms_ = 0;
-  std::uint64_t copied_bytes_ = 0;  // the memory of all Vectors::copy blobs
 };
 
 }  // namespace holdfast::search

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/work_meter.hpp"
-#include "search/matcher.hpp"
+#include "search/neighbours.hpp"
 
 namespace holdfast::search {
 namespace {
@@ -34,7 +34,7 @@ PropertyReader::PropertyReader(const Corpus& corpus, const Query& query, std::st
 
 Value PropertyReader::read(DocumentId id, Form form) const {
   if (distances_) {
-    const std::string_view vectors = corpus_.field(*field_).vectors(id);
+    const std::string_view vectors = corpus_.field(*field_).vectors()[id];
     budget_.spend(distance_work(vectors));
     const double distance = distances_->to(vectors);
     return vectors.empty() || distance > radius_ ? Value() : Value(distance);

@@ -3,29 +3,11 @@
 #include <algorithm>
 #include <string>
 
+#include "search/neighbours.hpp"
 #include "search/term_matcher.hpp"
-#include "search/vectors.hpp"
 
 namespace holdfast::search {
 namespace {
-
-// Calls visit(hit, distance) for each hit that has a vector, with its distance from `near.vector`.
-template <class Visit>
-void measure_distances(const Corpus& corpus, const NearVector& near, const Hits& hits,
-                       Budget& budget, const Visit& visit) {
-  budget.spend((hits.size() + 1) * distance_work(near.vector));
-  const FieldIndex& field = corpus.field(near.field);
-  const Distances distances(corpus.definition().fields[near.field].vector, near.vector, budget);
-  const std::size_t ahead = 1 + 4096 / (near.vector.size() + 256);
-  for (std::size_t i = 0; i < hits.size(); ++i) {
-    const std::string_view vectors = field.vectors(hits[i].id);
-    if (vectors.empty()) continue;
-    if (vectors.size() > near.vector.size())
-      budget.spend(vectors.size() / near.vector.size() * distance_work(near.vector));
-    visit(hits[i],
-          distances.to(vectors, field.vectors(hits[std::min(i + ahead, hits.size() - 1)].id)));
-  }
-}
 
 // Evaluates conditions. A conjunction starts with its most selective operand, and later operands
 // examine only the remaining documents. So the cost depends on the matches, not on the index size.
@@ -110,13 +92,7 @@ class Matcher {
 
   Hits everything(const Hits* within) {
     if (within != nullptr) return filter(*within, price::kStep, [](DocumentId) { return true; });
-    budget_.spend(corpus_.end() * 2 * price::kStep);
-    Hits hits;
-    hits.reserve(corpus_.size());
-    for (DocumentId id = 0; id < corpus_.end(); ++id) {
-      if (corpus_.is_visible(id, scope_)) hits.push_back({id, 0});
-    }
-    return hits;
+    return corpus_.all(scope_, budget_);
   }
 
   // Returns the documents with a term for which accepts(term) is true. It either scans the postings
@@ -174,11 +150,8 @@ class Matcher {
   }
 
   Hits match(const NearVector& test, const Hits* within) {
-    Hits hits;
-    measure_distances(corpus_, test, everything(within), budget_,
-                      [&](const Hit& hit, double distance) {
-                        if (distance <= test.radius) hits.push_back(hit);
-                      });
+    Hits hits = Neighbours(corpus_, scope_, test, within, budget_).in_radius();
+    for (Hit& hit : hits) hit.score = 0;
     return hits;
   }
 
@@ -236,31 +209,24 @@ class Matcher {
   TermMatcher terms_;
 };
 
-Hits nearest_of(const Hits& hits, const Corpus& corpus, const Query& query, Budget& budget) {
-  using Neighbour = std::pair<double, Hit>;
-  const auto is_nearer = [&](const Neighbour& a, const Neighbour& b) {
-    return a.first != b.first ? a.first < b.first
-                              : corpus.key(a.second.id) < corpus.key(b.second.id);
-  };
-  Best<Neighbour, decltype(is_nearer)> best(*query.nearest, is_nearer, budget);
-  measure_distances(corpus, query.distances.back(), hits, budget,
-                    [&](const Hit& hit, double distance) {
-                      best.offer({distance, hit});
-                    });
-  Hits nearest;
-  for (const Neighbour& neighbour : best.take_sorted()) nearest.push_back(neighbour.second);
-  return in_order(std::move(nearest), nullptr, budget);
+bool matches_all(const Condition& condition) {
+  const auto* test = std::get_if<Combination>(&condition.test);
+  return test != nullptr && test->kind == Combination::Kind::kAll && test->operands.empty();
 }
 
 }  // namespace
 
 Hits find_matches(const Corpus& corpus, const Query& query, const Scope& scope, Budget& budget) {
+  const auto nearest_among = [&](const Hits* within) {
+    return Neighbours(corpus, scope, query.distances.back(), within, budget).nearest(*query.nearest);
+  };
+  if (query.nearest && matches_all(query.filter)) return nearest_among(nullptr);
   Hits hits = Matcher(corpus, scope, query.language, budget).evaluate(query.filter, nullptr);
   if (!corpus.hides_none(scope) || corpus.erased().size() > 0) {
     budget.spend(hits.size() * price::kStep);
     std::erase_if(hits, [&](const Hit& hit) { return !corpus.is_visible(hit.id, scope); });
   }
-  if (query.nearest) return nearest_of(hits, corpus, query, budget);
+  if (query.nearest) return nearest_among(&hits);
   return hits;
 }
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "search/best.hpp"
 #include "search/matcher.hpp"
 
 namespace holdfast::search {

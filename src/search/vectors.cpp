@@ -107,14 +107,6 @@ Distances::Kernel choose_kernel(const VectorFormat& format, Distances::Instructi
   std::unreachable();
 }
 
-double element_at(const VectorFormat& format, const char* vector, std::size_t index) {
-  const auto read = [&](auto element) -> double {
-    std::memcpy(&element, vector + index * sizeof(element), sizeof(element));
-    return element;
-  };
-  return format.is_double ? read(0.0) : read(0.0F);
-}
-
 // Computes the cosine for vectors whose squares might overflow or underflow. This slow path scales
 // each vector by its largest element first.
 double scaled_cosine(const VectorFormat& format, const char* a, const char* b) {
@@ -170,6 +162,14 @@ double Distances::to(std::string_view vectors, std::string_view upcoming) const 
     if (distance < nearest) nearest = distance;
   }
   return nearest;
+}
+
+double element_at(const VectorFormat& format, const char* vector, std::size_t index) {
+  const auto read = [&](auto element) -> double {
+    std::memcpy(&element, vector + index * sizeof(element), sizeof(element));
+    return element;
+  };
+  return format.is_double ? read(0.0) : read(0.0F);
 }
 
 bool is_finite(const VectorFormat& format, std::string_view vector) {

@@ -40,6 +40,7 @@ class Distances {
   double origin_squares_;
 };
 
+double element_at(const VectorFormat& format, const char* vector, std::size_t index);
 // Whether no element is infinite or NaN.
 bool is_finite(const VectorFormat& format, std::string_view vector);
 
