@@ -1,13 +1,17 @@
 """What the benchmarks add to tests/harness: their settings, and loads that take little processor time."""
 
 import contextlib
+import itertools
 import socket
 import sys
+import time
 from collections.abc import Callable, Iterable, Iterator
 
-from harness import HOST, Cluster, Node, Process, Program, Store, encode, free_port
+from harness import HOST, Cluster, Node, Process, Program, Server, Store, encode, free_port, wait_until
 
+Words = tuple[object, ...]
 MIB = 1 << 20
+PIPELINE = 200
 QUIET = "--log-level=error"
 # With these settings, a busy machine causes no election and no error.
 PATIENT = ("--election-timeout-min=2s", "--election-timeout-max=3s", "--request-timeout=2m")
@@ -39,6 +43,27 @@ class Connection(contextlib.ExitStack):
             last = last[-32:] + received
         if first.startswith(b"-"):
             raise Refused(first[1:first.index(b"\r")].decode())
+
+
+def pipelines(commands: Iterable[Words]) -> Iterable[bytes]:
+    encoded = itertools.starmap(encode, commands)
+    return iter(lambda: b"".join(itertools.islice(encoded, PIPELINE)), b"")
+
+
+def send(server: Server, batches: Iterable[bytes]) -> float:
+    """Sends the batches, and returns the CPU seconds that the server spent on them."""
+    with Connection(server.port) as connection:
+        before = server.cpu_s()
+        for batch in batches:
+            connection.execute(batch)
+        time.sleep(0.005)  # wait for a timer tick, at which the kernel updates the server's CPU time
+        after = server.cpu_s()
+    return after - before
+
+
+def fill(server: Server, commands: Iterable[Words]) -> None:
+    send(server, pipelines(commands))
+    wait_until("the snapshot is written", lambda: server.info("persistence")["rdb_bgsave_in_progress"] == "0", 600)
 
 
 def set_template(key: bytes, value_bytes: int) -> bytes:

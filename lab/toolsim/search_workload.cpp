@@ -4,6 +4,7 @@
 
 #include <ranges>
 
+#include "toolsim/index_clients.hpp"
 #include "toolsim/scanning_client.hpp"
 
 namespace holdfast::sim {
@@ -219,6 +220,9 @@ void check_searches(World& world) {
                                              [&] { documents.run_client(0.2); },
                                              [&] { ScanningClient(world, tags, database).run(); }};
   if (world.rng().chance(0.2)) clients.emplace_back([&] { evict_scanned_keys(world); });
+  if (world.rng().chance(0.2)) clients.emplace_back([&] { find_own_vectors(promise); });
+  if (world.plan().replica.turn_work_max == kPacedTurnWork)
+    clients.emplace_back([&] { edit_conversations(promise); });
   if (world.rng().chance(0.4)) return promise.run(std::move(clients));
   // Most runs do without Promise::run(), because it injects extra faults. A search fails if any
   // shard is down, so those faults leave few results to check.
@@ -233,6 +237,7 @@ void prepare_searches(Plan& plan, Rng& rng) {
   if (rng.chance(0.5)) plan.replica.turn_work_max = rng.between(200, 5'000);
   // Sometimes drop most faults, so that more slot moves overlap with successful searches.
   if (rng.chance(0.4)) std::erase_if(plan.faults, [&](const Fault&) { return rng.chance(0.8); });
+  if (rng.chance(0.2)) plan.replica.turn_work_max = kPacedTurnWork;
 }
 
 }  // namespace

@@ -285,6 +285,8 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "a leader steps down although no quorum could store the votes for another one"},
     {Bug::kReadRefusalNotReported, "read-refusal-not-reported",
      "a node that refuses reads passes /servez"},
+    {Bug::kEditCountsOnlyItsBytes, "edit-counts-only-its-bytes",
+     "short edits of long documents are not slowed to the pace of their index"},
 });
 
 }  // namespace

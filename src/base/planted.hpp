@@ -171,6 +171,9 @@ enum class Bug : std::uint8_t {
   kLocalSearchIgnoresEntries,
   kBlockedLeaderStepsDown,
   kReadRefusalNotReported,
+
+  // busy indexes
+  kEditCountsOnlyItsBytes,
 };
 
 struct PlantedBug {

@@ -199,8 +199,7 @@ class Connection {
   Messenger messenger_{c_, subscriber_, [this] { drop_output(); }};
   IndexSteps index_steps_{c_};
   IndexRequests indexes_{c_, index_steps_};
-  ConnectionGates gates_ =
-      make_gates({c_, subscriber_, login_, indexes_, index_steps_, order_, producer_});
+  ConnectionGates gates_ = make_gates({c_, subscriber_, login_, indexes_, order_, producer_});
   ShardEvents* shard_events_ = nullptr;  // is set once the store has had several shards
   bool input_ended_ = false;
   bool is_connected_ = true;

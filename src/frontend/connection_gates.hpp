@@ -15,7 +15,6 @@ struct GateParts {
   Subscriber& subscriber;
   LoginGuard& login;
   IndexRequests& indexes;
-  IndexSteps& index_steps;
   CloseOrder& close_order;
   Producer& producer;
 };
@@ -36,7 +35,7 @@ inline auto make_gates(const GateParts& parts) {
       ElectionGate(node.cluster),
       parts.close_order,
       IndexCommandGate(parts.indexes),
-      IndexedWrites(node.machine, node.shared.index_debts, c.client, parts.index_steps),
+      IndexedWrites(node.machine, node.shared.index_pace, c.client),
       parts.producer,
   };
 }

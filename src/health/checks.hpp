@@ -30,7 +30,7 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>(
      "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved",
      "uneven",          "shared_machine", "lost_writes",     "busy",       "runaway_script",
      "shard_stopped",   "index_memory",   "lost_files",      "old_shard",  "lease_lost",
-     "audit_log"});
+     "audit_log",       "index_backlog"});
 
 // Returns the problems of the view's own Raft cluster (one shard), the critical ones first.
 std::vector<Problem> examine_cluster(const View& view);

@@ -96,8 +96,11 @@ struct IndexFacts {
   std::uint64_t percent = 100;  // build progress of the least complete index
   std::string most_failures = {};
   std::string without_memory = {};
-  // True while indexes are rebuilt after a start or a snapshot, but not while a new index is built.
+  // True while indexes are rebuilt after a start or a snapshot, and while those of a follower are
+  // catching up, but not while a new index is built.
   bool is_rebuilding = false;
+  std::uint64_t backlog = 0;     // changed keys that the indexes have yet to read
+  std::uint64_t backlog_ms = 0;  // how long the oldest of them has waited
 };
 
 // Rates and latencies cover about the last second. Every command but a write counts as a read.
@@ -386,6 +389,8 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("read_refusal", facts.disk.read_refusal);
   visit("write_refusal", facts.disk.write_refusal);
   visit("refuses_deletes", facts.disk.refuses_deletes);
+  visit("index_backlog", facts.indexes.backlog);
+  visit("index_backlog_ms", facts.indexes.backlog_ms);
 }
 
 struct Member {

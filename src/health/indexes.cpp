@@ -15,6 +15,19 @@ std::string index_text(const IndexSample& index) {
                      index.database);
 }
 
+void check_backlog(NodeId node, const IndexFacts& indexes, std::vector<Problem>& found) {
+  constexpr std::uint64_t kBacklogMsMax = 2000;
+  if (indexes.backlog_ms < kBacklogMsMax || indexes.is_rebuilding) return;
+  found.push_back(
+      {"index_backlog", Problem::Severity::kWarning, node,
+       fmt::format(
+           "The indexes of node {} have a backlog of {} changed keys, so its searches wait. "
+           "The oldest change is {} s old.",
+           node.value(), indexes.backlog, indexes.backlog_ms / 1000),
+       "Change fewer or shorter documents in one request, or index fewer fields. INFO search "
+       "names the index."});
+}
+
 }  // namespace
 
 IndexFacts sum_of_indexes(const std::vector<IndexSample>& indexes) {
@@ -23,6 +36,8 @@ IndexFacts sum_of_indexes(const std::vector<IndexSample>& indexes) {
     facts.documents += index.documents;
     facts.failures += index.failures;
     facts.bytes += index.bytes;
+    facts.backlog += index.backlog;
+    facts.backlog_ms = std::max(facts.backlog_ms, index.backlog_ms);
     if (index.lacks_memory) {
       facts.without_memory = index_text(index);
     } else {
@@ -37,7 +52,9 @@ IndexFacts sum_of_indexes(const std::vector<IndexSample>& indexes) {
 
 void check_indexes(const View& view, std::vector<Problem>& found) {
   for (const Member& member : view.members) {
-    if (member.current() == nullptr || member.facts->indexes.without_memory.empty()) continue;
+    if (member.current() == nullptr) continue;
+    check_backlog(member.id, member.facts->indexes, found);
+    if (member.facts->indexes.without_memory.empty()) continue;
     found.push_back(
         {"index_memory", Problem::Severity::kCritical, member.id,
          fmt::format(
@@ -54,6 +71,10 @@ void note_indexes(const View& view, std::vector<std::string>& notes) {
     if (member.current() == nullptr || member.facts->indexes.count == 0) continue;
     const IndexFacts& own = member.facts->indexes;
     if (own.percent >= furthest.percent) furthest = own;
+    if (own.backlog > 0) {
+      notes.push_back(fmt::format("The indexes of node {} have a backlog of {} changed keys.",
+                                  member.id.value(), own.backlog));
+    }
     if (own.percent == 100 || own.is_rebuilding) continue;
     notes.push_back(fmt::format("Node {} has built {} % of an index, whose searches wait for that.",
                                 member.id.value(), own.percent));

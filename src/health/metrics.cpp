@@ -282,6 +282,10 @@ void write_indexes(Exposition& out, const Sample& sample) {
   each("index_bytes", "The estimated memory of each index.", &IndexSample::bytes);
   each("index_built_ratio", "How much of each index is built. Searches need 1.",
        [](const IndexSample& index) { return static_cast<double>(index.percent) / 100; });
+  each("index_backlog_keys", "The changed keys that each index has yet to read.",
+       &IndexSample::backlog);
+  each("index_backlog_seconds", "How long the oldest of these changes has waited.",
+       [](const IndexSample& index) { return seconds_of_ms(index.backlog_ms); });
 }
 
 std::string script_labels(const auto& named) {

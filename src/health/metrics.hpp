@@ -104,6 +104,8 @@ struct IndexSample {
   std::uint64_t bytes = 0;
   std::uint64_t percent = 0;
   bool lacks_memory = false;
+  std::uint64_t backlog = 0;
+  std::uint64_t backlog_ms = 0;
 };
 
 struct ScriptSample {

@@ -70,7 +70,7 @@ std::vector<health::IndexSample> index_samples(const kv::StateMachine& machine) 
   std::vector<health::IndexSample> samples;
   for (const kv::IndexStatus& index : machine.indexer().status()) {
     samples.push_back({index.database, index.name, index.documents, index.failures, index.bytes,
-                       index.percent, index.lacks_memory});
+                       index.percent, index.lacks_memory, index.backlog, index.backlog_ms});
   }
   return samples;
 }
@@ -197,7 +197,9 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   }
   facts.indexes = health::sum_of_indexes(index_samples(node_.replica.machine()));
   if (facts.raft.is_caught_up) node_.replica.note_caught_up();
-  facts.indexes.is_rebuilding = node_.replica.machine().indexer().is_rebuilding();
+  // A follower's indexes can also fall behind because it is slower than the nodes of the writers.
+  const bool lags = !node_.raft().is_leader() && facts.indexes.backlog_ms >= health::kBehindMsMax;
+  facts.indexes.is_rebuilding = lags || node_.replica.machine().indexer().is_rebuilding();
   facts.load.keys = status.keys;
   facts.load.data_bytes = status.state_bytes;
   facts.load.clients = statistics.clients;

@@ -66,6 +66,7 @@ void Shards::end_turn(Instant now, bool clients_are_behind) {
     }
     links_.end_turn(now);
     keeper_.end_turn(now);
+    index_brake_.end_turn();
     if (!node_.is_asking_shards && !node_.shard_refusal) mover_.end_turn(now);
     held_.end_turn(now);
     forwarder_.end_turn(now);

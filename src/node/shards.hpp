@@ -72,7 +72,8 @@ class Shards {
   ShardCalls calls_;
   ShardKeeper keeper_{node_, links_, calls_};
   ShardRequests requests_{node_, clients_, links_, calls_};
-  Mover mover_{node_, links_, calls_};
+  IndexBrake index_brake_{node_, links_, calls_};
+  Mover mover_{node_, links_, calls_, index_brake_};
   MoveGate move_gate_{node_, calls_};
   HeldRequests held_{node_, clients_};
   SpanWatch spans_{node_};

@@ -326,7 +326,7 @@ Output Replica::take_output(Instant now) {
   s.notice_leader();
   s.send_writes();
   s.run_core();
-  s.machine.indexer().step(s.config.turn_work_max);
+  s.machine.indexer().step(s.config.turn_work_max, now);
   s.reads.resume_searches(now);
   if (const auto fresh = s.local_reads.freshness(now)) s.reads.note_freshness(*fresh);
   if (s.holds_results) {

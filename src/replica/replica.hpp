@@ -185,6 +185,9 @@ class Replica {
   bool has_unsent_writes() const;
   // Whether a write that got UNKNOWN, or one of an earlier process, may still be executed.
   bool has_writes_in_doubt() const;
+  // This node's writes are numbered from 1. All up to last_finished_write() have their replies.
+  std::uint64_t last_submitted_write() const;
+  std::uint64_t last_finished_write() const;
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.
   const std::set<NodeId>& healthy_nodes() const;

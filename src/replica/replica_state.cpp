@@ -233,6 +233,7 @@ void Replica::State::take_effects() {
 bool Replica::State::apply(const raft::Committed& next) {
   CHECK(next.index == machine.applied_index().next() && next.index <= core.commit_index());
   CHECK(snapshots.has_keys());
+  constexpr std::uint64_t kLateMs = 250;
   const bool is_command = next.entry.kind == raft::EntryKind::kCommand;
   // The nodes of other shards, also of removed ones, may ask for these messages later. The state
   // decides, because a replay of the log can add the second shard in the middle of a turn.
@@ -260,6 +261,8 @@ bool Replica::State::apply(const raft::Committed& next) {
   }
   if (const auto digest = machine.digest_to_compare())
     note_digest(core.id(), digests_to_tell.emplace_back(machine.applied_index(), *digest));
+  if (is_command && !core.is_leader() && clock.estimate(now) > machine.cluster_time_ms() + kLateMs)
+    machine.indexer().note_late_entry();
   if (!was_paused) note_time(next.entry.term);
   snapshots.free_dropped();
   if (machine.is_inside_entry()) return false;

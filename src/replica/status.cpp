@@ -151,6 +151,14 @@ bool Replica::has_writes_in_doubt() const {
   return state_->writes.awaits_epoch();
 }
 
+std::uint64_t Replica::last_submitted_write() const {
+  return state_->writes.last_added();
+}
+
+std::uint64_t Replica::last_finished_write() const {
+  return state_->writes.last_finished();
+}
+
 bool Replica::has_unsent_writes() const {
   return state_->proposer.waiting_bytes() > 0;
 }

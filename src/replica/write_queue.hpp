@@ -91,6 +91,12 @@ class WriteQueue {
   bool has_opened() const { return static_cast<bool>(epoch_); }
   std::size_t size() const { return numbered_.size() + waiting_.size(); }  // writes
   std::size_t bytes() const { return bytes_; }                             // memory that they take
+  // The writes are numbered from 1 as they are added. All up to last_finished() have their replies.
+  std::uint64_t last_added() const { return arrivals_; }
+  std::uint64_t last_finished() const {
+    if (given_up_ < numbered_.size()) return numbered_[given_up_].arrival - 1;
+    return waiting_.empty() ? arrivals_ : waiting_.front().arrival - 1;
+  }
   std::size_t unsent_bytes() const { return bytes_ - sent_bytes_; }
   Instant next_deadline() const;  // for tick(); Instant::max() if nothing waits
 

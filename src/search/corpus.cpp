@@ -1,5 +1,6 @@
 #include "search/corpus.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.hpp"
@@ -97,10 +98,21 @@ Corpus::Record& Corpus::withdraw(DocumentId id) {
   return record;
 }
 
+// Replacing a document removes its terms and adds new ones, so it takes twice the work of adding
+// it. An update that has left the terms alone says nothing about that, so the old estimate stays.
+void Corpus::note_work(Content& content, const Source& now) const {
+  const std::uint64_t old_weight = content.source.weight();
+  const std::uint64_t work =
+      old_weight == 0 ? 2 * jobs_.work
+                      : std::max(jobs_.work, content.rewrite_work *
+                                                 std::min(now.weight(), old_weight) / old_weight);
+  content.rewrite_work = static_cast<std::uint32_t>(std::min<std::uint64_t>(work, UINT32_MAX));
+}
+
 void Corpus::note_failure(Content& content, DocumentUpdate::Failure failure) {
   const Field& wanted = definition().fields[failure.field];
   ++failures_.count;
-  failures_.last_field = content.failed_field = failure.field;
+  failures_.last_field = content.failed_field = static_cast<std::uint32_t>(failure.field);
   failures_.last_key = content.key.substr(0, 1024);
   failures_.last_error =
       "Invalid value of field `" + excerpt(wanted.name) + "`: expected " +
@@ -120,17 +132,22 @@ std::uint64_t Corpus::put(std::string_view key, Source source, std::uint64_t exp
   jobs_.update.begin(id, record.state == State::kIndexed ? record.content->source : Source(),
                      std::move(source));
   jobs_.expires_ms = expires_ms;
+  jobs_.work = 0;
   return 3 * price::kLookup + go_on(work_max);
 }
 
 std::uint64_t Corpus::go_on(std::uint64_t work_max) {
   DocumentUpdate& update = jobs_.update;
   std::uint64_t work = 0;
-  if (!go_on(update, work, work_max)) return work;
+  const bool is_done = go_on(update, work, work_max);
+  jobs_.work += work;
+  if (!is_done) return work;
   Record& record = withdraw(update.id());
   Content& content = record.content.edit();
+  Source now = update.take_source();
+  note_work(content, now);
   content.source.discard(jobs_.garbage);
-  content.source = update.take_source();
+  content.source = std::move(now);
   record.state = update.failure() ? State::kFailed : State::kIndexed;
   record.expires_ms = jobs_.expires_ms;
   record.words = static_cast<std::uint32_t>(record.words + update.words());

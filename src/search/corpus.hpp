@@ -55,11 +55,12 @@ class Corpus {
   bool is_erased(DocumentId id) const { return records_[id].state == State::kErased; }
   Hits all(const Scope& scope, Budget& budget) const;  // the visible documents, with the score 0
   std::optional<DocumentId> find(std::string_view key) const;
-  // REQUIRES, for the next four functions: `id` is an indexed document, or an erased document that
+  // REQUIRES, for the next five functions: `id` is an indexed document, or an erased document that
   // clean_up() has not yet removed.
   std::string_view key(DocumentId id) const { return records_[id].content->key; }
   const Source& source(DocumentId id) const { return records_[id].content->source; }
   std::uint32_t words(DocumentId id) const { return records_[id].words; }
+  std::uint32_t rewrite_work(DocumentId id) const { return records_[id].content->rewrite_work; }
   FieldValues values(DocumentId id, std::size_t field, Budget& budget) const;
 
   struct Census {
@@ -85,7 +86,8 @@ class Corpus {
   struct Content {
     std::string key;
     Source source;
-    std::size_t failed_field = 0;
+    std::uint32_t failed_field = 0;
+    std::uint32_t rewrite_work = 0;  // see Index::work_to_replace()
   };
   enum class State : std::uint8_t { kVacant, kIndexed, kFailed, kErased };
   struct Record {
@@ -113,6 +115,7 @@ class Corpus {
 
     DocumentUpdate update;
     std::uint64_t expires_ms = 0;  // the expiry time of the document in `update`
+    std::uint64_t work = 0;        // spent on `update` so far
     DocumentUpdate removal;        // removes the postings of an erased document
     collection::Garbage garbage;
   };
@@ -124,6 +127,7 @@ class Corpus {
   void free_record(DocumentId id);
   // Subtracts a document from the totals. The caller must then set the record's new state.
   Record& withdraw(DocumentId id);
+  void note_work(Content& content, const Source& now) const;
   void note_failure(Content& content, DocumentUpdate::Failure failure);
   bool go_on(DocumentUpdate& job, std::uint64_t& work, std::uint64_t work_max);
 

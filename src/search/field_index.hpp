@@ -57,7 +57,8 @@ class FieldIndex {
   using Terms = std::span<const Occurrence>;
 
   // Updates everything but the terms' postings. Returns whether update_terms() must run as well.
-  bool update_columns(const Change& change, const FieldValues& old, const FieldValues& now, std::uint64_t& work);
+  bool update_columns(const Change& change, const FieldValues& old, const FieldValues& now,
+                      std::uint64_t& work);
   void update_terms(Change& change, const FieldValues& old, const FieldValues& now,
                     std::uint64_t& work);
   // Writes the posting for `occurrences`, which all have the same term. If `appends` is set, their

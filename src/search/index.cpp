@@ -41,6 +41,11 @@ std::uint64_t Index::go_on(std::uint64_t work_max) {
   return corpus_->go_on(work_max);
 }
 
+std::optional<std::uint64_t> Index::work_to_replace(std::string_view key) const {
+  const auto id = corpus_->find(key);
+  return id ? std::optional(corpus_->rewrite_work(*id)) : std::nullopt;
+}
+
 std::uint64_t Index::clean_up(std::uint64_t work_max) {
   const WorkMeter meter;
   return corpus_->clean_up(work_max);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -45,6 +46,9 @@ class Index {
   // Whether put() stopped at `work_max` before it was done. If so, call go_on() to continue it.
   bool is_busy() const;
   std::uint64_t go_on(std::uint64_t work_max);
+  // Estimates the work of a put() that changes all values of the key's document. Returns nullopt if
+  // the index lacks the document.
+  std::optional<std::uint64_t> work_to_replace(std::string_view key) const;
   // Frees the postings of removed documents. Until then they take memory, but affect no result.
   std::uint64_t clean_up(std::uint64_t work_max);
   bool has_garbage() const;

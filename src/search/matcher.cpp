@@ -218,7 +218,8 @@ bool matches_all(const Condition& condition) {
 
 Hits find_matches(const Corpus& corpus, const Query& query, const Scope& scope, Budget& budget) {
   const auto nearest_among = [&](const Hits* within) {
-    return Neighbours(corpus, scope, query.distances.back(), within, budget).nearest(*query.nearest);
+    return Neighbours(corpus, scope, query.distances.back(), within, budget)
+        .nearest(*query.nearest);
   };
   if (query.nearest && matches_all(query.filter)) return nearest_among(nullptr);
   Hits hits = Matcher(corpus, scope, query.language, budget).evaluate(query.filter, nullptr);

@@ -94,8 +94,8 @@ SumKernel best_sum_kernel() {
 
 }  // namespace
 
-TableSums table_sums(std::span<const CodeRow> rows, const TablePair* tables, const CodeRow* upcoming,
-                     Distances::Instructions instructions) {
+TableSums table_sums(std::span<const CodeRow> rows, const TablePair* tables,
+                     const CodeRow* upcoming, Distances::Instructions instructions) {
   const SumKernel add_rows =
       instructions == Distances::Instructions::kBest ? best_sum_kernel() : &add_rows_portably;
   TableSums sums{};

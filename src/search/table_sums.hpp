@@ -25,7 +25,8 @@ using TableSums = std::array<std::int32_t, kCodesInBlock>;
 
 // Meanwhile prefetches as many rows from `upcoming` into the CPU cache.
 // REQUIRES: there is a pair of tables for each row, and the number of rows is even.
-TableSums table_sums(std::span<const CodeRow> rows, const TablePair* tables, const CodeRow* upcoming,
+TableSums table_sums(std::span<const CodeRow> rows, const TablePair* tables,
+                     const CodeRow* upcoming,
                      Distances::Instructions instructions = Distances::Instructions::kBest);
 
 }  // namespace holdfast::search

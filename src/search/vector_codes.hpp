@@ -21,7 +21,8 @@ namespace holdfast::search {
 // Turns the vectors of one field, and its queries, into rotated points.
 class VectorSpace {
  public:
-  explicit VectorSpace(const VectorFormat& format) : format_(format), rotation_(format.dimensions) {}
+  explicit VectorSpace(const VectorFormat& format)
+      : format_(format), rotation_(format.dimensions) {}
 
   Metric metric() const { return format_.metric; }
   // For the cosine metric, the point has the length 1. Returns nullopt if `vectors` is not exactly

@@ -69,7 +69,8 @@ void VectorColumn::add_to_sample(const Point& point) {
 std::uint64_t VectorColumn::rewrite_block(DocumentId number) {
   const DocumentId first = number * DocumentId{kCodesInBlock};
   const auto ids = std::views::iota(first, std::min(first + DocumentId{kCodesInBlock}, end_));
-  const auto count = std::ranges::count_if(ids, [&](DocumentId id) { return !(*this)[id].empty(); });
+  const auto count =
+      std::ranges::count_if(ids, [&](DocumentId id) { return !(*this)[id].empty(); });
   const bool is_new = block(number) == nullptr;
   if (is_new && count < kVectorsInBlockMin) return 0;
   CodeBlock& fresh = blocks_.edit(number).edit() = CodeBlock(centre_);

@@ -139,6 +139,8 @@ std::vector<Fault> faults_of_one_node() {
        R"(any script of the user 'a\x1b' is throttled for another 9 s)"},
       {"index_memory", [](Member&, Facts& f) { f.indexes.without_memory = "'i' of database 0"; },
        "'i' of database 0 does not fit"},
+      {"index_backlog", [](Member&, Facts& f) { f.indexes = {.backlog = 70, .backlog_ms = 3000}; },
+       "a backlog of 70 changed keys"},
       {"paused", [](Member&, Facts& f) { f.obstacles.paused_ms = 5000; }, "all writes"},
       {"address", [](Member& m, Facts&) { m.address = "localhost:1"; }, "loopback"},
       {"address", [](Member& m, Facts&) { m.address = "node1:1"; }, "for nodes 1 and 3"},

@@ -164,6 +164,7 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kRestoreKeepsNumbers, 40, "restore"},
     {Bug::kHalfRestoredStoreServes, 40, "restore"},
     {Bug::kSearchBeforeIndexed, 20, "search"},
+    {Bug::kEditCountsOnlyItsBytes, 40, "search"},
     {Bug::kSearchSeesHiddenKeys, 20, "search", 2},
     {Bug::kScanSkipsOtherShards, 40, "shard"},
 });

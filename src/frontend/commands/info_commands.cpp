@@ -223,11 +223,13 @@ void search_indexes(const Facts& facts, Section& section) {
   section.add("search_used_memory_indexes", indexer.bytes());
   for (std::size_t number = 0; const kv::IndexStatus& index : indexes) {
     const char* progress = index.percent < 100 ? "building" : "ready";
-    section.add(fmt::format("index{}", number++),
-                fmt::format("name={},db={},state={},percent={},documents={},failures={},bytes={}",
-                            with_escapes(index.name, {}, "\\,=:"), index.database,
-                            index.lacks_memory ? "no-memory" : progress, index.percent,
-                            index.documents, index.failures, index.bytes));
+    section.add(
+        fmt::format("index{}", number++),
+        fmt::format("name={},db={},state={},percent={},documents={},failures={},bytes={},"
+                    "backlog={},backlog_ms={}",
+                    with_escapes(index.name, {}, "\\,=:"), index.database,
+                    index.lacks_memory ? "no-memory" : progress, index.percent, index.documents,
+                    index.failures, index.bytes, index.backlog, index.backlog_ms));
   }
 }
 

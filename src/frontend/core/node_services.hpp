@@ -19,7 +19,7 @@
 #include "frontend/core/router.hpp"
 #include "frontend/shared/abandoned_writes.hpp"
 #include "frontend/shared/cursors.hpp"
-#include "frontend/shared/index_debts.hpp"
+#include "frontend/shared/index_pace.hpp"
 #include "frontend/shared/login_delays.hpp"
 #include "frontend/shared/script_sources.hpp"
 #include "frontend/shared/statistics.hpp"
@@ -247,7 +247,7 @@ struct SharedState {
   LoginDelays login_delays;
   ScriptSources script_sources;
   Cursors cursors;
-  IndexDebts index_debts;
+  IndexPace index_pace;
   // The requests that wait for other shards take so many bytes, in all and by shard.
   std::size_t forwarded_bytes = 0;
   std::array<std::size_t, kShardsMax + 1> forwarded_bytes_by_shard = {};

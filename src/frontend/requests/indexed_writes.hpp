@@ -1,55 +1,40 @@
 #pragma once
 
-#include <cstdint>
-#include <optional>
-#include <string_view>
+#include <memory>
 
 #include "frontend/requests/gate_chain.hpp"
-#include "frontend/requests/index_steps.hpp"
+#include "frontend/shared/index_pace.hpp"
+#include "kv/store/index_definitions.hpp"
 
 namespace holdfast::frontend {
 
-// Slows a connection's writes to indexed keys to the pace of their indexes.
-//
-// Documents are indexed after their writes were acknowledged, and a search waits for the indexing.
-// To keep this wait short, a node limits the unindexed bytes for each key prefix. At the limit, a
-// write to a key with that prefix waits until the shard that owns the key has updated its indexes.
-class IndexedWrites {
+// Holds a write while the search indexes that it changes are too far behind; see IndexPace. The
+// node wakes the connection when it is its turn. A write for another shard is held there instead.
+class IndexedWrites final : public HoldReason {
  public:
   static constexpr CallKinds kGuards = calls::kData | calls::kExec;
 
-  IndexedWrites(const kv::StateMachine& machine, IndexDebts& debts, const ClientState& client,
-                IndexSteps& steps)
-      : machine_(machine), debts_(debts), client_(client), steps_(steps) {}
+  IndexedWrites(const kv::StateMachine& machine, IndexPace& pace, const ClientState& client)
+      : machine_(machine), pace_(pace), client_(client) {}
 
   Verdict admit(const ClientCall& call) {
-    written_.reset();
-    if (!has_indexes()) return Verdict::pass();
-    written_ = find_written(call);
-    return written_ ? await_indexes(*written_) : Verdict::pass();
+    const bool has_indexes = !machine_.index_definitions().empty();
+    return has_indexes && client_.authenticated ? ask_pace(call) : Verdict::pass();
   }
   void note_outcome(const ClientCall& /*call*/, Verdict outcome) {
-    if (written_ && outcome.is_done()) written_->debt->written_bytes += written_->bytes;
+    if (!demand_) return;
+    if (outcome.is_done()) pace_.charge(machine_.indexer(), *demand_);
+    demand_.reset();
   }
+  bool is_released() const override { return !pace_.is_waiting(client_.id); }
 
  private:
-  struct Written {
-    std::string_view key;  // the command's first key that an index covers
-    IndexDebts::Debt* debt;
-    std::uint64_t bytes;
-  };
-
-  bool has_indexes() const;
-  std::optional<Written> find_written(const ClientCall& call) const;
-  void add_written(const kv::Command& row, kv::Args args, std::optional<Written>& written) const;
-  Verdict await_indexes(const Written& written);
+  Verdict ask_pace(const ClientCall& call);
 
   const kv::StateMachine& machine_;
-  IndexDebts& debts_;
+  IndexPace& pace_;
   const ClientState& client_;
-  IndexSteps& steps_;
-  std::optional<Written> written_;   // valid from admit() to note_outcome()
-  std::uint64_t awaited_bytes_ = 0;  // Debt::written_bytes when the current wait began
+  std::unique_ptr<kv::IndexDemand> demand_;  // valid from admit() to note_outcome()
 };
 
 }  // namespace holdfast::frontend

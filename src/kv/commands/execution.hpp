@@ -19,6 +19,7 @@ class Declarations;
 struct Executor;
 class Feeds;
 class FeedWriter;
+class Indexer;
 class Journal;
 class Libraries;
 class ScriptGuard;
@@ -72,6 +73,7 @@ struct Execution {
   FeedWriter* feed_writer = nullptr;  // unlike that of the notifier, also while there is no feed
   bool has_flushed = false;         // the request has flushed database 0, but may have been undone
   bool copies_catalog = false;      // another shard decides which indexes there are
+  Indexer* indexer = nullptr;       // learns how much indexing each script causes
   AuditedCalls audited_calls = {};  // of the current request
 
   Keyspace& keyspace() const { return databases[database]; }

@@ -4,15 +4,14 @@
 #include <ranges>
 #include <utility>
 
-#include "base/prefixes.hpp"
 #include "collection/hash.hpp"
 #include "json/document.hpp"
 #include "kv/store/key_scan.hpp"
 
 namespace holdfast::kv {
-namespace {
 
-KeyVersion version_of(const Entry* entry) {
+KeyVersion indexed_version(const Keyspace& keyspace, std::string_view key) {
+  const Entry* entry = keyspace.tables().find(key);
   if (entry != nullptr && entry->type() == Type::kHash)
     return {search::Source(*find_in<collection::Hash>(entry->content())), entry->expires_ms()};
   if (entry != nullptr && entry->type() == Type::kJson)
@@ -20,7 +19,12 @@ KeyVersion version_of(const Entry* entry) {
   return {};
 }
 
-}  // namespace
+std::uint64_t work_to_reread(const QueuedIndex& index, const Keyspace& keyspace,
+                             std::string_view key) {
+  if (const auto measured = index.postings().work_to_replace(key)) return *measured;
+  const search::Source unread = indexed_version(keyspace, key).source;
+  return unread.empty() ? 0 : work_of_bytes(unread.weight());
+}
 
 std::uint64_t DerivedIndex::bytes() const {
   return (queued ? queued->bytes() : 0) + (previous ? previous->bytes() : 0);
@@ -123,7 +127,9 @@ std::uint64_t DatabaseIndexes::pass_key(const Keyspace& keyspace, std::string_vi
   constexpr std::uint64_t kScannedByteWork = 2;
   std::uint64_t work = kKeyWork;
   for_each_prefix_of(key, by_prefix_, [&](const auto& covering) {
-    const KeyVersion version = version_of(keyspace.tables().find(key));
+    KeyVersion version = indexed_version(keyspace, key);
+    if (scan_turn == 0 && !version.source.empty())
+      version.work = work_of_bytes(version.source.weight());
     const auto pass = [&](QueuedIndex& index) {
       index.add(key, version);
       work += kKeyWork;

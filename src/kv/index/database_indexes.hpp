@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/prefixes.hpp"
 #include "kv/index/queued_index.hpp"
 #include "kv/store/index_definitions.hpp"
 
@@ -30,9 +31,20 @@ struct DerivedIndex {
   std::uint64_t retry_room_bytes = 0;
   std::uint64_t retry_data_bytes = 0;
 
+  // Calls visit(copy) for `queued` and `previous`, if they exist.
+  void for_each_copy(const auto& visit) const {
+    if (queued) visit(*queued);
+    if (previous) visit(*previous);
+  }
   std::uint64_t bytes() const;
   std::uint64_t percent() const;  // progress of the build
 };
+
+// Returns the key's value as an index reads it, even if it has expired or its slot is hidden.
+KeyVersion indexed_version(const Keyspace& keyspace, std::string_view key);
+// Estimates the nanoseconds that the index takes if the key's present document changes.
+std::uint64_t work_to_reread(const QueuedIndex& index, const Keyspace& keyspace,
+                             std::string_view key);
 
 // Indexes whose memory is still to be freed.
 using RetiredIndexes = std::vector<QueuedIndex>;
@@ -63,6 +75,14 @@ class DatabaseIndexes {
   void give_up(const std::string& name, const Keyspace& keyspace);
   void maybe_retry(const Keyspace& keyspace, std::uint64_t room_bytes);
 
+  // Calls visit(prefix, copy) for each copy of an index that covers the key, longest prefix first.
+  void for_each_covering(std::string_view key, const auto& visit) const {
+    for_each_prefix_of(key, by_prefix_, [&](const auto& covering) {
+      for (const DerivedIndex* index : covering.second)
+        index->for_each_copy([&](const QueuedIndex& copy) { visit(covering.first, copy); });
+      return true;
+    });
+  }
   const ByName& all() const { return indexes_; }
   ByName& all() { return indexes_; }
 

@@ -79,18 +79,6 @@ std::optional<Searchable> searchable_copy(const Indexer& indexer, const DerivedI
   return Searchable{&copy->postings(), std::move(*moment)};
 }
 
-bool is_any_behind(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call) {
-  const auto is_behind = [&](const std::optional<QueuedIndex>& copy) {
-    return copy && !indexer.has_read(call.database, *copy, call.indexer_turn);
-  };
-  return std::ranges::any_of(definitions.all(), [&](const auto& named) {
-    const auto& [name, defined] = named;
-    if (name.first != call.database || !defined.definition->covers(call.args[1])) return false;
-    const DerivedIndex* index = indexer.find(call.database, defined);
-    return index != nullptr && (is_behind(index->queued) || is_behind(index->previous));
-  });
-}
-
 std::expected<Searchable, Reply> find_postings(const Indexer& indexer, const Call& call,
                                                const Reading& reading,
                                                const IndexDefinitions::Defined& defined) {
@@ -151,7 +139,9 @@ std::optional<search::Verb> verb_of(const Command& row) {
 }
 
 bool awaits_index(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call) {
-  if (call.row->name == kIndexHasRead) return is_any_behind(indexer, definitions, call);
+  if (call.row->name == kIndexHasRead)
+    return !indexer.have_read(call.database, call.args[1],
+                              std::min(call.indexer_turn, indexer.turn()));
   if (reads_only_definitions(*call.row)) return false;
   const auto* defined = definitions.find(call.database, call.args[1]);
   if (defined == nullptr) return false;

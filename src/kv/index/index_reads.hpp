@@ -18,8 +18,7 @@ class IndexDefinitions;
 class Indexer;
 
 // The internal read `|ft-has-read key` is answered once the indexes that cover the key have
-// processed all earlier writes. If a client writes faster than the indexes can keep up, its node
-// makes it wait for this read at the key's shard; see frontend::IndexedWrites.
+// processed all earlier writes. Nodes of release 0.6.0 send it to slow their clients.
 inline constexpr std::string_view kIndexHasRead = "|ft-has-read";
 
 std::optional<search::Verb> verb_of(const Command& row);

@@ -28,9 +28,14 @@ bool Indexer::has_work() const {
          });
 }
 
-void Indexer::step(std::uint64_t work_max) {
+void Indexer::step(std::uint64_t work_max, Instant now) {
   ++turn_;
-  if (!has_work()) return;
+  now_ = now;
+  step_work_ = work_max;
+  if (!has_work()) {
+    catch_up_ = CatchUp::kNone;
+    return;
+  }
   if (needs_definitions()) take_definitions();
   free_retired();
   std::uint64_t for_dirty_keys = work_max;
@@ -43,6 +48,9 @@ void Indexer::step(std::uint64_t work_max) {
   let_indexes_read(work_max);
   for (DatabaseIndexes& indexes : by_database_ | std::views::values) indexes.notice_built();
   recount();
+  if (backlog_work() < backlog_work_max()) catch_up_ = CatchUp::kNone;
+  if (backlog_work() > 2 * backlog_work_max() && catch_up_ == CatchUp::kLate)
+    catch_up_ = CatchUp::kFarBehind;
 }
 
 // Lets the indexes process their queued keys and collect their garbage. There are three budgets:
@@ -61,8 +69,9 @@ void Indexer::let_indexes_read(std::uint64_t work_max) {
   std::uint64_t for_builds = work_max / 4 + 1;
   std::vector<Reader> readers;
   const auto add = [&](std::uint32_t database, std::optional<QueuedIndex>& index, bool is_built) {
-    if (index && (index->has_changes() || index->postings().has_garbage()))
-      readers.push_back({database, *index, is_built ? for_changes : for_builds});
+    if (!index || !(index->has_changes() || index->postings().has_garbage())) return;
+    index->note_time(now_);
+    readers.push_back({database, *index, is_built ? for_changes : for_builds});
   };
   for (auto& [database, indexes] : by_database_) {
     for (DerivedIndex& index : indexes.all() | std::views::values) {
@@ -96,7 +105,7 @@ std::uint64_t Indexer::read_changes(std::uint32_t database, QueuedIndex& index,
 }
 
 bool Indexer::is_rebuilding() const {
-  if (!has_caught_up_ && needs_definitions()) return true;
+  if (catch_up_ == CatchUp::kFarBehind || (!has_caught_up_ && needs_definitions())) return true;
   return std::ranges::any_of(by_database_, [](const auto& indexed) {
     return std::ranges::any_of(indexed.second.all() | std::views::values,
                                &DerivedIndex::is_rebuilding);
@@ -121,6 +130,7 @@ void Indexer::take_definitions() {
   std::erase_if(by_database_, [](const auto& indexed) { return indexed.second.all().empty(); });
   definitions_digest_ = databases_.indexes().digest();
   definitions_turn_ = turn_;
+  script_costs_ = {};
 }
 
 void Indexer::free_retired() {
@@ -133,14 +143,29 @@ void Indexer::free_retired() {
 }
 
 void Indexer::recount() {
-  bytes_ = 0;
-  incomplete_ = 0;
+  totals_ = {};
   for (const DatabaseIndexes& indexes : by_database_ | std::views::values) {
     for (const DerivedIndex& index : indexes.all() | std::views::values) {
-      bytes_ += index.bytes();
-      if (!index.is_built) ++incomplete_;
+      totals_.bytes += index.bytes();
+      if (!index.is_built) ++totals_.incomplete;
+      index.for_each_copy(
+          [&](const QueuedIndex& copy) { totals_.backlog_work += copy.backlog_work(); });
     }
   }
+}
+
+void Indexer::note_script(std::uint32_t database, Args args, std::size_t dirty_before) {
+  const auto indexed = by_database_.find(database);
+  if (indexed == by_database_.end()) return;
+  const Keyspace& keys = keyspace(database);
+  std::uint64_t work = 0;
+  for (std::size_t i = dirty_before; i < keys.dirty_keys().size(); ++i) {
+    const std::string_view key = keys.dirty_keys()[i];
+    indexed->second.for_each_covering(key, [&](std::string_view, const QueuedIndex& index) {
+      work += work_to_reread(index, keys, key);
+    });
+  }
+  script_costs_.note(ScriptCosts::id_of(database, args), work);
 }
 
 // Does nothing while dropped indexes (retired_) are still being freed, because the memory usage is
@@ -205,6 +230,22 @@ bool Indexer::has_read(std::uint32_t database, const QueuedIndex& index, std::ui
   return is_current(database, index) || index.read_turn() >= turn;
 }
 
+bool Indexer::have_read(std::uint32_t database, std::optional<std::string_view> prefix,
+                        std::uint64_t turn) const {
+  const auto indexed = by_database_.find(database);
+  // A turn in the future is that of an Indexer which a snapshot has replaced.
+  if (indexed == by_database_.end() || turn > turn_) return true;
+  bool have_all = true;
+  const auto check = [&](const QueuedIndex& copy) { have_all &= has_read(database, copy, turn); };
+  if (prefix) {
+    indexed->second.for_each_covering(*prefix, [&](auto&&, const auto& copy) { check(copy); });
+  } else {
+    for (const DerivedIndex& index : indexed->second.all() | std::views::values)
+      index.for_each_copy(check);
+  }
+  return have_all;
+}
+
 // A lagging index is usable only if it has caught up both to `turn` and to the last change of the
 // index definitions. Without the second condition, a search through a new alias could return
 // documents as they were before that alias existed.
@@ -222,13 +263,17 @@ std::vector<IndexStatus> Indexer::status() const {
     for (const auto& [name, index] : indexes.all()) {
       // While FT.ALTER rebuilds an index, report the previous version, because only it is complete.
       const std::optional<QueuedIndex>& shown = index.previous ? index.previous : index.queued;
+      const bool serves = index.previous || index.is_built;
+      const Duration age = serves ? shown->backlog_age(now_) : Duration();
       all.push_back({.database = database,
                      .name = name,
                      .documents = shown ? shown->postings().size() : 0,
                      .failures = shown ? shown->postings().failures().count : 0,
                      .bytes = index.bytes(),
                      .percent = index.percent(),
-                     .lacks_memory = !index.queued});
+                     .lacks_memory = !index.queued,
+                     .backlog = serves ? shown->backlog_keys() : 0,
+                     .backlog_ms = static_cast<std::uint64_t>(age / std::chrono::milliseconds(1))});
     }
   }
   return all;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -7,7 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/core/work.hpp"
 #include "kv/index/database_indexes.hpp"
+#include "kv/index/script_costs.hpp"
 
 namespace holdfast::kv {
 
@@ -22,6 +25,8 @@ struct IndexStatus {
   std::uint64_t bytes = 0;
   std::uint64_t percent = 0;
   bool lacks_memory = false;
+  std::uint64_t backlog = 0;     // changed keys that the index has yet to read
+  std::uint64_t backlog_ms = 0;  // how long the oldest of them has waited
 };
 
 // Builds and updates this node's search indexes from the keys and the IndexDefinitions; see
@@ -34,13 +39,16 @@ class Indexer {
 
   // Continues indexing. One call may cost up to about three times `work_max`.
   // REQUIRES: no request is being executed.
-  void step(std::uint64_t work_max);
+  void step(std::uint64_t work_max, Instant now = {});
   bool has_work() const;
   std::uint64_t turn() const { return turn_; }  // a logical clock that each step() advances
 
-  // Whether the node is still rebuilding an index after a start or after loading a snapshot.
-  // Indexes that were defined after note_caught_up() don't count.
+  // Whether the node is still rebuilding an index after a start or after loading a snapshot, or is
+  // working off the backlog of late entries. Indexes defined after note_caught_up() don't count.
   bool is_rebuilding() const;
+  // Called when a follower has applied an entry long after it was written. Such entries arrive
+  // faster than their writers were allowed to send them, so they can leave a long backlog.
+  void note_late_entry() { catch_up_ = std::max(catch_up_, CatchUp::kLate); }
   // Called once the node has applied all entries that were committed before it started or loaded
   // its snapshot.
   void note_caught_up();
@@ -52,23 +60,44 @@ class Indexer {
   // Above the limit, tries to free memory by dropping an index. Below the limit, may start to
   // rebuild a dropped index. Returns a message for the log if an index was dropped, or else "".
   std::string limit_memory(const Memory& memory);
-  bool is_any_incomplete() const { return incomplete_ > 0; }
+  bool is_any_incomplete() const { return totals_.incomplete > 0; }
 
   // Returns this node's index for a definition, or null if step() has not yet started to build it
   // from the database's current keys.
   const DerivedIndex* find(std::uint32_t database, const IndexDefinitions::Defined& defined) const;
   // Whether the index has processed all key changes up to the logical time `turn` (see turn()).
   bool has_read(std::uint32_t database, const QueuedIndex& index, std::uint64_t turn) const;
+  // The same for all indexes that cover the keys with this prefix, or for all of the database.
+  bool have_read(std::uint32_t database, std::optional<std::string_view> prefix,
+                 std::uint64_t turn) const;
   // An index may lag behind the keys. This returns the moment up to which the index is complete.
   // Returns nullopt if that moment is before `turn`, or if the index is halfway through a batch of
   // changes. REQUIRES: the index is built.
   std::optional<IndexedMoment> moment_of(std::uint32_t database, const QueuedIndex& index,
                                          std::uint64_t turn) const;
 
-  std::uint64_t bytes() const { return bytes_; }
+  // The estimated nanoseconds for reading the changes that all indexes had left at the last step().
+  std::uint64_t backlog_work() const { return totals_.backlog_work; }
+  // Writers are slowed at this backlog. It is the work of 48 steps, or about a fifth of a second.
+  std::uint64_t backlog_work_max() const { return 48 * step_work_; }
+  // Learns what a script call causes. `dirty_before` is DirtyKeys::size() at the call's start.
+  void note_script(std::uint32_t database, Args args, std::size_t dirty_before);
+  const ScriptCosts& script_costs() const { return script_costs_; }
+  const std::map<std::uint32_t, DatabaseIndexes>& by_database() const { return by_database_; }
+
+  std::uint64_t bytes() const { return totals_.bytes; }
   std::vector<IndexStatus> status() const;
 
  private:
+  // kLate follows note_late_entry(). It becomes kFarBehind if the backlog gets much longer than
+  // writers can make it. Both end when the backlog is short.
+  enum class CatchUp : std::uint8_t { kNone, kLate, kFarBehind };
+  struct Totals {
+    std::uint64_t bytes = 0;
+    std::size_t incomplete = 0;  // indexes being built, or dropped for lack of memory
+    std::uint64_t backlog_work = 0;
+  };
+
   const Keyspace& keyspace(std::uint32_t database) const;
   IndexedMoment present(std::uint32_t database) const;
   bool is_current(std::uint32_t database, const QueuedIndex& index) const;
@@ -89,8 +118,11 @@ class Indexer {
   std::size_t next_index_ = 0;          // the index that step() serves first, round-robin
   bool has_caught_up_ = false;
   bool has_own_work_ = false;  // an index still has changes to process or garbage to free
-  std::uint64_t bytes_ = 0;
-  std::size_t incomplete_ = 0;  // indexes being built, or dropped for lack of memory
+  CatchUp catch_up_ = CatchUp::kNone;
+  Totals totals_;
+  ScriptCosts script_costs_;
+  Instant now_;                            // of the last step()
+  std::uint64_t step_work_ = kWorkAtOnce;  // its `work_max`
 };
 
 }  // namespace holdfast::kv

@@ -7,7 +7,17 @@
 namespace holdfast::kv {
 
 void QueuedIndex::add(std::string_view key, KeyVersion version) {
-  gathered_.insert_or_assign(std::string(key), std::move(version));
+  KeyVersion& queued = gathered_[std::string(key)];
+  backlog_work_ = backlog_work_ - queued.work + version.work;
+  queued = std::move(version);
+}
+
+void QueuedIndex::note_time(Instant now) {
+  if (!gathered_.empty() && !gathered_since_) gathered_since_ = now;
+}
+
+Duration QueuedIndex::backlog_age(Instant now) const {
+  return now - (is_in_batch() ? batch_since_ : gathered_since_).value_or(now);
 }
 
 void QueuedIndex::begin_batch(const IndexedMoment& moment) {
@@ -15,6 +25,7 @@ void QueuedIndex::begin_batch(const IndexedMoment& moment) {
   earlier_turn_ = moment_.turn;
   moment_ = moment;
   batch_.swap(gathered_);
+  batch_since_ = std::exchange(gathered_since_, std::nullopt);
 }
 
 std::uint64_t QueuedIndex::read_batch(std::uint64_t work_max) {
@@ -22,9 +33,11 @@ std::uint64_t QueuedIndex::read_batch(std::uint64_t work_max) {
   while (work < work_max && !postings_.is_busy() && !batch_.empty()) {
     const auto next = batch_.extract(batch_.begin());
     KeyVersion& version = next.mapped();
+    backlog_work_ -= std::exchange(current_work_, version.work);
     work +=
         postings_.put(next.key(), std::move(version.source), version.expires_ms, work_max - work);
   }
+  if (!postings_.is_busy()) backlog_work_ -= std::exchange(current_work_, 0);
   return work;
 }
 

@@ -1,16 +1,27 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/slot_set.hpp"
+#include "base/time.hpp"
 #include "search/index.hpp"
 #include "search/source.hpp"
 
 namespace holdfast::kv {
+
+// Estimates the nanoseconds for indexing a value that no index has read yet. It assumes that all of
+// the value is text, which is the most expensive content.
+constexpr std::uint64_t work_of_bytes(std::uint64_t bytes) {
+  constexpr std::uint64_t kBytesMin = 256;
+  constexpr std::uint64_t kWorkPerByte = 400;
+  return std::max(bytes, kBytesMin) * kWorkPerByte;
+}
 
 // A point in time between two requests. It records which keys had expired then, and which slots the
 // shard did not serve, so that a search can skip those keys.
@@ -24,6 +35,7 @@ struct IndexedMoment {
 struct KeyVersion {
   search::Source source;  // empty unless the key is a hash or a JSON document
   std::uint64_t expires_ms = 0;
+  std::uint64_t work = 0;  // what it adds to the backlog; zero for a deletion, and during a scan
 };
 
 // A search index, and a queue of the key versions that are not indexed yet.
@@ -48,6 +60,15 @@ class QueuedIndex {
   const IndexedMoment& moment() const { return moment_; }  // as passed to the last begin_batch()
   // The Indexer::turn() at which the last completed batch began.
   std::uint64_t read_turn() const { return is_in_batch() ? earlier_turn_ : moment_.turn; }
+  // The backlog consists of the versions that are not completely indexed yet.
+  std::uint64_t backlog_work() const { return backlog_work_; }
+  std::uint64_t backlog_keys() const {
+    return batch_.size() + gathered_.size() + (postings_.is_busy() ? 1 : 0);
+  }
+  // Must be called after add(), so that backlog_age() knows since when the versions have waited.
+  void note_time(Instant now);
+  Duration backlog_age(Instant now) const;
+
   const search::Index& postings() const { return postings_; }
   std::uint64_t bytes() const;
   bool destroy_part();  // frees a part of the index; returns false when nothing is left
@@ -60,6 +81,10 @@ class QueuedIndex {
   Versions gathered_;
   IndexedMoment moment_;
   std::uint64_t earlier_turn_ = 0;
+  std::uint64_t backlog_work_ = 0;
+  std::uint64_t current_work_ = 0;  // the part of it for the version that postings_ is reading
+  std::optional<Instant> gathered_since_;
+  std::optional<Instant> batch_since_;
 };
 
 }  // namespace holdfast::kv

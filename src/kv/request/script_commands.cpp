@@ -5,6 +5,7 @@
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
+#include "kv/index/indexer.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/routed_request.hpp"
 #include "kv/request/slot_guard.hpp"
@@ -120,16 +121,27 @@ Reply fcall(const Reading& reading, Execution* execution, Access access, Args ar
   });
 }
 
+// Calls eval(), evalsha() or fcall() with the right to write.
+Reply run_as_write(decltype(eval)& run, const Reading& reading, Execution* execution, Args args) {
+  if (execution == nullptr || execution->indexer == nullptr)
+    return run(reading, execution, Access::kReadWrite, args);
+  const std::uint32_t database = execution->database;
+  const std::size_t dirty = std::as_const(execution->databases)[database].dirty_keys().size();
+  Reply reply = run(reading, execution, Access::kReadWrite, args);
+  if (reply != no_such_script()) execution->indexer->note_script(database, args, dirty);
+  return reply;
+}
+
 // EVAL script numkeys [key …] [arg …]
 Reply do_eval(const Reading& reading, Execution* execution, Args args) {
-  return eval(reading, execution, Access::kReadWrite, args);
+  return run_as_write(eval, reading, execution, args);
 }
 
 Reply do_eval_ro(const Reading& reading, Execution* execution, Args args) {
   return eval(reading, execution, Access::kReadOnly, args);
 }
 Reply do_evalsha(const Reading& reading, Execution* execution, Args args) {
-  return evalsha(reading, execution, Access::kReadWrite, args);
+  return run_as_write(evalsha, reading, execution, args);
 }
 Reply do_evalsha_ro(const Reading& reading, Execution* execution, Args args) {
   return evalsha(reading, execution, Access::kReadOnly, args);
@@ -137,7 +149,7 @@ Reply do_evalsha_ro(const Reading& reading, Execution* execution, Args args) {
 
 // FCALL function numkeys [key …] [arg …]
 Reply do_fcall(const Reading& reading, Execution* execution, Args args) {
-  return fcall(reading, execution, Access::kReadWrite, args);
+  return run_as_write(fcall, reading, execution, args);
 }
 
 Reply do_fcall_ro(const Reading& reading, Execution* execution, Args args) {

@@ -45,6 +45,10 @@ std::size_t DirtyKeys::size() const {
   return is_following() ? queue_->keys.size() : 0;
 }
 
+std::string_view DirtyKeys::operator[](std::size_t i) const {
+  return queue_->keys[i];
+}
+
 std::string DirtyKeys::take_oldest() {
   constexpr std::size_t kKeptBuckets = 8192;
   auto& [prefixes, keys, queued] = *queue_;

@@ -29,7 +29,8 @@ class DirtyKeys {
   void note_all();
 
   std::size_t size() const;
-  std::string take_oldest();  // REQUIRES: size() > 0
+  std::string_view operator[](std::size_t i) const;  // the oldest key has the index 0
+  std::string take_oldest();                         // REQUIRES: size() > 0
 
  private:
   struct Queue;

@@ -109,6 +109,7 @@ void Delivery::serve_waiting_clients() {
     clients_.tell(now, client, &frontend::Connection::wake<frontend::LoginDelayGate>);
   }
   shared_.cursors.close_idle(now);
+  wake_indexed_writers(now);
   follow_abandoned_writes(now);
   clients_.let_waiters_try(now);
   for (const std::uint64_t client : shared_.waiters.take_expired(now)) {
@@ -120,6 +121,22 @@ void Delivery::serve_waiting_clients() {
       kv::Reply::error(resp::ErrorCode::kClusterDown, {"this node has not found a leader in time"});
   for (const std::uint64_t client : shared_.waiters.clients())
     clients_.end_wait(now, client, reply);
+}
+
+void Delivery::wake_indexed_writers(Instant now) {
+  const replica::Replica& replica = node_.replica;
+  const kv::Indexer& indexer = replica.machine().indexer();
+  frontend::IndexPace& pace = shared_.index_pace;
+  pace.settle(indexer, {.submitted = replica.last_submitted_write(),
+                        .finished = replica.last_finished_write(),
+                        .is_cut_off = node_.link == frontend::Link::kCutOff});
+  while (const auto client = pace.take_next(indexer)) {
+    if (frontend::is_far_client(*client)) {
+      clients_.far_clients()->resume_writes(*client);
+    } else {
+      clients_.tell(now, *client, &frontend::Connection::wake<frontend::IndexedWrites>);
+    }
+  }
 }
 
 // A closed connection that goes on may release the next one. They all share this turn's log entry.
@@ -150,6 +167,7 @@ void Delivery::maybe_announce_move() {
 
 Instant Delivery::next_deadline() const {
   if (is_behind() && !clients_.is_congested() && !awaits_shard_) return {};
+  if (shared_.index_pace.has_work()) return {};
   return std::min({shared_.pause ? shared_.pause->until : shared_.waiters.yielding_ends_at(),
                    shared_.waiters.next_deadline(), shared_.login_delays.next_deadline(),
                    shared_.abandoned_writes.next_deadline(), shared_.cursors.next_deadline(),

@@ -17,6 +17,8 @@ class FarClients {
   virtual void complete(replica::Completion&& completion) = 0;
   // Tells a blocked client that frontend::Waiters has chosen it to retry its command.
   virtual void wake(std::uint64_t id) = 0;
+  // Tells a client that frontend::IndexPace has chosen it to submit its next write.
+  virtual void resume_writes(std::uint64_t id) = 0;
   virtual void end_wait(std::uint64_t id) = 0;
   virtual void note(const replica::Notice& notice) = 0;
   virtual void add_interest(kv::ApplyEvents::Interest& interest) const = 0;

@@ -19,6 +19,7 @@ class ForwardingHost final : public FarClients {
   }
   void complete(replica::Completion&& completion) override;
   void wake(std::uint64_t id) override { waits_.wake(id); }
+  void resume_writes(std::uint64_t id) override { requests_.resume(id); }
   void end_wait(std::uint64_t id) override { waits_.send_back(id); }
   void note(const replica::Notice& notice) override;
   void add_interest(kv::ApplyEvents::Interest& interest) const override;
@@ -55,7 +56,7 @@ class ForwardingHost final : public FarClients {
   std::map<NodeId, std::uint64_t> ids_;  // the id of each peer's stream
   std::uint64_t attached_ = 0;           // counts Attach messages, to give each stream a new id
   HostedListeners listeners_;
-  HostedRequests requests_{streams_, listeners_, clients_.settings(), clients_.services()};
+  HostedRequests requests_{node_, streams_, listeners_, clients_.settings(), clients_.services()};
   HostedWaits waits_{node_, streams_, listeners_, clients_.services()};
   frontend::ConnectionContext counted_{
       clients_.settings(), clients_.services(), {}};  // a stand-in connection for count()

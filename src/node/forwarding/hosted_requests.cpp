@@ -52,6 +52,19 @@ void HostedRequests::receive(replica::RequestKey key, const frontend::FarRequest
   client.held.push_back({key.request, how, kv::encoded_command(kv::LoggedWords(call).words())});
 }
 
+// A former leader holds no write. Its peers soon end their streams, and could not tell then whether
+// a held write was executed.
+bool HostedRequests::try_charge_indexing(std::uint64_t id, const kv::Call& call) {
+  const kv::StateMachine& machine = services_.machine;
+  if (machine.index_definitions().empty() || !node_.raft().is_leader()) return true;
+  kv::IndexDemand demand;
+  demand.add(machine, call);
+  frontend::IndexPace& pace = services_.shared.index_pace;
+  if (!pace.admits(machine.indexer(), id, demand)) return false;
+  pace.charge(machine.indexer(), demand);
+  return true;
+}
+
 bool HostedRequests::try_submit(Client& client, replica::RequestKey key,
                                 const frontend::FarRequest& how, kv::Call call) {
   const kv::StateMachine& machine = services_.machine;
@@ -67,6 +80,7 @@ bool HostedRequests::try_submit(Client& client, replica::RequestKey key,
         !how.may_write && (is_blocked || client.log_work.keeps_out(machine, call));
     if (client.under_way > 0 && (is_long_read || client.has_long_read || client.log_work.is_full()))
       return false;
+    if (how.may_write && !try_charge_indexing(key.client, call)) return false;
     // Execute a long read outside the log, where it delays no writers. The exception is a read that
     // Forwarders refuses, for example because the client's earlier write was refused. Such a read
     // goes through the log, and gets its refusal when its entry is applied.
@@ -105,13 +119,19 @@ void HostedRequests::complete(replica::Completion&& completion) {
     client.shared_bytes += bytes;
   }
   send_to(streams_, key.client, answer_of(std::move(completion)));
-  if (--client.under_way > 0) return;
+  if (--client.under_way == 0) resume(key.client);
+}
+
+void HostedRequests::resume(std::uint64_t id) {
+  const auto found = clients_.find(id);
+  if (found == clients_.end()) return;
+  Client& client = found->second;
   for (; !client.held.empty(); client.held.pop_front()) {
     const Held& next = client.held.front();
     const auto words = kv::decoded_command(next.command);
-    if (!try_submit(client, {key.client, next.id}, next.how, kv::parse_logged_call(words))) break;
+    if (!try_submit(client, {id, next.id}, next.how, kv::parse_logged_call(words))) break;
   }
-  if (client.under_way == 0) clients_.erase(found);
+  if (client.under_way == 0 && client.held.empty()) clients_.erase(found);
 }
 
 std::vector<std::uint64_t> HostedRequests::detach(std::uint64_t stream) {

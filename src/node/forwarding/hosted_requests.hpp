@@ -12,8 +12,9 @@ namespace holdfast::node {
 forwarded::Answer answer_of(replica::Completion&& completion);
 
 // Submits requests forwarded from other shards to this node's replica, in order. It also limits the
-// slow requests that one client has in the log (see frontend::LogWork). The client's node can't do
-// that, because the cost depends on the data.
+// slow requests that one client has in the log (see frontend::LogWork), and holds writes while the
+// search indexes are behind (see frontend::IndexPace). The client's node can do neither, because
+// the cost depends on the data.
 //
 // A pipeline that reads many large values could exhaust the memory of the client's node, which
 // needs a copy of each value. So once the replies have kSharedPortionBytes of large values, further
@@ -21,13 +22,19 @@ forwarded::Answer answer_of(replica::Completion&& completion);
 // consumed the earlier replies.
 class HostedRequests {
  public:
-  HostedRequests(Downstreams& streams, HostedListeners& listeners,
+  HostedRequests(const Context& node, Downstreams& streams, HostedListeners& listeners,
                  const frontend::Settings& settings, frontend::NodeServices& services)
-      : streams_(streams), listeners_(listeners), settings_(settings), services_(services) {}
+      : node_(node),
+        streams_(streams),
+        listeners_(listeners),
+        settings_(settings),
+        services_(services) {}
 
   // REQUIRES: `call` is the parsed how.command, and kv::is_executable(call).
   void receive(replica::RequestKey key, const frontend::FarRequest& how, const kv::Call& call);
   void complete(replica::Completion&& completion);
+  // Submits as many of the client's held requests as may go on now.
+  void resume(std::uint64_t id);
   bool has_requests(std::uint64_t stream) const { return !clients_of(stream, clients_).empty(); }
   // Forgets the stream's clients, and returns those that had pending requests.
   std::vector<std::uint64_t> detach(std::uint64_t stream);
@@ -49,9 +56,11 @@ class HostedRequests {
     std::map<std::uint64_t, frontend::FarRequest> special;
   };
 
+  bool try_charge_indexing(std::uint64_t id, const kv::Call& call);
   bool try_submit(Client& client, replica::RequestKey key, const frontend::FarRequest& how,
                   kv::Call call);
 
+  const Context& node_;
   Downstreams& streams_;
   HostedListeners& listeners_;
   const frontend::Settings& settings_;

@@ -31,10 +31,11 @@ kv::MovedRevisions moved_revisions(const kv::Keyspace& keyspace) {
 
 }  // namespace
 
-Mover::Mover(Context& node, const ShardLinks& links, ShardCalls& calls)
+Mover::Mover(Context& node, const ShardLinks& links, ShardCalls& calls, IndexBrake& brake)
     : node_(node),
       links_(links),
       calls_(calls),
+      brake_(brake),
       topic_(node.own_writes.add({.needs = kv::feature::kShards})) {}
 
 void Mover::end_turn(Instant now) {
@@ -115,6 +116,10 @@ void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
   const bool gives_way = step_->gives_way && step_->round_bytes > kFewMovedBytes;
   const bool rests = now < step_->next_chunk_at || (gives_way && !pace_.allows(now, under_way));
   if (under_way >= MovePace::kChunksMax || (rests && !is_behind)) return;
+  if (brake_.is_engaged() && step_->gives_way && !is_behind) {
+    if (under_way == 0) brake_.ask(outgoing.to);
+    return;
+  }
   const std::size_t bytes = add_chunk(node_.options.replica.state_chunk_bytes);
   if (bytes == 0 && under_way == 0) return end_round(outgoing);
   if (bytes == 0) return;
@@ -225,6 +230,7 @@ std::size_t Mover::add_chunk(std::size_t bytes) {
   const std::string records = step_->copier.next_chunk(keyspace, machine().kept_scripts(), bytes);
   if (records.empty()) return 0;
   step_->stream.add(kv::StageMove{.revisions = moved_revisions(keyspace), .records = records});
+  brake_.note_sent(records);
   step_->round_bytes += records.size();
   step_->reading_took = node_.now() - began;
   return records.size();

@@ -2,6 +2,7 @@
 
 #include "kv/shards/slot_copier.hpp"
 #include "node/moves/chunk_stream.hpp"
+#include "node/moves/index_brake.hpp"
 #include "node/moves/move_pace.hpp"
 #include "node/moves/step_chooser.hpp"
 
@@ -14,7 +15,7 @@ namespace holdfast::node {
 // an open step, unless the slots were already handed over. In that case it finishes the step.
 class Mover {
  public:
-  Mover(Context& node, const ShardLinks& links, ShardCalls& calls);
+  Mover(Context& node, const ShardLinks& links, ShardCalls& calls, IndexBrake& brake);
 
   void end_turn(Instant now);
   Instant next_deadline() const;
@@ -55,6 +56,7 @@ class Mover {
   Context& node_;
   const ShardLinks& links_;
   ShardCalls& calls_;
+  IndexBrake& brake_;
   OwnWrites::TopicId topic_;
   std::optional<Step> step_;
   std::pair<Index, Instant> last_freeze_;  // which step last froze its slots, and when

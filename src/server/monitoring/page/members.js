@@ -60,7 +60,7 @@ function factList(facts, severity) {
       ...row("Disk", ["lost_files", "disk_full", "disk_low"], ...diskParts(facts)),
       ...row("Memory", ["memory"], ...memoryParts(facts)),
       ...facts.cache_budget_bytes ? row("Caches", [], ...cacheParts(facts)) : [],
-      ...facts.indexes ? row("Indexes", ["index_memory"], ...indexParts(facts)) : [],
+      ...facts.indexes ? row("Indexes", ["index_memory", "index_backlog"], ...indexParts(facts)) : [],
       ...row("Sync", ["disk_slow"], syncText(facts)),
       ...row("Clients", ["clients"], count(facts.clients)),
       ...row("Running for", [], facts.uptime_seconds ? time(facts.uptime_seconds * 1e6) : "0 s"),

@@ -1,0 +1,84 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/index/index_demand.hpp"
+
+namespace holdfast::kv {
+class Indexer;
+}
+
+namespace holdfast::frontend {
+
+// Decides when this node may submit a write that causes indexing, so that a search waits for about
+// kv::Indexer::backlog_work_max() at most. It serves the node's own clients and those of other
+// shards.
+//
+// Each submitted write is charged its estimated work until the indexes have read it. A write may go
+// on while the charges and the indexes' backlog are below the limit. Other nodes add to the same
+// backlog, and might keep it full. So each prefix may always have a small part of the limit.
+// The writers that must wait take turns, with one request each.
+class IndexPace {
+ public:
+  // The node's writes are numbered from 1 in the order of their submission.
+  struct Progress {
+    std::uint64_t submitted = 0;
+    std::uint64_t finished = 0;  // all writes up to this one are applied, or have failed
+    // Nobody waits while this is set, because writes fail anyway when there is no leader.
+    bool is_cut_off = false;
+  };
+
+  // Whether the client may submit its request now. If not, it waits until take_next() returns it.
+  bool admits(const kv::Indexer& indexer, std::uint64_t client, const kv::IndexDemand& demand);
+  // Must be called when the request was submitted.
+  void charge(const kv::Indexer& indexer, const kv::IndexDemand& demand);
+  bool is_waiting(std::uint64_t client) const { return waiting_.contains(client); }
+
+  // Drops the charges that the indexes have read. Must be called in each turn, after their step.
+  void settle(const kv::Indexer& indexer, const Progress& progress);
+  // Returns a waiting client that may go on, if there is one. It must ask admits() at once.
+  std::optional<std::uint64_t> take_next(const kv::Indexer& indexer);
+  // Whether settle() must be called even if the node has no other event.
+  bool has_work() const { return has_new_charges_ && !waiting_.empty(); }
+
+ private:
+  // The writes that one Lane has submitted in one turn.
+  struct Charge {
+    std::uint64_t work = 0;
+    std::uint64_t document_work = 0;          // the part of `work` that is for long documents
+    std::vector<std::uint64_t> ids;           // its entries in Lane::ids
+    std::optional<std::uint64_t> last_write;  // see Progress; set at the end of the turn
+    std::optional<std::uint64_t> applied_at;  // the kv::Indexer::turn() when they were finished
+  };
+  // The writes and the waiting writers of one kv::IndexDemand::Place.
+  struct Lane {
+    std::deque<Charge> charges;
+    std::uint64_t work = 0;
+    std::uint64_t document_work = 0;
+    std::set<std::uint64_t> ids;  // the long documents and new scripts in the charges
+    std::deque<std::uint64_t> writers;
+  };
+  using Place = std::pair<std::uint32_t, std::optional<std::string>>;
+
+  Lane& lane_of(const kv::IndexDemand::Place& place);
+  bool has_room(const kv::Indexer& indexer, const Lane& lane) const;
+  void settle(const kv::Indexer& indexer, const Progress& progress, const Place& place, Lane& lane);
+
+  std::map<Place, Lane, std::less<>> lanes_;
+  std::set<std::uint64_t> waiting_;      // the writers of all lanes
+  std::optional<std::uint64_t> chosen_;  // the last result of take_next(), until it has asked
+  std::uint64_t work_ = 0;               // of all charges
+  std::uint64_t unapplied_work_ = 0;     // of the charges that are not in the backlog yet
+  std::uint64_t outside_bytes_ = 0;      // since the last move of a value; see kv::IndexDemand
+  bool has_new_charges_ = false;
+  bool is_cut_off_ = false;
+};
+
+}  // namespace holdfast::frontend
