@@ -70,7 +70,7 @@ void FieldIndex::update_terms(Change& change, const FieldValues& old, const Fiel
   std::vector<Occurrence> new_terms;
   if (change.old_terms.is_at_end(old))
     new_terms = change.new_terms.take(now, field_, tokenizer_, work);
-  if (is_text) change.words += std::ssize(new_terms) - std::ssize(old_terms);
+  if (is_text) change.words = change.new_terms.words() - change.old_terms.words();
 
   Terms before = old_terms;
   Terms after = new_terms;

@@ -52,6 +52,14 @@ class QueryParser {
   using Kind = Combination::Kind;
   using Parsed = std::optional<Condition>;  // nullopt: there were only stop words
 
+  // Says on which sides a word has a `*`.
+  struct Stars {
+    bool before;
+    bool after;
+
+    bool any() const { return before || after; }
+  };
+
   template <class Operand, class Continues>
   static Parsed sequence(Kind kind, const Operand& operand, const Continues& continues) {
     std::vector<Condition> operands;
@@ -60,7 +68,16 @@ class QueryParser {
     } while (continues());
     if (operands.empty()) return std::nullopt;
     if (operands.size() == 1) return std::move(operands[0]);
+    if (kind == Kind::kAll) make_fillers_optional(operands);
     return Condition{Combination{kind, std::move(operands)}};
+  }
+
+  // Beside other conditions, a document need not have the fillers, so `« refund »` finds "refund".
+  static void make_fillers_optional(std::vector<Condition>& operands) {
+    if (std::ranges::all_of(operands, &Condition::is_filler)) return;
+    for (Condition& operand : operands) {
+      if (operand.is_filler) operand = *wrap(Kind::kOptional, std::move(operand));
+    }
   }
 
   // ANDs each FILTER and GEOFILTER to the query. Their arguments are parsed like `@field:[…]`.
@@ -224,14 +241,46 @@ class QueryParser {
     // Strip backslashes from a parameter, as the tokenizer does for the words of documents.
     std::string term = term_of(is_parameter ? without_backslashes(text) : text);
     if (has_sign) term.insert(term.begin(), '-');
-    HasTerm::Match match = match_for(has_star, in_.take_adjacent('*'));
-    if (match == HasTerm::Match::kExact) {
-      // Drop a stop word from the query, unless the word comes from a $parameter. A parameter's
-      // value must not be able to remove a condition, and so widen the result.
-      if (!is_parameter && tokenizer_.is_stop_word(term)) return std::nullopt;
-      if (!text_.is_verbatim) match = HasTerm::Match::kStem;
+    const Stars stars{.before = has_star, .after = in_.take_adjacent('*')};
+    // Drop a stop word from the query, unless the word comes from a $parameter. A parameter's
+    // value must not be able to remove a condition, and so widen the result.
+    if (!is_parameter && is_ignored(term, stars)) return std::nullopt;
+    Condition whole = has_word(term, stars);
+    budget_.spend(term.size() * price::kTextByte);
+    if (find_mark(term).empty()) return whole;
+    std::vector<Condition> parts = has_parts(term, stars);
+    if (parts.empty()) {
+      whole.is_filler = !is_parameter && !stars.any();
+      return whole;
     }
-    return values_.term(fields_, std::move(term), match);
+    Combination either{Kind::kAny, {}};
+    either.operands.push_back(std::move(whole));
+    either.operands.push_back({Combination{Kind::kAll, std::move(parts)}});
+    return Condition{std::move(either)};
+  }
+
+  bool is_ignored(std::string_view term, Stars stars) const {
+    return !stars.any() && tokenizer_.is_stop_word(term);
+  }
+
+  Condition has_word(std::string_view term, Stars stars) {
+    const bool is_stemmed = !stars.any() && !text_.is_verbatim;
+    return values_.term(fields_, std::string(term),
+                        is_stemmed ? HasTerm::Match::kStem : match_for(stars.before, stars.after));
+  }
+
+  // Returns a condition for each part of a word. The word's stars go to its first and last part.
+  std::vector<Condition> has_parts(std::string_view term, Stars stars) {
+    budget_.check_room(term.size() / 3 * sizeof(std::string_view));
+    const std::vector<std::string_view> parts = parts_of(term);
+    std::vector<Condition> conditions;
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      budget_.spend(price::kValue + fields_.size());
+      const Stars own{.before = stars.before && i == 0,
+                      .after = stars.after && i + 1 == parts.size()};
+      if (!is_ignored(parts[i], own)) conditions.push_back(has_word(parts[i], own));
+    }
+    return conditions;
   }
 
   Parsed fuzzy_word() {
@@ -242,9 +291,21 @@ class QueryParser {
     return values_.term(fields_, std::move(term), HasTerm::Match::kFuzzy, edits);
   }
 
+  // A phrase consists of the parts of its words. Whole words are used only if there is no part.
+  std::vector<std::string> terms_of_phrase(std::string_view quoted) const {
+    std::vector<std::string> words = tokenizer_.split(quoted);
+    std::vector<std::string> parts;
+    for (const std::string& whole : words) {
+      for (const std::string_view part : parts_of(whole)) {
+        if (!tokenizer_.is_stop_word(part)) parts.emplace_back(part);
+      }
+    }
+    return parts.empty() ? std::move(words) : std::move(parts);
+  }
+
   Parsed phrase(std::string_view quoted) {
     if (quoted.empty()) return values_.term(fields_, "", HasTerm::Match::kExact);
-    std::vector<std::string> terms = tokenizer_.split(quoted);
+    std::vector<std::string> terms = terms_of_phrase(quoted);
     if (terms.empty() || fields_.empty()) return no_document();
     if (terms.size() == 1)
       return values_.term(fields_, std::move(terms[0]), HasTerm::Match::kExact);

@@ -71,6 +71,8 @@ struct NearVector {
 struct Condition {
   std::variant<Combination, HasTerm, HasPhrase, InRange, InCircle, IsMissing, NearVector> test;
   double weight = 1;
+  // Set for a word such as `—` or `“the”`, which has nothing but marks and stop words.
+  bool is_filler = false;
 };
 
 struct Query {

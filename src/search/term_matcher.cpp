@@ -166,7 +166,9 @@ void TermMatcher::score(Hits& frequencies, std::uint64_t postings) {
   const double with_term = std::min(documents, static_cast<double>(postings));
   const double rarity = rounded::log(1 + (documents - with_term + 0.5) / (with_term + 0.5));
   const double factor = corpus_.definition().score * rarity * (kBm25K1 + 1);
-  const double mean_words = static_cast<double>(corpus_.total_words()) / documents;
+  // A word that consists only of marks can be found, but does not count in the total.
+  const auto words = static_cast<double>(std::max<std::uint64_t>(corpus_.total_words(), 1));
+  const double mean_words = words / documents;
   for (Hit& hit : frequencies) {
     const double length = 1 - kBm25B + kBm25B * corpus_.words(hit.id) / mean_words;
     hit.score = factor * hit.score / (hit.score + kBm25K1 * length);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/check.hpp"
@@ -52,6 +53,15 @@ std::string with_case(std::string_view text, std::int32_t (*convert)(std::int32_
 // treats them as equal.
 std::int32_t small_letter_of(std::int32_t code) {
   return code == 0x3c2 ? 0x3c3 : utf8proc_tolower(code);
+}
+
+bool is_mark(std::int32_t code) {
+  // Unicode counts these three spaces as control and format characters.
+  constexpr std::int32_t kNextLine = 0x85, kZeroWidthSpace = 0x200b, kByteOrderMark = 0xfeff;
+  if (code < 0x80) return false;
+  if (code == kNextLine || code == kZeroWidthSpace || code == kByteOrderMark) return true;
+  const char group = utf8proc_category_string(code)[0];
+  return group == 'P' || group == 'Z';
 }
 
 }  // namespace
@@ -105,6 +115,24 @@ std::string take_word(std::string_view& text) {
     word += text[1];
     text.remove_prefix(2);
   }
+}
+
+std::string_view find_mark(std::string_view text) {
+  while (!text.empty()) {
+    const char* const begin = text.data();
+    if (is_mark(take_character(text))) return {begin, text.data()};
+  }
+  return text;
+}
+
+std::vector<std::string_view> parts_of(std::string_view term) {
+  std::vector<std::string_view> parts;
+  while (!term.empty()) {
+    const std::string_view mark = find_mark(term);
+    if (mark.begin() != term.begin()) parts.emplace_back(term.begin(), mark.begin());
+    term = {mark.end(), term.end()};
+  }
+  return parts;
 }
 
 const char* find_language(std::string_view name) {
@@ -188,16 +216,11 @@ bool Tokenizer::is_stop_word(std::string_view term) const {
          std::binary_search(stop_words_.begin(), stop_words_.end(), term);
 }
 
-std::optional<std::string> Tokenizer::take_term(std::string_view& text) const {
-  std::string term = term_of(take_word(text));
-  if (term.empty() || is_stop_word(term)) return std::nullopt;
-  return term;
-}
-
 std::vector<std::string> Tokenizer::split(std::string_view text) const {
   std::vector<std::string> terms;
   while (!text.empty()) {
-    if (auto term = take_term(text)) terms.push_back(std::move(*term));
+    std::string term = term_of(take_word(text));
+    if (!term.empty() && !is_stop_word(term)) terms.push_back(std::move(term));
     if (!text.empty()) text.remove_prefix(1);
   }
   return terms;

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +32,16 @@ std::string text_of_term(std::string_view term);
 
 // Removes the word at the beginning of `text`, and returns it without its backslashes.
 std::string take_word(std::string_view& text);
+
+// A mark is a Unicode space or punctuation character outside of ASCII. take_word() does not end at
+// marks, which divide its word into parts. Such a word is indexed both whole and in its parts, so
+// `agence` and `l’ag*` both find "l’agence".
+
+// Returns the first mark in `text`, or an empty view of the text's end.
+std::string_view find_mark(std::string_view text);
+// Returns the pieces of a term that its marks separate, without the empty ones.
+std::vector<std::string_view> parts_of(std::string_view term);
+
 // Returns the language's canonical name, which can be compared by pointer, or null if there is no
 // stemmer for it.
 const char* find_language(std::string_view name);
@@ -50,8 +59,7 @@ class Tokenizer {
   explicit Tokenizer(const Definition& definition);
 
   bool is_stop_word(std::string_view term) const;
-  // Removes the leading word of `text` and returns its term, or nullopt for a stop word or no word.
-  std::optional<std::string> take_term(std::string_view& text) const;
+  // Returns the terms of whole words.
   std::vector<std::string> split(std::string_view text) const;
 
  private:
