@@ -6,6 +6,7 @@
 
 #include "base/overload.hpp"
 #include "json/pattern.hpp"
+#include "json/string_reader.hpp"
 
 namespace holdfast::json {
 namespace {
@@ -18,10 +19,10 @@ std::uint32_t position_in(const Value& array, std::int64_t index) {
 }
 
 // Compares two values for a filter. Arrays, objects, and values of different types are unordered.
-std::partial_ordering order_of(const Value& left, const Value& right) {
+std::partial_ordering order_of(const Value& left, const Value& right, const PausingLimit& limit) {
   if (left.is_number() && right.is_number()) return compare(left.number(), right.number());
   if (left.is_container() || left.kind() != right.kind()) return std::partial_ordering::unordered;
-  if (left.is_string()) return left.string() <=> right.string();
+  if (left.is_string()) return compare(StringReader(left, limit), StringReader(right, limit));
   return left.boolean() <=> right.boolean();
 }
 
@@ -29,7 +30,7 @@ std::partial_ordering order_of(const Value& left, const Value& right) {
 // because `visit` returned false or the work limit was reached.
 class Evaluation {
  public:
-  Evaluation(const Value& root, const WorkLimit& limit, Rules rules)
+  Evaluation(const Value& root, const PausingLimit& limit, Rules rules)
       : root_(root), limit_(limit), rules_(rules) {}
 
   bool follow(std::span<const Step> steps, const Value& value, Path::Visit visit) const {
@@ -94,7 +95,8 @@ class Evaluation {
              has_value(condition.operands.back(), current, [&](const Value& right) {
                if (condition.test != Test::kMatches) return compares(condition.test, left, right);
                return left.is_string() && right.is_string() &&
-                      pattern_of(condition.operands.back(), right).is_in(left.string(), limit_);
+                      pattern_of(condition.operands.back(), right)
+                          .is_in(StringReader(left, limit_), limit_, rules_);
              });
     });
     return is_found != (condition.test == Test::kUnequal);
@@ -110,8 +112,9 @@ class Evaluation {
   bool compares(Test test, const Value& left, const Value& right) const {
     count_work(Effort::kJsonStep);
     if (test == Test::kEqual || test == Test::kUnequal)
-      return left.is_number() ? order_of(left, right) == 0 : are_equal(left, right, limit_, rules_);
-    const std::partial_ordering order = order_of(left, right);
+      return left.is_number() ? order_of(left, right, limit_) == 0
+                              : are_equal(left, right, limit_, rules_);
+    const std::partial_ordering order = order_of(left, right, limit_);
     if (order == 0) return test == Test::kLessOrEqual || test == Test::kGreaterOrEqual;
     return test == Test::kLess || test == Test::kLessOrEqual ? order < 0 : order > 0;
   }
@@ -122,14 +125,14 @@ class Evaluation {
   const Pattern& pattern_of(const Operand& operand, const Value& string) const {
     constexpr std::size_t kCompiledMax = 8;
     if (operand.pattern) return *operand.pattern;
-    const std::string text = string.string();
+    const std::string text = StringReader(string, limit_).take_rest();
     if (const auto known = compiled_.find(text); known != compiled_.end()) return known->second;
     if (compiled_.size() == kCompiledMax) compiled_.clear();
     return compiled_[text] = Pattern::compile(text).value_or(Pattern());
   }
 
   const Value& root_;
-  const WorkLimit& limit_;
+  PausingLimit limit_;
   Rules rules_;
   mutable std::map<std::string, Pattern> compiled_;
 };
@@ -159,7 +162,7 @@ std::optional<std::string_view> Path::last_label() const {
   return *label;
 }
 
-void Path::select(const Value& root, const WorkLimit& limit, Visit visit) const {
+void Path::select(const Value& root, const PausingLimit& limit, Visit visit) const {
   Evaluation(root, limit, rules_).follow(steps_, root, visit);
 }
 

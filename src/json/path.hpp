@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/work_meter.hpp"
+#include "base/stepped_task.hpp"
 #include "json/path_steps.hpp"
 #include "json/value.hpp"
 
@@ -41,7 +41,7 @@ class Path {
   std::optional<std::string_view> last_label() const;
 
   // Calls visit(match) until it returns false or the limit is reached.
-  void select(const Value& root, const WorkLimit& limit, Visit visit) const;
+  void select(const Value& root, const PausingLimit& limit, Visit visit) const;
   // Like select(), but ignores the last step of the path. REQUIRES: !is_root().
   void select_parents(const Value& root, const WorkLimit& limit, Visit visit) const;
   // Returns all matches, or nullopt if they are too many or too costly for the document's size.

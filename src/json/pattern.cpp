@@ -3,8 +3,10 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <array>
 #include <bitset>
 #include <map>
+#include <span>
 
 #include "json/pattern_parser.hpp"
 
@@ -38,6 +40,35 @@ void append_class(const std::bitset<256>& symbols, std::string& out) {
   out += ']';
 }
 
+// Returns the pattern for RE2. `sets` has the symbols of each of ParsedPattern::sets.
+std::string translate(const ParsedPattern& parsed, std::span<const std::bitset<256>> sets) {
+  std::string out;
+  auto set = sets.begin();
+  for (const char byte : parsed.operators) {
+    if (byte == ParsedPattern::kHole) {
+      append_class(*set++, out);
+    } else {
+      out += byte;
+    }
+  }
+  return out;
+}
+
+// Returns how many sets and operators RE2 may have to follow for each character of a text. After a
+// character, only the sets that contain it are active. A list of plain words costs nothing for
+// each character: its deterministic automaton has a state for each letter, so RE2 can keep it all.
+std::uint64_t width_of(const ParsedPattern& parsed, std::span<const std::bitset<256>> sets) {
+  const auto is_letter = [](const std::bitset<256>& set) { return set.count() == 1; };
+  if (!parsed.has_quantifier && parsed.choices <= 1 && std::ranges::all_of(sets, is_letter))
+    return 0;
+  std::array<std::uint64_t, 256> containing{};
+  for (const std::bitset<256>& set : sets) {
+    for (std::size_t symbol = 0; symbol < set.size(); ++symbol)
+      containing[symbol] += set[symbol] ? 1U : 0U;
+  }
+  return parsed.size - sets.size() + std::ranges::max(containing);
+}
+
 }  // namespace
 
 std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text) {
@@ -56,7 +87,9 @@ std::expected<Pattern, std::string_view> Pattern::compile(std::string_view text)
   re2::RE2::Options options(re2::RE2::Latin1);
   options.set_log_errors(false);
   options.set_max_mem(kMemoryBytes);
-  pattern.matcher_ = std::make_shared<const re2::RE2>(pattern.translate(*parsed), options);
+  const std::vector<Symbols> sets = pattern.symbols_of(parsed->sets);
+  pattern.width_ = width_of(*parsed, sets);
+  pattern.matcher_ = std::make_shared<const re2::RE2>(translate(*parsed, sets), options);
   return pattern;
 }
 
@@ -92,37 +125,33 @@ bool Pattern::choose_symbols(const ParsedPattern& parsed) {
   return true;
 }
 
-std::string Pattern::translate(const ParsedPattern& parsed) const {
-  std::string out;
-  auto set = parsed.sets.begin();
-  for (const char byte : parsed.operators) {
-    if (byte != ParsedPattern::kHole) {
-      out += byte;
-      continue;
-    }
-    std::bitset<256> symbols;
+std::vector<Pattern::Symbols> Pattern::symbols_of(const std::vector<CodeSet>& sets) const {
+  std::vector<Symbols> all(sets.size());
+  for (std::size_t i = 0; i < sets.size(); ++i) {
     for (std::size_t at = 0; at < starts_.size(); ++at) {
-      if (set->contains(starts_[at])) symbols.set(static_cast<unsigned char>(symbols_[at]));
+      if (sets[i].contains(starts_[at])) all[i].set(static_cast<unsigned char>(symbols_[at]));
     }
-    append_class(symbols, out);
-    ++set;
   }
-  return out;
+  return all;
 }
 
 // Searches `text` for the pattern. The work is counted in advance, for RE2's worst case: the length
-// of the text times the size of the pattern.
-bool Pattern::is_in(std::string_view text, const WorkLimit& limit) const {
+// of the text times the width of the pattern.
+bool Pattern::is_in(StringReader text, const PausingLimit& limit, Rules rules) const {
   if (matcher_ == nullptr) return false;
-  count_work(Effort::kJsonParsing, 100 + text.size() * (10 + 2 * size_));
+  const std::uint64_t width = rules.counts_active_parts ? width_ : size_;
+  count_work(Effort::kJsonParsing, 100 + text.size() * (10 + 2 * width));
   if (limit.is_reached()) return false;
   std::string symbols;
   symbols.reserve(text.size());
-  while (const std::optional<char32_t> character = take_character(text)) {
-    const auto after = std::ranges::upper_bound(starts_, *character) - starts_.begin();
-    symbols += symbols_[static_cast<std::size_t>(after - 1)];
+  for (; !text.piece().empty(); text.skip(text.piece().size())) {
+    std::string_view piece = text.piece();
+    while (const std::optional<char32_t> character = take_character(piece)) {
+      const auto after = std::ranges::upper_bound(starts_, *character) - starts_.begin();
+      symbols += symbols_[static_cast<std::size_t>(after - 1)];
+    }
   }
-  return re2::RE2::PartialMatch(symbols, *matcher_);
+  return limit.may_go_on() && re2::RE2::PartialMatch(symbols, *matcher_);
 }
 
 }  // namespace holdfast::json

@@ -51,10 +51,12 @@ class PatternParser {
 
   std::uint64_t alternatives() {
     std::uint64_t size = 0;
+    bool has_bar = false;
     while (!rest_.empty() && !rest_.starts_with(')')) {
       const std::size_t begin = result_.operators.size();
       if (take("|")) {
         size += put("|");
+        if (!std::exchange(has_bar, true)) ++result_.choices;
       } else if (const std::uint64_t part = atom(); part > 0) {
         size += repetitions(begin, part);
       }
@@ -78,6 +80,7 @@ class PatternParser {
         size *= std::max(most, 1U);
       }
       limit(++size);
+      result_.has_quantifier = true;
       take("?");
       result_.operators.insert(begin, "(?:").append(")").append(sign);
     }

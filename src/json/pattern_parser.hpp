@@ -17,6 +17,8 @@ struct ParsedPattern {
   std::string operators;      // the pattern in RE2's syntax, with kHole as the placeholder
   std::vector<CodeSet> sets;  // the characters that each placeholder matches, from left to right
   std::uint64_t size = 0;     // the number of sets and operators, with each {n,m} expanded
+  std::uint64_t choices = 0;  // how many groups, or the whole pattern, have alternatives
+  bool has_quantifier = false;
   bool has_word_boundary = false;
 };
 

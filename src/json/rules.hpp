@@ -9,6 +9,8 @@ struct Rules {
   bool has_patterns = true;  // path filters support regular expressions (=~)
   // NameFilters let a lookup skip most of a large object, so the lookup's counted work is capped.
   bool has_name_filters = true;
+  // A regular expression counts only the parts of it that can be active at once; if false, all.
+  bool counts_active_parts = true;
 };
 
 }  // namespace holdfast::json

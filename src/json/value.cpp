@@ -145,6 +145,20 @@ std::string unquoted(std::string_view text, std::size_t suffix) {
   return unescape(std::string(text.substr(1, text.size() - 1 - suffix)));
 }
 
+// Compares the bytes, and counts no work.
+bool have_same_text(Excerpt left, Excerpt right, const PausingLimit& limit) {
+  if (left.size != right.size) return false;
+  for (std::size_t unread = left.size; unread > 0;) {
+    const std::string_view a = left.begin.rest(), b = right.begin.rest();
+    const std::size_t common = std::min({unread, a.size(), b.size()});
+    if (a.substr(0, common) != b.substr(0, common) || !limit.may_go_on(common)) return false;
+    left.begin = left.begin.after(common);
+    right.begin = right.begin.after(common);
+    unread -= common;
+  }
+  return true;
+}
+
 }  // namespace
 
 Kind Value::kind() const {
@@ -250,11 +264,17 @@ std::string Value::text() const {
 }
 
 void Value::append_text(std::string& out) const {
-  const Range range{begin(), end()};
-  count_work(Effort::kCopy, std::uint64_t{4} * range.size());
-  out.reserve(out.size() + range.size() + 1);  // + 1 for a bracket that the caller may append
-  if (range.size() > place_.rest().size()) return append_range(place_.root(), range, out);
-  out += place_.rest().substr(0, range.size());
+  const std::uint32_t bytes = excerpt().size;
+  out.reserve(out.size() + bytes + 1);  // + 1 for a bracket that the caller may append
+  if (bytes > place_.rest().size())
+    return append_range(place_.root(), {begin(), begin() + bytes}, out);
+  out += place_.rest().substr(0, bytes);
+}
+
+Excerpt Value::excerpt() const {
+  const std::uint32_t bytes = end() - begin();
+  count_work(Effort::kCopy, std::uint64_t{4} * bytes);
+  return {place_, bytes};
 }
 
 // Returns the value's text. A text that spans several leaves is copied into `buffer` first.
@@ -272,12 +292,13 @@ std::uint32_t Value::end() const {
   return CommaSearch(place_, 1).stop().offset();
 }
 
-bool are_equal(const Value& left, const Value& right, const WorkLimit& limit, Rules rules) {
+bool are_equal(const Value& left, const Value& right, const PausingLimit& limit, Rules rules) {
   const Kind kind = left.kind();
   if (kind != right.kind() || limit.is_reached()) return false;
   if (kind == Kind::kDouble) return left.number() == right.number();
   if (!left.is_container()) {
-    return left.end() - left.begin() == right.end() - right.begin() && left.text() == right.text();
+    return left.end() - left.begin() == right.end() - right.begin() &&
+           have_same_text(left.excerpt(), right.excerpt(), limit);
   }
   if (left.size() != right.size()) return false;
   std::optional<Value> in_order = right.child(0);

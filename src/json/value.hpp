@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/work_meter.hpp"
+#include "base/stepped_task.hpp"
 #include "json/rope.hpp"
 #include "json/rules.hpp"
 #include "json/scalars.hpp"
@@ -18,6 +18,12 @@ namespace holdfast::json {
 inline constexpr std::uint32_t kDepthMax = 128;
 
 enum class Kind : std::uint8_t { kNull, kBoolean, kInteger, kDouble, kString, kArray, kObject };
+
+// A part of a document's text, valid until the document changes.
+struct Excerpt {
+  Place begin;
+  std::uint32_t size;
+};
 
 // A view of one value in a Document, valid until the document changes. All functions count their
 // work (see WorkMeter). They are safe on malformed text, such as a partly received document.
@@ -55,6 +61,8 @@ class Value {
   // These return or append the value as compact JSON text.
   std::string text() const;
   void append_text(std::string& out) const;
+  // Returns that text without copying it, but counts the same work.
+  Excerpt excerpt() const;
 
   // Offsets in the text of the document. For a member, item_begin() includes the `"name":`.
   std::uint32_t item_begin() const { return begin() - label_bytes_; }
@@ -77,7 +85,7 @@ class Value {
 
 // Deep equality. The order of members does not matter, but an integer never equals a double.
 // Returns false if `limit` is reached.
-bool are_equal(const Value& left, const Value& right, const WorkLimit& limit = WorkLimit(),
+bool are_equal(const Value& left, const Value& right, const PausingLimit& limit = WorkLimit(),
                Rules rules = {});
 
 }  // namespace holdfast::json

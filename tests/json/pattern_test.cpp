@@ -5,11 +5,32 @@
 #include <string>
 #include <vector>
 
+#include "json/document.hpp"
+#include "json/path.hpp"
+
 namespace holdfast::json {
 namespace {
 
+Document string_document(std::string_view bytes) {
+  std::string text;
+  append_string(text, bytes);
+  return Document::of(text);
+}
+
+// Returns the work for each byte of a long text.
+std::uint64_t work_of_matching(const std::string& pattern, Rules rules = {}) {
+  constexpr std::size_t kBytes = 10'000;
+  const Pattern compiled = Pattern::compile(pattern).value();
+  const Document text = string_document(std::string(kBytes, '.'));
+  const WorkLimit limit;
+  EXPECT_FALSE(compiled.is_in(StringReader(text.root(), limit), limit, rules));
+  return limit.work() / kBytes;
+}
+
 bool pattern_is_in(std::string_view pattern, std::string_view text) {
-  return Pattern::compile(pattern).value().is_in(text, WorkLimit());
+  const WorkLimit never;
+  return Pattern::compile(pattern).value().is_in(StringReader(string_document(text).root(), never),
+                                                 never);
 }
 
 TEST(JsonPattern, EachPartOfTheSyntax_HasItsMeaningInRust) {
@@ -77,13 +98,41 @@ TEST(JsonPattern, LargestProgram_FitsIntoTheLibrary) {
 
 TEST(JsonPattern, NestedRepetitions_CountWorkByTheLengthOfTheText) {
   const Pattern pattern = Pattern::compile("^(a+)+$").value();
-  const std::string text = std::string(10'000, 'a') + '!';
+  const Document text = string_document(std::string(10'000, 'a') + '!');
+  const Document matching = string_document(std::string(9000, 'a'));
   const WorkLimit enough(1'000'000);
-  EXPECT_FALSE(pattern.is_in(text, enough));
+  EXPECT_FALSE(pattern.is_in(StringReader(text.root(), enough), enough));
   EXPECT_FALSE(enough.is_reached());
   const WorkLimit little(10'000);
-  EXPECT_FALSE(pattern.is_in(text.substr(0, 9000), little));
+  EXPECT_FALSE(pattern.is_in(StringReader(matching.root(), little), little));
   EXPECT_TRUE(little.is_reached());
+}
+
+TEST(JsonPattern, ManyAlternatives_CountOnlyWhatCanBeActiveAtOnce) {
+  std::string words = "needle";
+  for (int i = 1; i < 30; ++i) words += "|" + std::to_string(i * 7'654'321);
+  const std::uint64_t allowed = work_allowed_for(2) - work_allowed_for(1);
+  EXPECT_LT(work_of_matching("(?i)\\b(" + words + ")\\b"), 20U);
+  EXPECT_LT(work_of_matching("(" + words + ")s?"), allowed);
+  EXPECT_GT(work_of_matching(words, {.counts_active_parts = false}), allowed);
+  // The automata of these patterns have too many states to keep.
+  for (const std::string& costly : {"a" + std::string(200, '.') + "b", std::string("a[ab]{200}c")})
+    EXPECT_GT(work_of_matching(costly), allowed) << costly;
+}
+
+TEST(JsonPattern, LongString_IsSplitInNoEscapeOrCharacter) {
+  for (std::size_t shift = 0; shift < 15; ++shift) {
+    std::string text(shift, 'x');
+    while (text.size() < StringReader::kPieceBytes) text += "\1\\u😀\n";
+    EXPECT_TRUE(pattern_is_in(R"(^x*(\x01\\u😀\n)+$)", text)) << shift;
+    const Document document = string_document(text);
+    const WorkLimit reading;
+    EXPECT_EQ(StringReader(document.root(), reading).take_rest(), text);
+    const std::uint64_t work = reading.work();
+    const WorkLimit copying;
+    document.root().string();
+    EXPECT_EQ(work, copying.work());
+  }
 }
 
 }  // namespace

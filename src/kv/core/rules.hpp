@@ -134,6 +134,7 @@ inline constexpr Feature kBitOffsetLimit{8};      // a bit offset beyond max-val
 inline constexpr Feature kEvenDraws{9};           // random choices in the log are uniform and independent
 inline constexpr Feature kLoggedCommits{9};       // the records of the log on disk carry the commit index
 inline constexpr Feature kScriptAddress{9};       // the log can name a script's client, for the audit log
+inline constexpr Feature kPatternWidth{9};        // =~ in JSONPath counts only the parts that can be active at once
 }  // namespace feature
 // clang-format on
 

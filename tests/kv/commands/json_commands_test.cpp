@@ -30,6 +30,16 @@ TEST_F(JsonRules, PatternsAndCauses_ComeWithNewRules) {
   EXPECT_THAT(error_of(machine_.run(bad)), HasSubstr("trailing comma"));
 }
 
+TEST_F(JsonRules, ListOfWords_CountsItsSizeOnlyUnderOlderRules) {
+  machine_.raise_rules(feature::kPathPatterns.since);
+  ASSERT_EQ(machine_.run({"JSON.SET", "d", "$", "[\"" + std::string(200'000, 'x') + "tea\"]"}),
+            kOk);
+  const Words remove{"JSON.DEL", "d", "$[?@=~'tea|" + std::string(900, 'y') + "']"};
+  EXPECT_THAT(error_of(machine_.run(remove)), HasSubstr("Use a narrower path"));
+  machine_.raise_rules();
+  EXPECT_EQ(machine_.run(remove), n(1));
+}
+
 TEST_F(JsonRules, ManyMatches_CountOnlyForAReplyThatHasThem) {
   std::string ones = "[0";
   for (int i = 0; i < 2000; ++i) ones += ",1";

@@ -15,7 +15,8 @@ namespace holdfast::kv {
 constexpr json::Rules json_rules(std::uint32_t rules) {
   return {.names_causes = has(rules, feature::kJsonCauses),
           .has_patterns = has(rules, feature::kPathPatterns),
-          .has_name_filters = has(rules, feature::kNameFilters)};
+          .has_name_filters = has(rules, feature::kNameFilters),
+          .counts_active_parts = has(rules, feature::kPatternWidth)};
 }
 
 // The arguments and the limits of one JSON command. Like OptionReader, it keeps the first error.
