@@ -46,6 +46,7 @@ class Budget {
   void release(std::uint64_t bytes) { bytes_left_ += bytes; }
 
   std::uint64_t spent() const { return spent_; }
+  std::uint64_t work_left() const { return work_max_ - spent_; }
 
  private:
   std::uint64_t work_max_;

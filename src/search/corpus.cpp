@@ -225,7 +225,8 @@ FieldValues Corpus::values(DocumentId id, std::size_t field, Budget& budget) con
   FieldValues found;
   std::int64_t bytes_left = kIndexedBytesMax;
   const WorkMeter meter;
-  selector(field).read(source(id), definition().fields[field], found, bytes_left);
+  selector(field).read(source(id), definition().fields[field], found, bytes_left,
+                       budget.work_left());
   budget.spend(meter.work() + (kIndexedBytesMax - bytes_left));
   return found;
 }

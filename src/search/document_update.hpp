@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "base/stepped_task.hpp"
 #include "search/field_index.hpp"
 
 namespace holdfast::search {
@@ -43,10 +44,12 @@ class DocumentUpdate {
   struct Version {
     Source source;
     std::int64_t bytes_left = 0;
-
-    bool read(const Field& field, const Selector& selector, FieldValues& values,
-              std::uint64_t& work);
   };
+  enum class Reading : std::uint8_t { kPaused, kGood, kBad };
+
+  // Begins or continues to read the values of one field.
+  Reading read(Version& version, const Field& field, const Selector& selector, FieldValues& values,
+               std::uint64_t& work, std::uint64_t work_max);
 
   DocumentId id_ = 0;
   bool is_under_way_ = false;
@@ -59,6 +62,10 @@ class DocumentUpdate {
   std::optional<FieldIndex::Change> change_;
   std::int64_t words_ = 0;
   std::optional<Failure> failure_;
+  // The results of the reading in `task_`.
+  bool is_good_ = false;
+  std::int64_t bytes_left_ = 0;
+  SteppedTask task_;  // comes last, because it uses the other members
 };
 
 }  // namespace holdfast::search

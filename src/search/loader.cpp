@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/work_meter.hpp"
 #include "search/neighbours.hpp"
 
 namespace holdfast::search {
@@ -42,11 +41,9 @@ Value PropertyReader::read(DocumentId id, Form form) const {
   if (!field_ && !selector_) return {};
   const Selector& selector = field_ ? corpus_.selector(*field_) : *selector_;
   bool is_number = field_ && corpus_.definition().fields[*field_].type == FieldType::kNumeric;
-  budget_.spend(selector.work(corpus_.source(id)));
-  const WorkMeter meter;
-  std::optional<std::string> text = selector.text(corpus_.source(id), &is_number);
-  budget_.spend(meter.work() + (text ? text->size() / 2 : 0));
+  std::optional<std::string> text = selector.text(corpus_.source(id), budget_, is_number);
   if (!text) return {};
+  budget_.spend(text->size() / 2);
   if (form == Form::kNormalized && field_ && is_normalized(corpus_.definition().fields[*field_]))
     return lower_case(*text);
   const auto number = is_number && form != Form::kStored ? parse_number(*text) : std::nullopt;

@@ -12,7 +12,7 @@
 namespace holdfast::search {
 namespace {
 
-// These options tune Redis's approximate vector search. Ours is exact, so it ignores them.
+// These options tune the graphs of Redis. Holdfast has no graph, so it ignores them.
 constexpr std::array<std::string_view, 8> kTuningOptions{
     "EF_RUNTIME",         "EPSILON",
     "BATCH_SIZE",         "HYBRID_POLICY",

@@ -1,5 +1,8 @@
 #include "search/source.hpp"
 
+#include <algorithm>
+
+#include "json/string_reader.hpp"
 #include "search/arguments.hpp"
 #include "search/budget.hpp"
 #include "search/places.hpp"
@@ -41,11 +44,13 @@ class FieldReader {
     std::unreachable();
   }
 
-  bool add_match(const json::Value& value) {
+  bool add_match(const json::Value& value, const PausingLimit& limit) {
     values_.is_present = true;
-    if (!value.is_array()) return add_scalar(value);
-    if (field_.type == FieldType::kVector) return add_vector(value);
-    return value.for_each([&](const json::Value& element) { return add_scalar(element); });
+    if (!value.is_array()) return add_scalar(value, limit);
+    if (field_.type == FieldType::kVector) return add_vector(value, limit);
+    return value.for_each([&](const json::Value& element) {
+      return add_scalar(element, limit) && !limit.is_reached();
+    });
   }
 
  private:
@@ -59,19 +64,25 @@ class FieldReader {
     return true;
   }
 
-  bool add_scalar(const json::Value& value) {
+  bool add_string(json::StringReader string) {
+    if (string.size() > bytes_left_) return has_room(string.size());
+    return add_text(string.take_rest());
+  }
+
+  bool add_scalar(const json::Value& value, const PausingLimit& limit) {
+    if (!limit.may_go_on(2 * price::kValue)) return false;
     if (value.is_number())
       return field_.type == FieldType::kNumeric && has_room(sizeof(double)) &&
              add(number_term(json::to_double(value.number())));
     if (value.is_string())
       return field_.type != FieldType::kNumeric && field_.type != FieldType::kVector &&
-             add_text(value.string());
+             add_string(json::StringReader(value, limit));
     if (value.kind() == json::Kind::kBoolean)
       return field_.type == FieldType::kTag && add_text(value.boolean() ? "true" : "false");
     return value.kind() == json::Kind::kNull && has_room(0);
   }
 
-  bool add_vector(const json::Value& array) {
+  bool add_vector(const json::Value& array, const PausingLimit& limit) {
     const VectorFormat& format = field_.vector;
     if (!has_room(format.bytes())) return false;
     values_.items.resize(1);
@@ -81,7 +92,7 @@ class FieldReader {
       bytes.append(reinterpret_cast<const char*>(&number), sizeof(number));
     };
     const bool has_numbers = array.for_each([&](const json::Value& element) {
-      if (bytes.size() == end || !element.is_number()) return false;
+      if (bytes.size() == end || !element.is_number() || !limit.may_go_on()) return false;
       const double number = json::to_double(element.number());
       if (format.is_double) {
         append(number);
@@ -97,6 +108,16 @@ class FieldReader {
   FieldValues& values_;
   std::int64_t& bytes_left_;
 };
+
+WorkLimit path_limit(const Source& source, std::uint64_t work_max) {
+  return WorkLimit(std::min(json::work_allowed_for(source.document().size()), work_max));
+}
+
+std::optional<std::string> reply_text_of(const json::Value& value) {
+  if (value.kind() == json::Kind::kNull) return std::nullopt;
+  if (value.kind() == json::Kind::kBoolean) return value.boolean() ? "1" : "0";
+  return value.is_string() ? value.string() : value.text();
+}
 
 }  // namespace
 
@@ -119,23 +140,32 @@ std::uint64_t Selector::work(const Source& source) const {
   return price::kLookup + (path_ && !path_->is_definite() ? bytes * price::kStep : bytes / 8);
 }
 
-std::optional<std::string> Selector::text(const Source& source, bool* is_number) const {
-  if (!path_) {
-    const auto found = source.hash().find(identifier_);
-    return found ? std::optional<std::string>(found->value.view()) : std::nullopt;
+std::optional<std::string> Selector::text(const Source& source, Budget& budget,
+                                          bool& is_number) const {
+  budget.spend(work(source));
+  const WorkMeter meter;
+  std::optional<std::string> text;
+  bool is_too_costly = false;
+  if (path_ && path_->is_root()) {
+    text = source.document().text();
+  } else if (path_) {
+    const WorkLimit limit = path_limit(source, budget.work_left());
+    path_->select(source.document().root(), limit, [&](const json::Value& first) {
+      is_number = is_number || first.is_number();
+      text = reply_text_of(first);
+      return false;
+    });
+    is_too_costly = limit.is_reached();
+  } else if (const auto found = source.hash().find(identifier_)) {
+    text = found->value.view();
   }
-  if (path_->is_root()) return source.document().text();
-  const auto matches = path_->select(source.document().root());
-  if (!matches) refuse("ERR the path `", identifier_, "` needs too much work");
-  if (matches->empty() || matches->front().kind() == json::Kind::kNull) return std::nullopt;
-  const json::Value& first = matches->front();
-  if (is_number != nullptr && first.is_number()) *is_number = true;
-  if (first.kind() == json::Kind::kBoolean) return first.boolean() ? "1" : "0";
-  return first.is_string() ? first.string() : first.text();
+  budget.spend(meter.work());
+  if (is_too_costly) refuse("ERR the path `", identifier_, "` needs too much work");
+  return text;
 }
 
 bool Selector::read(const Source& source, const Field& field, FieldValues& values,
-                    std::int64_t& bytes_left) const {
+                    std::int64_t& bytes_left, std::uint64_t work_max, SteppedTask* task) const {
   values.clear();
   FieldReader reader(field, values, bytes_left);
   if (!path_) {
@@ -144,12 +174,13 @@ bool Selector::read(const Source& source, const Field& field, FieldValues& value
     return !found || reader.add_text(found->value.view());
   }
   bool is_good = true;
-  const WorkLimit limit(json::work_allowed_for(source.document().size()));
+  const WorkLimit allowed = path_limit(source, work_max);
+  const PausingLimit limit(allowed, task);
   path_->select(source.document().root(), limit, [&](const json::Value& match) {
-    is_good = reader.add_match(match);
+    is_good = reader.add_match(match, limit);
     return is_good;
   });
-  return is_good && !limit.is_reached();
+  return is_good && !allowed.is_reached();
 }
 
 }  // namespace holdfast::search

@@ -14,6 +14,8 @@
 
 namespace holdfast::search {
 
+class Budget;
+
 // A hash or JSON document to index. Copies share their memory with each other and the keyspace.
 class Source {
  public:
@@ -67,12 +69,13 @@ class Selector {
   std::uint64_t work(const Source& source) const;
 
   // Returns the first selected value as text for a reply, or nullopt if it is missing or JSON's
-  // null.
-  std::optional<std::string> text(const Source& source, bool* is_number = nullptr) const;
+  // null. Sets `is_number` if it is a JSON number.
+  std::optional<std::string> text(const Source& source, Budget& budget, bool& is_number) const;
   // Reads the selected values into `values`, and subtracts their bytes from `bytes_left`. Returns
-  // false if a value does not suit the field's type, or if `bytes_left` becomes negative.
-  bool read(const Source& source, const Field& field, FieldValues& values,
-            std::int64_t& bytes_left) const;
+  // false if a value does not suit the field's type, if `bytes_left` becomes negative, or if the
+  // counted work exceeds `work_max` or the limit of a path. `task` is the one that makes this call.
+  bool read(const Source& source, const Field& field, FieldValues& values, std::int64_t& bytes_left,
+            std::uint64_t work_max, SteppedTask* task = nullptr) const;
 
  private:
   KeyType on_;
