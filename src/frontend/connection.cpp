@@ -155,6 +155,7 @@ void Connection::answer(replica::Completion& completion) {
   kv::Reply& reply = completion.reply;
   ReplyQueue& replies = c_.out.replies;
   order_.note_answer(completion);
+  departure_.note_answer();
   c_.auditor.note_answer(request, reply);
   if (reply.is_error()) complete_refusal(c_, reply, replies.row_of(request).has(kv::flag::kSplits));
   const auto special = replies.take_purpose(request);
@@ -239,6 +240,7 @@ void Connection::disconnect() {
   if (!std::exchange(is_connected_, false)) return;
   --c_.services.shared.statistics.clients;
   c_.out.drop();
+  departure_.cancel_searches();
   if (c_.is_blocked) end_of_input();
 }
 
@@ -282,7 +284,7 @@ void Connection::end_turn(Instant now) {
 }
 
 SplicedText Connection::take_output() {
-  SplicedText output = c_.out.take();
+  SplicedText output = departure_.with_probe(c_.out.take());
   c_.services.shared.statistics.sent(c_.now, output.size());
   return output;
 }

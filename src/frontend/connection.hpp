@@ -9,6 +9,7 @@
 #include "frontend/connection_gates.hpp"
 #include "frontend/requests/blocked_command.hpp"
 #include "frontend/requests/data_requests.hpp"
+#include "frontend/requests/departure.hpp"
 #include "frontend/requests/messenger.hpp"
 
 namespace holdfast::frontend {
@@ -73,7 +74,11 @@ class Connection {
   void end_of_input();
   // The client has closed its side. The owner still holds this input, and may pass it on later.
   void note_close(const std::list<std::string>& backlog);
-  // The socket is gone. The input is still executed, but all output is dropped.
+  // The client itself has ended its input, so it may be gone; see Departure.
+  void suspect_departure() { departure_.note_close(); }
+  // The client's search has to wait for a thread.
+  void note_delayed_search(Instant /*now*/) { departure_.note_delay(); }
+  // The socket is gone. The input is still executed, except for searches. All output is dropped.
   void disconnect();
   // Ignores the input that has not begun to execute.
   void drop_input();
@@ -197,6 +202,7 @@ class Connection {
                  c_.services.replica, c_.client, c_.out.replies, c_.earlier, Refusals(c_), c_.now);
   Subscriber subscriber_{c_};
   Messenger messenger_{c_, subscriber_, [this] { drop_output(); }};
+  Departure departure_{c_};
   IndexSteps index_steps_{c_};
   IndexRequests indexes_{c_, index_steps_};
   ConnectionGates gates_ = make_gates({c_, subscriber_, login_, indexes_, order_, producer_});

@@ -50,7 +50,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             node_.replica.submit_read(at, key, call, read.max_stale, read.encode);
           },
           [&](const frontend::LongMerge& merge) {
-            node_.replica.submit_long_read(std::move(merge.job));
+            node_.replica.submit_long_read(now(), std::move(merge.job));
           },
           [&](replica::MemberRequest change) {
             const wire::Hello* hello = node_.peers.hello_of(change.node);

@@ -37,6 +37,10 @@ class Services final : public frontend::LocalReplica,
   void cancel_write(replica::RequestKey key) override {
     if (!shards_.cancel_write(key)) node_.replica.cancel_write(key);
   }
+  void cancel_searches(std::uint64_t client) override {
+    node_.replica.cancel_searches(client);
+    shards_.cancel_searches(client);
+  }
   replica::Status status() const override { return node_.replica.status(); }
   std::uint64_t state_digest() override { return node_.replica.digest(); }
   bool is_catching_up() const override { return node_.is_catching_up(); }

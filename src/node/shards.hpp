@@ -49,6 +49,7 @@ class Shards {
   // Must be called after Clients::flush().
   void flush(Instant now);
   void forget_client(std::uint64_t client) { forwarder_.forget_client(client); }
+  void cancel_searches(std::uint64_t client) { forwarder_.cancel_searches(client); }
   bool is_congested() const { return host_.is_congested(); }
   Instant next_deadline() const;
 

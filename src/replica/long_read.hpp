@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <stop_token>
 #include <utility>
 
@@ -15,8 +16,10 @@ struct LongRead {
   ReplyEncoder encode;        // may be null for a search
   Completion completion;      // without the reply
   std::stop_token abandoned;  // the client is gone
+  // A search is not begun after its deadline. Other reads have none.
+  std::optional<Instant> deadline = {};
 
-  bool is_very_long() const { return read.work >= kv::kVeryLongReadWork; }
+  std::size_t lane() const { return kv::lane_of(read.work); }
 };
 
 // Returns the argument for Replica::read_done(). May be called on any thread.

@@ -90,6 +90,8 @@ struct Output {
   std::vector<SnapshotJob> snapshot_jobs;
   // To be executed in any order; the results go to Replica::read_done().
   std::vector<LongRead> long_reads;
+  // The clients whose search has begun to wait for a thread.
+  std::vector<std::uint64_t> delayed_searches;
   // Set in the first turn and whenever the membership changes: the nodes to be connected to.
   std::optional<raft::Membership> membership;
   std::vector<std::string> trace;     // for debug logs

@@ -197,6 +197,10 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   call.row = read.row;
   call.args = call.words;
   const bool is_search = call.is_valid() && kv::reads_indexes(*call.row);
+  if (is_search && read.is_cancelled) {
+    bytes_ -= cost(read);
+    return completions_.push_back({read.key, cancelled_search()});
+  }
   if ((read.time_ms != 0 || is_search) && maybe_hold(read, call, state)) return;
   bytes_ -= cost(read);
   Completion& done = completions_.emplace_back(read.key);
@@ -223,18 +227,26 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   done.timings.committed = granted;
   done.timings.command = std::move(read.command);
   if (!detached) return;
-  add_long_read({std::move(detached), read.encode, std::move(done), {}});
+  const auto deadline = is_search ? std::optional(read.deadline) : std::nullopt;
+  add_long_read({std::move(detached), read.encode, std::move(done), {}, deadline},
+                LongReadLanes::Place::kByWork);
   completions_.pop_back();
 }
 
-void ReadQueue::add_long_read(LongRead job) {
+// The step has a timeout of its own. Otherwise a search whose earlier steps take longer than the
+// timeout could never succeed.
+void ReadQueue::continue_search(Instant now, LongRead job) {
+  job.deadline = now + config_.request_timeout;
+  add_long_read(std::move(job), LongReadLanes::Place::kFirst);
+}
+
+void ReadQueue::add_long_read(LongRead job, LongReadLanes::Place place) {
   bytes_ += long_read_bytes(job.completion);
   BusyClient& busy = busy_[job.completion.key.client];
   busy.expiry_round = 0;
   busy.awaits_index = false;
   job.abandoned = busy.abandon.get_token();
-  LongReads& kind = long_reads_[job.is_very_long() ? 1 : 0];
-  kind.waiting.push_back(std::move(job));
+  long_reads_.add(std::move(job), place);
 }
 
 // Returns true if it has taken the read, because that must wait for an expiry or an index.
@@ -266,24 +278,14 @@ bool ReadQueue::has_woken() const {
   return std::ranges::any_of(ready_, &Read::was_woken);
 }
 
-std::vector<LongRead> ReadQueue::take_long_reads() {
-  constexpr std::size_t kRunningMax = 3;
-  std::vector<LongRead> begun;
-  for (auto& [waiting, running] : long_reads_) {
-    for (; !waiting.empty() && running.size() < kRunningMax; waiting.pop_front()) {
-      running.insert(waiting.front().completion.key.client);
-      begun.push_back(std::move(waiting.front()));
-    }
-  }
-  return begun;
+std::vector<LongRead> ReadQueue::take_long_reads(Instant now) {
+  long_reads_.expire(now, extension_);
+  return long_reads_.take(memory_);
 }
 
 void ReadQueue::long_read_done(Completion completion) {
-  for (LongReads& kind : long_reads_) kind.running.erase(completion.key.client);
+  if (long_reads_.done(completion)) return;
   bytes_ -= long_read_bytes(completion);
-  if (const auto rest = std::move(completion.unfinished);
-      rest && busy_.contains(completion.key.client))
-    return add_long_read({std::move(*rest), nullptr, std::move(completion), {}});
   const auto busy = busy_.extract(completion.key.client);
   if (!busy) return;  // the client is gone
   put_first(busy.mapped().next_reads);
@@ -356,6 +358,14 @@ void ReadQueue::tick(Instant now) {
   for (Group& group : groups_) drop_if(group.reads, expire);
   drop_if(unrequested_, expire);
   drop_empty_groups();
+  long_reads_.expire(now, extension_);
+}
+
+void ReadQueue::cancel_searches(std::uint64_t client) {
+  const auto busy = busy_.find(client);
+  if (busy == busy_.end()) return;
+  for (Read& read : busy->second.next_reads) read.is_cancelled = true;
+  long_reads_.cancel_search(client);
 }
 
 // To search all reads for each client would take quadratic time. So the search waits until so many
@@ -366,6 +376,7 @@ void ReadQueue::forget_client(std::uint64_t client) {
   const auto is_gone = [&](const Read& read) { return gone_.contains(read.key.client); };
   if (const auto busy = busy_.extract(client)) {
     busy.mapped().abandon.request_stop();
+    long_reads_.cancel_search(client);
     drop_if(busy.mapped().next_reads, is_gone);
   }
   if (gone_.size() * kSearchedBytesPerClient < bytes_) return;
@@ -398,7 +409,7 @@ std::size_t ReadQueue::size() const {
 }
 
 Instant ReadQueue::next_deadline() const {
-  Instant next = Instant::max();
+  Instant next = long_reads_.next_deadline();
   for (const Read& read : unrequested_) next = std::min(next, read.deadline);
   for (const Group& group : groups_) next = std::min(next, group.reads.front().deadline);
   next = extension_.end_of(next);

@@ -11,7 +11,7 @@
 #include "base/prng.hpp"
 #include "raft/effects.hpp"
 #include "replica/extension.hpp"
-#include "replica/long_read.hpp"
+#include "replica/long_read_lanes.hpp"
 #include "replica/types.hpp"
 
 namespace holdfast::replica {
@@ -43,7 +43,8 @@ class ReadQueue {
       : config_(config),
         resend_after_(config.resend_interval),
         prng_(nonce),
-        last_read_id_(prng_.next() / 2) {}
+        last_read_id_(prng_.next() / 2),
+        long_reads_(config.lane_threads) {}
 
   // Returns an error reply if too many reads are waiting. With `max_stale` above zero the read may
   // see a state that was the newest at most that long ago, which often needs no request. With
@@ -86,8 +87,10 @@ class ReadQueue {
   void set_memory(const kv::MemoryBudget& memory) { memory_ = memory; }  // see kv::ReadContext
   // A client has one long read at a time. Its further reads wait until that one is done.
   // Only a few run at once, so that their replies can't pile up while the clients are congested.
-  std::vector<LongRead> take_long_reads();
-  void add_long_read(LongRead job);  // REQUIRES: its client has no other one
+  std::vector<LongRead> take_long_reads(Instant now);
+  std::vector<std::uint64_t> take_delayed_searches() { return long_reads_.take_delayed(); }
+  // Adds a further step of a search. REQUIRES: its client has no other long read.
+  void continue_search(Instant now, LongRead job);
   void long_read_done(Completion completion);
   bool needs_entries_after(Index index) const;
   // Completes the reads that need entries after `index` with `refusal`.
@@ -99,6 +102,8 @@ class ReadQueue {
   // Repeats a request without an answer, and completes reads that have waited too long.
   void tick(Instant now);
   void extend(const Extension& extension) { extension_ = extension; }
+  // The client's searches that wait for a thread, an index or each other get an error.
+  void cancel_searches(std::uint64_t client);
   // The client's reads are not executed. They may still be completed with an error.
   void forget_client(std::uint64_t client);
 
@@ -121,6 +126,7 @@ class ReadQueue {
     std::uint64_t time_ms = 0;  // waits for the keys that are due by then; zero: for none
     std::optional<std::uint64_t> local_ms = {};  // see add()
     std::uint64_t indexer_turn = UINT64_MAX;     // see kv::Call
+    bool is_cancelled = false;                   // see cancel_searches()
   };
   // A client whose long read is being executed, or whose next read waits for an expiry or an index.
   struct BusyClient {
@@ -128,10 +134,6 @@ class ReadQueue {
     std::vector<Read> next_reads;
     std::uint64_t expiry_round = 0;  // zero unless it waits for an expiry
     bool awaits_index = false;
-  };
-  struct LongReads {
-    std::deque<LongRead> waiting;
-    std::set<std::uint64_t> running;  // clients
   };
   struct Group {
     std::uint64_t number = 0;  // rises along groups_
@@ -149,6 +151,7 @@ class ReadQueue {
   void answer(Group& group, const kv::StateMachine& state);
   void answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted);
   bool maybe_hold(Read& read, kv::Call& call, const kv::StateMachine& state);
+  void add_long_read(LongRead job, LongReadLanes::Place place);
   bool awaits_answer() const { return !groups_.empty() && !groups_.back().index; }
   void put_first(std::vector<Read>& next);
   void refuse_all(std::vector<Read>& reads, const kv::Reply& refusal);
@@ -188,7 +191,7 @@ class ReadQueue {
   bool wants_expiry_ = false;
   Instant resumed_at_;  // see resume_searches()
   kv::MemoryBudget memory_;
-  std::array<LongReads, 2> long_reads_;  // the second has the very long ones
+  LongReadLanes long_reads_;
   std::vector<Completion> completions_;
   std::vector<std::string_view> args_;  // reused, so that parsing does not allocate
 };

@@ -107,8 +107,9 @@ bool Replica::can_log_reads() const {
   return state_->disk.can_commit();
 }
 
-void Replica::submit_long_read(LongRead job) {
-  state_->reads.add_long_read(std::move(job));
+void Replica::submit_long_read(Instant now, LongRead job) {
+  state_->now = now;
+  state_->reads.continue_search(now, std::move(job));
   state_->reads.postpone();  // asks for a turn
 }
 
@@ -122,6 +123,11 @@ void Replica::set_interest(kv::ApplyEvents::Interest interest) {
 
 void Replica::hold_results(bool holds) {
   state_->holds_results = holds;
+}
+
+void Replica::cancel_searches(std::uint64_t client) {
+  state_->reads.cancel_searches(client);
+  state_->reads.postpone();  // asks for a turn
 }
 
 void Replica::forget_client(std::uint64_t client) {
@@ -339,7 +345,8 @@ Output Replica::take_output(Instant now) {
         kv::Reply::error(resp::ErrorCode::kLoading, {"this node is installing a snapshot"}));
   }
   s.evictor.end_turn(s.work_in_turn);
-  if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads();
+  if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads(now);
+  s.output.delayed_searches = s.reads.take_delayed_searches();
   s.disk.maybe_refuse_reads(now, s.reads);
   s.snapshots.step(now, s.disk.is_full());
   s.change_members();

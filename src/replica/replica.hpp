@@ -77,7 +77,7 @@ class Replica {
   // and that the client has no other request.
   std::optional<kv::Reply> read_at_once(Instant now, const kv::Call& call);
   // Runs work that needs no state. REQUIRES: the client has no other long read.
-  void submit_long_read(LongRead job);
+  void submit_long_read(Instant now, LongRead job);
   // See raft::Core::begin_cluster().
   void begin_cluster(Instant now, const raft::Membership& membership);
   // Changes the membership. Completed when the change is committed, or with an error if this node
@@ -100,6 +100,9 @@ class Replica {
   // The client's connection is closed, so its reads need no replies. Its writes still go on, and
   // the caller must ignore the completions that still come.
   void forget_client(std::uint64_t client);
+  // The client's connection is closed, but its requests need completions. The searches that have
+  // not begun may end with an error.
+  void cancel_searches(std::uint64_t client);
 
   // A message from the peer that named itself `from` in its connection's handshake.
   void receive(Instant now, NodeId from, wire::PeerMessage message);

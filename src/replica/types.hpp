@@ -40,7 +40,8 @@ struct Config {
   std::size_t batch_bytes_max = 1 << 20;  // a larger command gets a batch of its own
   std::size_t window_bytes = 32 << 20;    // writes sent to the leader or proposed, but not applied
   std::uint64_t short_read_work_max =
-      kv::kShortReadWorkMax;  // a read that takes more is a LongRead
+      kv::kShortReadWorkMax;     // a read that takes more is a LongRead
+  std::size_t lane_threads = 2;  // for each lane of long reads; see kv::kLaneWorkEnds
 
   // After this much work, further requests in the log wait for the next turn, so that clients get
   // their replies and peers their heartbeats.

@@ -203,7 +203,7 @@ bool Machine::write_log_now(std::vector<raft::Persist>& batches, Duration patien
 
 void Machine::run(replica::LongRead read) {
   if (!readers_) {
-    readers_.emplace([this](replica::Completion completion) {
+    readers_.emplace(options_.replica.lane_threads, [this](replica::Completion completion) {
       asio::post(loop_.executor(), [this, done = std::move(completion)]() mutable {
         node_.read_done(std::move(done));
       });

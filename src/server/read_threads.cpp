@@ -2,8 +2,10 @@
 
 #include <sys/resource.h>
 
+#include <array>
 #include <boost/asio/thread_pool.hpp>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -12,16 +14,13 @@
 namespace holdfast::server {
 
 struct ReadThreads::Pools {
-  // With more threads, the replies could take too much memory.
-  static constexpr std::size_t kThreads = 2;
-
   std::mutex mutex;
   Report report;  // null after the destructor of ReadThreads
-  asio::thread_pool for_long{kThreads};
-  asio::thread_pool for_very_long{kThreads};
+  std::array<std::optional<asio::thread_pool>, kv::kLanes> by_lane;
 };
 
-ReadThreads::ReadThreads(Report report) : pools_(std::make_unique<Pools>()) {
+ReadThreads::ReadThreads(std::size_t threads, Report report)
+    : threads_(threads), pools_(std::make_unique<Pools>()) {
   pools_->report = std::move(report);
 }
 
@@ -34,10 +33,13 @@ ReadThreads::~ReadThreads() {
 }
 
 void ReadThreads::run(replica::LongRead read) {
-  constexpr int kNiceness = 10;
-  asio::thread_pool& pool = read.is_very_long() ? pools_->for_very_long : pools_->for_long;
-  asio::post(pool, [&pools = *pools_, job = std::move(read)]() mutable {
-    ::setpriority(PRIO_PROCESS, 0, kNiceness);  // on Linux, only for this thread
+  // The quickest reads get most of a core that they share with slower ones.
+  constexpr std::array<int, kv::kLanes> kNiceness{3, 10, 10};
+  const int niceness = kNiceness[read.lane()];
+  std::optional<asio::thread_pool>& pool = pools_->by_lane[read.lane()];
+  if (!pool) pool.emplace(threads_);
+  asio::post(*pool, [&pools = *pools_, niceness, job = std::move(read)]() mutable {
+    ::setpriority(PRIO_PROCESS, 0, niceness);  // on Linux, only for this thread
     const auto began = std::chrono::steady_clock::now();
     replica::Completion completion = replica::execute(std::move(job));
     completion.timings.execution +=

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 
@@ -7,14 +8,14 @@
 
 namespace holdfast::server {
 
-// Executes long reads on threads of a low priority. Reads that take milliseconds have threads of
-// their own, so that they don't wait for those that take seconds.
+// Executes long reads on threads of a low priority. Each lane (see kv::kLaneWorkEnds) has `threads`
+// of its own, which start with its first read.
 class ReadThreads {
  public:
   // Called on one of the threads for each read, but not after the destructor has returned.
   using Report = std::function<void(replica::Completion)>;
 
-  explicit ReadThreads(Report report);
+  ReadThreads(std::size_t threads, Report report);
   // Does not wait for the reads in progress, which can't be interrupted. So threads may still run
   // when the process ends, and it must not destroy static objects then.
   ~ReadThreads();
@@ -23,6 +24,7 @@ class ReadThreads {
 
  private:
   struct Pools;
+  std::size_t threads_;
   std::unique_ptr<Pools> pools_;
 };
 

@@ -302,6 +302,7 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
   Monitoring monitoring(options);
   options.replica.entry_in_execution = &EntryMonitor::entry();
   options.replica.activity = &monitoring.entries.activity();
+  options.replica.lane_threads = usable_processors();
   if (!open_audit_log(options, monitoring)) return Exit::kFailed;
   if (const auto code = open_http_port(options, monitoring.http)) return *code;
   const HangupThread hangups(std::bind_front(reload, changer_of(monitoring.mailbox)));

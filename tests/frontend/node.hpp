@@ -53,6 +53,8 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
   bool can_log_reads() const override { return logs_reads; }
   bool logs_reads = false;
   void cancel_write(replica::RequestKey key) override { cancelled.push_back(key.request); }
+  void cancel_searches(std::uint64_t) override { has_cancelled_searches = true; }
+  bool has_cancelled_searches = false;
   replica::Status status() const override { return fake_status; }
   NodeId leader() const override { return fake_status.leader; }
   std::uint64_t state_digest() override { return ++digests_asked, 0xabc; }

@@ -36,29 +36,8 @@ TEST_F(LongReadQueue, DelayOnlyTheFurtherReadsOfTheirOwnClient) {
   add({2, 1}, {"GET", "k"});
   EXPECT_THAT(answered(), testing::ElementsAre(RequestKey{2, 1}));
   EXPECT_FALSE(queue.has_ready());
-  queue.long_read_done(execute(std::move(queue.take_long_reads().at(0))));
+  queue.long_read_done(execute(std::move(queue.take_long_reads({}).at(0))));
   EXPECT_THAT(answered(), testing::ElementsAre(RequestKey{1, 1}, RequestKey{1, 2}));
-}
-
-TEST_F(LongReadQueue, ThatTurnOutSlow_MakeRoomForQuickOnes) {
-  const auto submit = [&](std::uint64_t client, kv::Reply first_reply) {
-    auto longer =
-        std::make_shared<kv::DetachedRead>([] { return kv::Reply::ok(); }, kv::kVeryLongReadWork);
-    queue.add_long_read({{[first_reply] { return first_reply; }, 1, std::move(longer)},
-                         nullptr,
-                         {{client, 1}},
-                         {}});
-  };
-  for (std::uint64_t client = 1; client <= 3; ++client) submit(client, kv::Reply::null());
-  submit(4, kv::Reply::ok());
-  for (LongRead& job : queue.take_long_reads()) queue.long_read_done(execute(std::move(job)));
-  EXPECT_THAT(answered(), testing::IsEmpty());
-  for (LongRead& job : queue.take_long_reads()) {
-    EXPECT_EQ(job.is_very_long(), job.completion.key.client != 4);
-    queue.long_read_done(execute(std::move(job)));
-  }
-  EXPECT_EQ(answered().size(), 4U);
-  EXPECT_EQ(queue.bytes() + queue.size(), 0U);
 }
 
 TEST_F(LongReadQueue, OfAClientThatIsGone_AreNotExecuted) {
@@ -66,7 +45,7 @@ TEST_F(LongReadQueue, OfAClientThatIsGone_AreNotExecuted) {
   add({1, 2}, {"SMEMBERS", "set"});
   answered();
   queue.forget_client(1);
-  const Completion done = execute(std::move(queue.take_long_reads().at(0)));
+  const Completion done = execute(std::move(queue.take_long_reads({}).at(0)));
   EXPECT_EQ(done.encoded, nullptr);
   queue.long_read_done(done);
   EXPECT_THAT(answered(), testing::IsEmpty());

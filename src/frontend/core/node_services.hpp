@@ -47,7 +47,7 @@ struct Read {
   std::optional<Instant> at = {};          // as for Write
   bool is_for_login = false;               // a shard that has stopped serving answers it too
 };
-// Merges the parts of a search on another thread. submit() moves the job away.
+// Merges or packs the results of a search on another thread. submit() moves the job away.
 struct LongMerge {
   replica::LongRead& job;
 };
@@ -80,6 +80,8 @@ class LocalReplica {
   virtual bool is_log_blocked() const { return false; }
   // The client no longer wants what this write takes for it. See replica::Replica::cancel_write().
   virtual void cancel_write(replica::RequestKey key) = 0;
+  // The client is gone. Its searches that have not begun, at any shard, may end with an error.
+  virtual void cancel_searches(std::uint64_t /*client*/) {}
   virtual replica::Status status() const = 0;
   virtual std::uint64_t state_digest() = 0;
   // Whether this node knows a leader, and has applied all entries from before its start.

@@ -73,6 +73,7 @@ class ReplyQueue {
   resp::Protocol protocol_of(std::uint64_t request) const {
     return places_[request - first_].form.protocol;
   }
+  bool is_silent(std::uint64_t request) const { return places_[request - first_].form.silent; }
   std::unique_ptr<Purpose> take_purpose(std::uint64_t request) {
     return std::move(places_[request - first_].purpose);
   }

@@ -8,6 +8,7 @@
 #include "kv/index/index_commands.hpp"
 #include "kv/index/index_reads.hpp"
 #include "kv/store/index_definitions.hpp"
+#include "replica/long_read_lanes.hpp"
 #include "search/paging.hpp"
 
 namespace holdfast::frontend {
@@ -63,6 +64,7 @@ Verdict IndexRequests::prepare_search(const ClientCall& call) {
   const bool is_in_force = kv::has(c_.services.machine.rules(), kv::feature::kSearchSteps);
   if (call.row->name == "ft.cursor") return cursors_.read(call, is_in_force);
   const auto verb = kv::verb_of(*call.row);
+  if (verb && c_.out.overflowed) return steps_.finish(call, replica::cancelled_search());
   const bool is_split = is_routed(c_, call) && covers_all_shards(call, call.database);
   if (!is_in_force || !verb || (verb != search::Verb::kAggregate && !is_split))
     return Verdict::pass();

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 
 #include "kv/core/batch.hpp"
@@ -25,10 +27,20 @@ inline constexpr std::uint64_t kEntryWorkMax = 4 * kWorkMax;
 inline constexpr std::uint64_t kWorkAtOnce = kWorkMax / 256;
 // A read that takes more than this, about a millisecond, is a long read; see DetachedRead.
 inline constexpr std::uint64_t kShortReadWorkMax = kWorkMax / 2048;
-// Reads from this much work on have threads of their own, so that they don't delay shorter ones.
-inline constexpr std::uint64_t kVeryLongReadWork = 64 * kShortReadWorkMax;
 // A long read delays no other client, so it may take more than other requests.
 inline constexpr std::uint64_t kLongReadWorkMax = 8 * kWorkMax;
+
+// Long reads are sorted into lanes by their work. Each lane has threads of its own, so that a read
+// never waits for much slower ones. The work of a lane's reads is below the lane's entry here.
+inline constexpr std::array<std::uint64_t, 3> kLaneWorkEnds{8 * kShortReadWorkMax,
+                                                            64 * kShortReadWorkMax, UINT64_MAX};
+inline constexpr std::size_t kLanes = kLaneWorkEnds.size();
+
+constexpr std::size_t lane_of(std::uint64_t work) {
+  std::size_t lane = 0;
+  while (lane + 1 < kLanes && work >= kLaneWorkEnds[lane]) ++lane;
+  return lane;
+}
 
 // A call whose work is to be estimated. REQUIRES: `args` match the command's arity.
 struct EstimatedCall {

@@ -45,8 +45,8 @@ SearchResult run_query(const IndexQuery& query, const SearchParts& parts) {
   });
 }
 
-bool needs_longer_try(const IndexQuery& query, const SearchResult& result) {
-  return !result && result.error().work_needed > 0 && query.scope.work_max < query.work_limit;
+bool needs_longer_try(const IndexQuery& query, std::uint64_t work_max, const SearchResult& result) {
+  return !result && result.error().work_needed > 0 && work_max < query.work_limit;
 }
 
 Reply final_reply(const IndexQuery& query, SearchResult result) {
@@ -63,8 +63,7 @@ struct KeptQuery {
         hidden(original.scope.hidden == nullptr ? SlotSet() : *original.scope.hidden),
         input(std::move(own_input)) {}
 
-  // Returns a null reply if the query exceeds `work_max` and should be retried with a higher limit.
-  Reply execute(std::uint64_t work_max) const {
+  SearchResult run(std::uint64_t work_max) const {
     const std::vector<std::string_view> views = views_of_strings(words);
     IndexQuery own = query;
     own.words = views;
@@ -72,8 +71,7 @@ struct KeptQuery {
     own.scope.hidden = hidden.empty() ? nullptr : &hidden;
     own.scope.work_max = work_max;
     own.scope.work_done = nullptr;
-    SearchResult result = std::visit([&](const auto& each) { return run_query(own, each); }, input);
-    return needs_longer_try(own, result) ? Reply::null() : final_reply(own, std::move(result));
+    return std::visit([&](const auto& each) { return run_query(own, each); }, input);
   }
 
   IndexQuery query;
@@ -83,12 +81,24 @@ struct KeptQuery {
   std::variant<search::Index, SearchParts> input;
 };
 
-DetachedRead detach_query(const std::shared_ptr<const KeptQuery>& kept, std::uint64_t needed) {
-  const std::uint64_t limit = kept->query.work_limit;
-  DetachedRead last{[kept, limit] { return kept->execute(limit); }, limit};
-  if (needed >= kVeryLongReadWork) return last;
-  return {[kept] { return kept->execute(kVeryLongReadWork); }, needed,
-          std::make_shared<DetachedRead>(std::move(last))};
+// Returns the next try of a search that has exceeded the limit `exceeded`, and needs at least the
+// work `needed`. The try may take as much work as its lane allows.
+DetachedRead detach_query(const std::shared_ptr<const KeptQuery>& kept, std::uint64_t exceeded,
+                          std::uint64_t needed) {
+  const std::uint64_t work_max = std::min(kLaneWorkEnds[lane_of(needed)], kept->query.work_limit);
+  // A search that has reached the limit in small steps has not shown how much is left. Its lower
+  // bound would make it look cheaper than any read whose work is known.
+  const bool is_open_ended = needed - exceeded < exceeded / 8;
+  const std::uint64_t estimate = std::min(is_open_ended ? 4 * needed : needed, work_max - 1);
+  const auto longer = std::make_shared<DetachedRead>();
+  const auto execute = [kept, work_max, longer] {
+    SearchResult result = kept->run(work_max);
+    if (!needs_longer_try(kept->query, work_max, result))
+      return final_reply(kept->query, std::move(result));
+    *longer = detach_query(kept, work_max, result.error().work_needed);
+    return Reply::null();
+  };
+  return {execute, estimate, longer};
 }
 
 }  // namespace
@@ -100,16 +110,18 @@ Reply in_form(SearchForm form, std::uint64_t digest, Reply reply) {
 
 Reply IndexQuery::search(const search::Index& postings, DetachedRead& detached) const {
   SearchResult result = run_query(*this, postings);
-  if (!needs_longer_try(*this, result)) return final_reply(*this, std::move(result));
-  detached = detach_query(std::make_shared<KeptQuery>(*this, postings.clone()),
+  if (!needs_longer_try(*this, scope.work_max, result))
+    return final_reply(*this, std::move(result));
+  detached = detach_query(std::make_shared<KeptQuery>(*this, postings.clone()), scope.work_max,
                           result.error().work_needed);
   return Reply::null();
 }
 
 Reply IndexQuery::merge(std::vector<std::string> parts, DetachedRead& detached) const {
   SearchResult result = run_query(*this, parts);
-  if (!needs_longer_try(*this, result)) return final_reply(*this, std::move(result));
-  detached = detach_query(std::make_shared<KeptQuery>(*this, std::move(parts)),
+  if (!needs_longer_try(*this, scope.work_max, result))
+    return final_reply(*this, std::move(result));
+  detached = detach_query(std::make_shared<KeptQuery>(*this, std::move(parts)), scope.work_max,
                           result.error().work_needed);
   return Reply::null();
 }

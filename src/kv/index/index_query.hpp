@@ -17,9 +17,8 @@ Reply in_form(SearchForm form, std::uint64_t digest, Reply reply);
 // Runs a search, or merges the shards' partial results. Expensive work moves to another thread.
 //
 // The cost is not known in advance, so the search starts on the node's thread with a low work
-// limit. If it exceeds that limit, it restarts on a thread for long reads, and if necessary again
-// on a thread for very long reads (see kv/core/work.hpp). That way slow searches don't delay quick
-// ones.
+// limit. Whenever it exceeds its limit, it restarts in the first lane of long reads that may be
+// enough for it (see kLaneWorkEnds). That way slow searches don't delay quick ones.
 //
 // The reply is normally a Reply::Encoded or an error. If the search opens a cursor or needs another
 // request, the reply is a bulk string with the state for continuing; see search::Unfinished.

@@ -15,7 +15,8 @@ namespace holdfast::kv {
 struct DetachedRead {
   std::move_only_function<Reply() const> execute;
   std::uint64_t work = 0;  // an estimate; see kv/core/work.hpp
-  // If this is set, the reply null means that the estimate was too low, and that this must run.
+  // If this is set, the reply null means that the estimate was too low. execute() has then stored
+  // the next try here.
   std::shared_ptr<DetachedRead> longer = {};
 
   explicit operator bool() const { return execute != nullptr; }

@@ -40,6 +40,7 @@ void Client::received(Instant now, std::string_view bytes) {
 }
 
 void Client::ended() {
+  if (!is_draining_) connection_.suspect_departure();
   has_ended_ = true;
   connection_.note_close(backlog_.chunks());
   pass_end();

@@ -200,7 +200,7 @@ std::vector<std::uint64_t> Clients::flush(Instant now) {
 void Clients::announce_move(const Address& address, std::int64_t seconds) {
   ++announcements_;
   for (const auto& client : clients_ | std::views::values) {
-    if (!client->is_open_ || client->is_draining_) continue;
+    if (client->has_ended_) continue;
     if (!client->messenger().announce_move(address, seconds, announcements_)) continue;
     client->is_told_to_move_ = true;
     client->touch();

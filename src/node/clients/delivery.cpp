@@ -25,6 +25,8 @@ void Delivery::tell_clients(replica::Output& output) {
     undelivered_.push_back({std::move(output.completions), std::move(output.notices)});
   }
   while (is_behind() && deliver(now, undelivered_.front())) undelivered_.pop_front();
+  for (const std::uint64_t client : output.delayed_searches)
+    clients_.tell(now, client, &frontend::Connection::note_delayed_search);
 }
 
 kv::ApplyEvents::Interest Delivery::interest() const {

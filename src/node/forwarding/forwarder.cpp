@@ -57,6 +57,11 @@ void Forwarder::forget_client(std::uint64_t client) {
   for (auto& clients : unready_ | std::views::values) clients.erase(client);
 }
 
+void Forwarder::cancel_searches(std::uint64_t client) {
+  for (Upstream& upstream : upstreams_ | std::views::values)
+    upstream.send(forwarded::EndWait{client | forwarded::EndWait::kIsGone});
+}
+
 void Forwarder::receive(NodeId from, forwarded::Results&& results) {
   if (!shard_of(from)) return;
   for (const forwarded::Result& result : results.all) {

@@ -51,6 +51,7 @@ class Forwarder final : public frontend::Router {
   void note_own_state();  // must be called before the clients get the replica's results
   void note_report(const ShardReport& report);
   void forget_client(std::uint64_t client);
+  void cancel_searches(std::uint64_t client);
   void end_turn(Instant now);  // to be called before the clients are flushed
   void flush(Instant now);     // to be called after the clients are flushed
   Instant next_deadline() const;

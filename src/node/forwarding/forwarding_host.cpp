@@ -79,7 +79,9 @@ ForwardingHost::ForwardingHost(Context& node, Channels& channels, Clients& clien
   on<forwarded::SubscriptionChange>(change);
   on<forwarded::Prefixes>(change);
   on<forwarded::EndWait>([this](std::uint64_t id, forwarded::EndWait end) {
-    waits_.end(id + Downstream::number_of(end.client));
+    const std::uint64_t client = id + Downstream::number_of(end.client);
+    waits_.end(client);
+    if ((end.client & forwarded::EndWait::kIsGone) != 0) node_.replica.cancel_searches(client);
   });
   on<forwarded::Barrier>([this](std::uint64_t id, forwarded::Barrier barrier) {
     read_for_barrier(node_, id, barrier.number);

@@ -69,6 +69,9 @@ struct Request {
 
 struct EndWait {
   static constexpr MessageType kType = MessageType::kCancelRequest;
+  // This bit of `client` says that the client is gone, so that its searches need not begin either.
+  // A host that does not know the bit ignores it; see Downstream::number_of().
+  static constexpr std::uint64_t kIsGone = std::uint64_t{1} << 63;
   std::uint64_t client = 0;
   static auto fields(auto& m) { return std::tie(m.client); }
 };

@@ -173,7 +173,7 @@ TEST_F(IndexerTest, LongSearch_KeepsItsMoment) {
   EXPECT_EQ(detached.execute(), counted(300));
 }
 
-TEST_F(IndexerTest, SearchThatTurnsOutSlow_GoesOnAsAVeryLongRead) {
+TEST_F(IndexerTest, SearchThatTurnsOutSlow_GoesOnInTheNextLanes) {
   create("i");
   fill(3000);
   settle();
@@ -185,11 +185,15 @@ TEST_F(IndexerTest, SearchThatTurnsOutSlow_GoesOnAsAVeryLongRead) {
     machine.state().read(parse_call(words), {}, 1, detached);
     return detached;
   };
-  EXPECT_LT(detach("@n:[1 1]").work, kVeryLongReadWork);
-  const DetachedRead first = detach(slow);
-  ASSERT_EQ(first.execute(), kNull);
-  EXPECT_GE(first.longer->work, kVeryLongReadWork);
-  EXPECT_EQ(first.longer->execute(), counted(3000));
+  EXPECT_EQ(lane_of(detach("@n:[1 1]").work), 0U);
+  DetachedRead next = detach(slow);
+  while (lane_of(next.work) + 1 < kLanes) {
+    const DetachedRead failed = std::move(next);
+    ASSERT_EQ(failed.execute(), kNull);
+    next = std::move(*failed.longer);
+    ASSERT_GT(lane_of(next.work), lane_of(failed.work));
+  }
+  EXPECT_EQ(next.execute(), counted(3000));
 }
 
 TEST_F(IndexerTest, HeapIsFull_GivesUpOnlyTheNewIndexUntilThereIsRoom) {
