@@ -108,12 +108,21 @@ Part Aggregation::run(const Corpus& corpus, const Scope& scope, const Paging& pa
                       bool is_alone) const {
   if (pipeline_.cursor && paging.kind == Paging::Kind::kWhole)
     refuse("ERR WITHCURSOR can be used when all nodes have been upgraded");
+  std::vector<std::string> origin;
+  if (pipeline_.cursor) {
+    origin = cursor_origin(corpus.definition(),
+                           is_alone ? std::optional(scope.keys_replaced_at) : std::nullopt);
+    check_cursor_origin(paging.rows.words, origin);
+  }
   const Query query =
       parse_query(pipeline_.query, corpus.definition(), corpus.tokenizer(), budget_);
   const Loader loader = make_loader(corpus, query, Properties::kAll);
-  if (paging.kind == Paging::Kind::kCursorPage)
-    return load_page(corpus, scope, loader, paging.rows);
+  if (paging.kind == Paging::Kind::kCursorPage) {
+    const bool is_altered = !paging.rows.words.empty() && origin.size() > paging.rows.words.size();
+    return load_page(corpus, scope, loader, paging.rows, is_altered);
+  }
   Part part = run_steps(corpus, scope, query);
+  if (paging.round == Paging::kWantsOrigin) part.words = std::move(origin);
   if (is_alone) merge(part);
   if (!loads_late()) return part;
   const Loading loading(paging, is_alone);
@@ -127,12 +136,17 @@ Part Aggregation::run(const Corpus& corpus, const Scope& scope, const Paging& pa
 // at this shard. Row::order is set to each row's position in the page, so that the shards' results
 // can be merged in order.
 Part Aggregation::load_page(const Corpus& corpus, const Scope& scope, const Loader& loader,
-                            const Part& page) const {
+                            const Part& page, bool is_altered) const {
   Part part;
   for (std::size_t i = 0; loads_late() && i < page.rows.size(); ++i) {
     budget_.spend(price::kLookup);
     const auto id = corpus.find(page.rows[i].key);
-    if (!id || !corpus.is_visible(*id, scope)) continue;
+    if (!id) continue;
+    if (!corpus.is_visible(*id, scope)) {
+      if (is_altered && corpus.failures().count > 0)
+        refuse("ERR FT.ALTER has left documents of the cursor out of the index; see FT.INFO");
+      continue;
+    }
     Row& row = part.rows.emplace_back(page.rows[i]);
     row.order = static_cast<double>(i);
     load_rest(loader, *id, row);

@@ -39,8 +39,8 @@ class Aggregation {
   Row load(const Loader& loader, const Hit& hit) const;
   void load_rest(const Loader& loader, DocumentId id, Row& row) const;
   Part run_steps(const Corpus& corpus, const Scope& scope, const Query& query) const;
-  Part load_page(const Corpus& corpus, const Scope& scope, const Loader& loader,
-                 const Part& page) const;
+  Part load_page(const Corpus& corpus, const Scope& scope, const Loader& loader, const Part& page,
+                 bool is_altered) const;
   // Runs an APPLY or a FILTER step on `row`. Returns false if the row must be dropped.
   bool transform(const Step& step, Row& row) const;
   void arrange(const Arrange& step, const Window& window, std::vector<Row>& rows) const;

@@ -206,6 +206,17 @@ void Description::merge(Part& parts, std::uint64_t /*margin*/) {
   parts.rows.assign(1, sums);
 }
 
+void Description::add_cursors(const Part& cursors, Part& result) {
+  constexpr double kCapacityInRedis = 128;
+  if (result.words.empty()) refuse(kBadPart);
+  Row& figures = result.rows[0];
+  figures.set("global_idle", static_cast<double>(cursors.total));
+  figures.set("global_total", static_cast<double>(cursors.total));
+  figures.set("index_capacity", kCapacityInRedis);
+  const auto own = std::ranges::find(cursors.rows, result.words[0], &Row::key);
+  if (own != cursors.rows.end()) figures.set("index_total", own->score);
+}
+
 void Description::write(const Part& result, resp::ReplyWriter& out) {
   const auto definition =
       parse_definition(std::vector<std::string_view>(result.words.begin(), result.words.end()));

@@ -19,6 +19,10 @@ class Description {
   static void merge(Part& parts, std::uint64_t margin = 0);
   static void write(const Part& result, resp::ReplyWriter& out);
 
+  // Adds the cursors of the client's node to a merged result. `cursors.total` counts all of them.
+  // Each row has the name of an index as its key, and the number of its cursors as its score.
+  static void add_cursors(const Part& cursors, Part& result);
+
  private:
   Budget& budget_;
 };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "search/arguments.hpp"
+#include "search/definition.hpp"
 
 namespace holdfast::search {
 
@@ -21,6 +22,10 @@ Paging Paging::decode(std::string_view bytes) {
   return {kind, round, std::move(*rows)};
 }
 
+Paging::Kind Paging::kind_of(std::string_view bytes) {
+  return bytes.empty() ? Kind::kWhole : static_cast<Kind>(bytes.front());
+}
+
 Loading::Loading(const Paging& paging, bool is_alone) {
   const bool is_partial = paging.kind == Paging::Kind::kLatePage && !is_alone;
   if (!is_partial && paging.kind != Paging::Kind::kOpenCursor) return;
@@ -28,28 +33,22 @@ Loading::Loading(const Paging& paging, bool is_alone) {
   for (const Row& row : paging.rows.rows) keys_->insert(row.key);
 }
 
-// Serializes a cursor's whole result: the total, and then the rows. This layout lets
-// next_cursor_page() read the total and one page without decoding the other rows.
-std::string encode_cursor(const Part& result) {
-  std::string bytes;
-  Writer out(bytes);
-  out.put(result.total);
-  for (const Row& row : result.rows) row.encode(out);
-  return bytes;
+std::vector<std::string> cursor_origin(const Definition& definition,
+                                       std::optional<std::uint64_t> keys_replaced_at) {
+  std::vector<std::string> words = words_of(definition);
+  words.insert(words.begin(), keys_replaced_at ? std::to_string(*keys_replaced_at) : "");
+  return words;
 }
 
-std::string next_cursor_page(std::string_view rows, std::size_t& offset, std::uint64_t count) {
-  // The size of a page is limited, because decoding it blocks the node's event loop.
-  constexpr std::size_t kPageBytesMax = 2 << 20;
-  Paging page{.kind = Paging::Kind::kCursorPage};
-  page.rows.total = Reader(rows).u64();
-  const std::string_view rest = rows.substr(std::max(offset, sizeof(page.rows.total)));
-  Reader in(rest);
-  for (; count > 0 && in.ok() && !in.at_end() && rest.size() - in.remaining() < kPageBytesMax;
-       --count)
-    page.rows.rows.push_back(Row::decode(in));
-  offset = rows.size() - (in.ok() ? in.remaining() : 0);
-  return page.encode();
+void check_cursor_origin(std::span<const std::string> opened, std::span<const std::string> now) {
+  if (opened.empty()) return;
+  // FT.ALTER appends to a definition. While it builds the index, a node may have either version.
+  const auto [in_opened, in_now] =
+      std::mismatch(opened.begin() + 1, opened.end(), now.begin() + 1, now.end());
+  if (in_opened != opened.end() && in_now != now.end())
+    refuse("ERR the index of the cursor was replaced; run the query again");
+  if (!opened[0].empty() && !now[0].empty() && opened[0] != now[0])
+    refuse("ERR the database of the cursor was replaced; run the query again");
 }
 
 }  // namespace holdfast::search

@@ -1,11 +1,12 @@
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "search/rows.hpp"
 
@@ -16,20 +17,27 @@
 
 namespace holdfast::search {
 
+struct Definition;
+
 struct Paging {
   enum class Kind : std::uint8_t {
-    kWhole,       // one request does everything
+    kWhole,       // one request does everything; for FT.INFO, `rows` counts the open cursors
     kLatePage,    // for a large LIMIT offset: searches, but loads documents only for `rows`
     kOpenCursor,  // returns all rows, with only the fields that the pipeline's steps use
     kCursorPage,  // loads the remaining fields of `rows`, which are one page of a cursor
   };
 
+  static constexpr std::uint8_t kWantsOrigin = 1;
+
   Kind kind = Kind::kWhole;
-  std::uint8_t round = 0;  // for kLatePage, how many requests were already sent for this page
+  // For kLatePage, this is how many requests were already sent for this page. For kOpenCursor, it
+  // is kWantsOrigin if the sender can read a result that has a cursor_origin().
+  std::uint8_t round = 0;
   Part rows = {};
 
   std::string encode() const;
   static Paging decode(std::string_view bytes);  // may throw a Refusal; empty input gives kWhole
+  static Kind kind_of(std::string_view bytes);
 };
 
 // Selects the result rows whose documents a shard must load.
@@ -45,9 +53,14 @@ class Loading {
   std::optional<std::set<std::string_view>> keys_;
 };
 
-// Returns the encoded Paging for a cursor's next page, and advances `offset`, which starts at zero.
-// `rows` is the result of kOpenCursor. The cursor is exhausted when offset == rows.size().
-std::string next_cursor_page(std::string_view rows, std::size_t& offset, std::uint64_t count);
-std::string encode_cursor(const Part& result);
+// Describes what a cursor's rows come from: first Scope::keys_replaced_at, which is empty for one
+// of several shards, and then words_of(definition). It travels in Part::words, with the result of
+// kOpenCursor and with each kCursorPage.
+std::vector<std::string> cursor_origin(const Definition& definition,
+                                       std::optional<std::uint64_t> keys_replaced_at);
+// Throws a Refusal unless the rows of the origin `opened` can be loaded from the origin `now`.
+// Their documents would otherwise seem to be deleted, and the cursor would end early without an
+// error.
+void check_cursor_origin(std::span<const std::string> opened, std::span<const std::string> now);
 
 }  // namespace holdfast::search

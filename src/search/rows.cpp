@@ -212,4 +212,10 @@ void write_rows(const Part& result, const RowLayout& layout, resp::ReplyWriter& 
   if (begins(out.resp3(), "warning")) out.array(0);
 }
 
+bool has_no_rows(std::string_view reply) {
+  constexpr std::string_view kLabel = "+results\r\n";
+  if (reply.starts_with('*')) return reply.starts_with("*1\r\n");
+  return reply.substr(reply.find(kLabel) + kLabel.size()).starts_with("*0\r\n");
+}
+
 }  // namespace holdfast::search

@@ -55,7 +55,8 @@ struct Part {
   std::uint64_t total = 0;
   std::optional<std::uint64_t> nearest;  // the k of KNN
   std::vector<Row> rows;
-  std::vector<std::string> words;  // for FT.INFO, the index definition as words_of() returns it
+  // For FT.INFO, this is the definition as words_of() returns it. A cursor has its cursor_origin().
+  std::vector<std::string> words;
 
   // For KNN, removes all rows but the k nearest, and sorts these by distance.
   void keep_nearest();
@@ -73,5 +74,7 @@ struct RowLayout {
   bool has_properties = true;
 };
 void write_rows(const Part& result, const RowLayout& layout, resp::ReplyWriter& out);
+// Whether `reply`, which write_rows() has written, has no rows.
+bool has_no_rows(std::string_view reply);
 
 }  // namespace holdfast::search

@@ -8,18 +8,26 @@
 
 #include "base/work_meter.hpp"
 #include "search/aggregate.hpp"
+#include "search/cursor_rows.hpp"
 #include "search/description.hpp"
 #include "search/ranking.hpp"
 
 namespace holdfast::search {
 namespace {
 
+// Opening a cursor may hold more rows than a reply, because they are packed right afterwards.
+Scope with_room_for_cursor(Scope scope) {
+  if (Paging::kind_of(scope.paging) == Paging::Kind::kOpenCursor)
+    scope.bytes_max = std::max(scope.bytes_max, std::min(4 * scope.bytes_max, Scope().bytes_max));
+  return scope;
+}
+
 // Parses the command, calls action(command, budget), and turns a Refusal into an error.
 template <class Action>
 std::expected<void, Error> with_command(Verb verb, Words words, const Scope& scope,
                                         const Action& action) {
   const WorkMeter meter;
-  Budget budget(scope);
+  Budget budget(with_room_for_cursor(scope));
   std::expected<void, Error> result;
   try {
     budget.spend(words.size() * 2 * price::kValue);
@@ -102,6 +110,7 @@ Unfinished finish(const Command& command, Paging paging, Part result, resp::Repl
     if (paging.kind == Paging::Kind::kCursorPage)
       result = cursor_page(command, std::move(paging.rows), std::move(result));
   }
+  if constexpr (std::is_same_v<Command, Description>) Description::add_cursors(paging.rows, result);
   command.write(result, out);
   return std::nullopt;
 }

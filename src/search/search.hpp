@@ -50,6 +50,8 @@ struct Scope {
   std::uint64_t bytes_max = 512U << 20;  // the memory limit for results that are held at once
   std::uint64_t* work_done = nullptr;    // if set, the search adds its work here, even on error
   std::string_view paging = {};          // an encoded Paging, if the command takes several requests
+  // This changes whenever all keys of the database are replaced at once, as by SWAPDB.
+  std::uint64_t keys_replaced_at = 0;
 };
 
 // The state that an unfinished command passes to its next request, in encoded form: either the rows

@@ -5,6 +5,7 @@
 
 #include <functional>
 
+#include "search/cursor_rows.hpp"
 #include "search/sample_index.hpp"
 
 namespace holdfast::search {
@@ -75,18 +76,18 @@ TEST(SearchPaging, Cursor_KeepsItsRowsAndLoadsEachPageLate) {
     const char* const loading = "i * LOAD 1 @code SORTBY 2 @km DESC WITHCURSOR";
     const char* const grouping = "i * GROUPBY 1 @code REDUCE TOLIST 1 @km AS l WITHCURSOR";
     const std::string open = Paging{.kind = Paging::Kind::kOpenCursor}.encode();
-    const std::string rows = in_step(loading, open);
-    const std::string groups = in_step(grouping, open);
+    const CursorRows rows(in_step(loading, open), {});
+    const CursorRows groups(in_step(grouping, open), {});
     index.set("a", "code new km 99");
     index.erase("d");
 
     std::size_t offset = 0;
-    EXPECT_EQ(in_step(loading, next_cursor_page(rows, offset, 2)), "[4 [km 30] [code x km 4]]");
+    EXPECT_EQ(in_step(loading, rows.next_page(offset, 2)), "[4 [km 30] [code x km 4]]");
     EXPECT_LT(offset, rows.size());
-    EXPECT_EQ(in_step(loading, next_cursor_page(rows, offset, 2)), "[4 [code new km 1.5]]");
+    EXPECT_EQ(in_step(loading, rows.next_page(offset, 2)), "[4 [code new km 1.5]]");
     EXPECT_EQ(offset, rows.size());
     offset = 0;
-    EXPECT_EQ(in_step(grouping, next_cursor_page(groups, offset, 1)), "[3 [code X l [1.5]]]");
+    EXPECT_EQ(in_step(grouping, groups.next_page(offset, 1)), "[3 [code X l [1.5]]]");
   }
 }
 

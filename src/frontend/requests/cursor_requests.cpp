@@ -8,9 +8,7 @@
 #include "base/checksum.hpp"
 #include "base/integer.hpp"
 #include "base/slot.hpp"
-#include "config/memory_limit.hpp"
 #include "kv/core/common_replies.hpp"
-#include "kv/core/reply_limit.hpp"
 #include "kv/core/text.hpp"
 #include "search/paging.hpp"
 #include "search/search.hpp"
@@ -21,6 +19,16 @@ namespace {
 // A cursor id has random bits above the node's id. It stays below 2^52, so it is exact as a double.
 constexpr unsigned kCursorNodeBits = 24;
 constexpr unsigned kCursorRandomBits = 28;
+
+// The limit for all cursors of a node. They count towards maxmemory. So beyond a small share of
+// memory-limit, they take only a part of the room that the data leaves, and writes keep the rest.
+std::uint64_t cursor_bytes_max(const Settings& settings, std::uint64_t data_bytes) {
+  constexpr std::uint64_t kBytesMax = 1 << 30;
+  const std::uint64_t limit = settings.memory_limit;
+  if (limit == 0) return kBytesMax;
+  const std::uint64_t room = settings.maxmemory - std::min(settings.maxmemory, data_bytes);
+  return std::min(std::clamp(room / 3 * 2, limit / 16, limit / 4), kBytesMax);
+}
 
 kv::Reply only_answer(std::vector<kv::Reply> replies) {
   if (!replies.empty()) return std::move(replies.front());
@@ -39,16 +47,34 @@ NodeId CursorRequests::own_node() const {
 
 Verdict CursorRequests::open(const ClientCall& call, const search::CursorOptions& options) {
   if (IndexSteps::Step* step = steps_.last()) {
-    if (step->stage != kOpening) return go_on(call, *step);
-    return keep_rows(call, options, std::move(step->reply));
+    if (step->stage == kOpening) return pack_rows(call, options, std::move(step->reply));
+    return step->stage == kPacking ? keep_rows(call, options) : go_on(call, *step);
   }
   if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
-  const std::string paging = search::Paging{.kind = search::Paging::Kind::kOpenCursor}.encode();
-  return steps_.send(call.words, kOpening, {.paging = paging});
+  const search::Paging paging{.kind = search::Paging::Kind::kOpenCursor,
+                              .round = search::Paging::kWantsOrigin};
+  return steps_.send(call.words, kOpening, {.paging = paging.encode()});
 }
 
-Verdict CursorRequests::keep_rows(const ClientCall& call, const search::CursorOptions& options,
+Verdict CursorRequests::pack_rows(const ClientCall& call, const search::CursorOptions& options,
                                   kv::Reply rows) {
+  const auto bytes_of = [](const kv::Reply& reply) {
+    return std::get<kv::Reply::Bulk>(reply.value).bytes.view();
+  };
+  const std::uint64_t work = search::CursorRows::work_for(bytes_of(rows));
+  packed_ = std::make_shared<std::optional<search::CursorRows>>();
+  auto pack = [bytes_of, packed = packed_, encoded = std::move(rows),
+               known = c_.services.shared.cursors.dictionaries()] {
+    packed->emplace(bytes_of(encoded), known);
+    return kv::Reply::ok();
+  };
+  if (work > c_.settings.replica.short_read_work_max)
+    return steps_.run({std::move(pack), work}, *call.row, kPacking);
+  static_cast<void>(pack());
+  return keep_rows(call, options);
+}
+
+Verdict CursorRequests::keep_rows(const ClientCall& call, const search::CursorOptions& options) {
   Cursors& cursors = c_.services.shared.cursors;
   std::uint64_t id = 0;
   for (std::uint64_t seed = c_.services.process.unix_time_us(); id == 0 || cursors.has(id);
@@ -56,16 +82,35 @@ Verdict CursorRequests::keep_rows(const ClientCall& call, const search::CursorOp
     const std::uint64_t random = checksum(c_.client.address, seed) >> (64 - kCursorRandomBits);
     id = random << kCursorNodeBits | own_node().value();
   }
-  const kv::ReplyLimit limit(
-      kv::MemoryBudget{.request_bytes_max = config::memory_limits(c_.settings).request_bytes_max});
-  Cursors::Cursor cursor{owner(), kv::encoded_command(call.words), std::move(rows), options.count,
-                         std::chrono::milliseconds(options.idle_ms)};
-  if (!cursors.open(c_.now, id, std::move(cursor), 2 * kv::ReplyLimit::bytes())) {
+  search::CursorRows rows = std::move(**std::exchange(packed_, nullptr));
+  // The pages are loaded by the index's own name, because an alias may move meanwhile.
+  const std::string index(rows.index().empty() ? call.args[1] : rows.index());
+  std::vector<std::string_view> words(call.args.begin(), call.args.end());
+  words[1] = index;
+  Cursors::Cursor cursor{.owner = owner(),
+                         .index = {c_.client.database, index},
+                         .command = kv::encoded_command(words),
+                         .rows = std::move(rows),
+                         .count = options.count,
+                         .idle_max = std::chrono::milliseconds(options.idle_ms)};
+  const std::uint64_t bytes_max = cursor_bytes_max(c_.settings, c_.services.machine.memory());
+  if (!cursors.open(c_.now, id, std::move(cursor), bytes_max)) {
     return steps_.finish(call, kv::Reply::error("ERR the open cursors of this node take too much "
                                                 "memory; read them to their ends, or close them"));
   }
-  page_ = std::make_unique<Page>(id);
+  page_ = std::make_unique<Page>(Page{.cursor = id, .is_first = true});
   return ask(call, kPeeking, "peek", {"0"});
+}
+
+void CursorRequests::give_up() {
+  if (page_ && page_->is_first) c_.services.shared.cursors.close(page_->cursor);
+  page_.reset();
+  packed_.reset();
+}
+
+std::string_view CursorRequests::census() {
+  census_ = search::Paging{.rows = c_.services.shared.cursors.census(c_.client.database)}.encode();
+  return census_;
 }
 
 Verdict CursorRequests::read(const ClientCall& call, bool is_in_force) {
@@ -104,10 +149,19 @@ Verdict CursorRequests::go_on(const ClientCall& call, IndexSteps::Step& step) {
     page_->rows = std::move(step.reply);
     return ask(call, kPassing, "pass", {page_->from, page_->to});
   }
-  const std::unique_ptr<Page> page = std::move(page_);
   if (step.stage == kClosing) return steps_.finish(call, kv::Reply::ok());
-  const auto next =
-      static_cast<std::int64_t>(step.reply == kv::Reply::integer(0) ? 0 : page->cursor);
+  return end_page(call, step.reply != kv::Reply::integer(0));
+}
+
+// A client may take an empty page for the end. So a page whose documents are all gone is skipped,
+// unless the command has already taken very many steps.
+Verdict CursorRequests::end_page(const ClientCall& call, bool has_more) {
+  constexpr int kEmptyPagesMax = 1000;
+  const bool is_empty = search::has_no_rows(std::get<kv::Reply::Encoded>(page_->rows.value).bytes);
+  if (has_more && is_empty && ++page_->empty_pages <= kEmptyPagesMax)
+    return ask(call, kPeeking, "peek", {"0"});
+  const std::unique_ptr<Page> page = std::move(page_);
+  const auto next = static_cast<std::int64_t>(has_more ? page->cursor : 0);
   return steps_.finish(call, kv::Reply::array_of(std::move(page->rows), kv::Reply::integer(next)));
 }
 

@@ -16,7 +16,10 @@ namespace holdfast::frontend {
 Verdict IndexRequests::prepare(ClientCall& call) {
   if (call.once) return Verdict::pass();
   IndexSteps::Step* step = steps_.last();
-  if (step != nullptr && step->reply.is_error()) return steps_.finish(call, std::move(step->reply));
+  if (step != nullptr && step->reply.is_error()) {
+    cursors_.give_up();
+    return steps_.finish(call, std::move(step->reply));
+  }
   if (call.row->name == "ft.create") return prepare_creation(call);
   if (call.row->name == "ft.dropindex" && call.args.size() == 3 &&
       kv::same_word(call.args[2], "dd"))
@@ -56,7 +59,7 @@ Verdict IndexRequests::delete_documents(ClientCall& call) {
   return steps_.send(words, kv::is_full_batch(keys->size(), bytes) ? 0 : kLastBatch);
 }
 
-Verdict IndexRequests::prepare_search(const ClientCall& call) {
+Verdict IndexRequests::prepare_search(ClientCall& call) {
   // A search of several shards with a LIMIT offset above this value is split up. The first query
   // finds the keys on the requested page, and the second loads only their documents. For smaller
   // offsets, the second query would cost more than it saves.
@@ -64,7 +67,14 @@ Verdict IndexRequests::prepare_search(const ClientCall& call) {
   const bool is_in_force = kv::has(c_.services.machine.rules(), kv::feature::kSearchSteps);
   if (call.row->name == "ft.cursor") return cursors_.read(call, is_in_force);
   const auto verb = kv::verb_of(*call.row);
-  if (verb && c_.out.overflowed) return steps_.finish(call, replica::cancelled_search());
+  if (verb && c_.out.overflowed) {
+    cursors_.give_up();
+    return steps_.finish(call, replica::cancelled_search());
+  }
+  if (is_in_force && verb == search::Verb::kInfo) {
+    call.search_form.paging = cursors_.census();
+    return Verdict::pass();
+  }
   const bool is_split = is_routed(c_, call) && covers_all_shards(call, call.database);
   if (!is_in_force || !verb || (verb != search::Verb::kAggregate && !is_split))
     return Verdict::pass();

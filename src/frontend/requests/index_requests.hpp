@@ -22,7 +22,7 @@ class IndexRequests {
  private:
   Verdict prepare_creation(const ClientCall& call);
   Verdict delete_documents(ClientCall& call);
-  Verdict prepare_search(const ClientCall& call);
+  Verdict prepare_search(ClientCall& call);
   Verdict load_late_page(const ClientCall& call);
 
   ConnectionContext& c_;

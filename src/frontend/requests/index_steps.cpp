@@ -47,6 +47,13 @@ Verdict IndexSteps::ask(const AskPeers& question, const kv::Command& row, int st
   return note_sent(request, stage);
 }
 
+Verdict IndexSteps::run(kv::DetachedRead work, const kv::Command& row, int stage) {
+  const replica::RequestKey key{c_.client.id, expect(ReplyQueue::Path::kRead, row)};
+  replica::LongRead job{std::move(work), nullptr, {key}, {}};
+  c_.services.replica.submit(key, LongMerge{job});
+  return note_sent(key.request, stage);
+}
+
 std::uint64_t IndexSteps::expect(ReplyQueue::Path path, const kv::Command& row) {
   last();
   const std::uint64_t request = c_.out.replies.expect(path, {c_.client.protocol, true}, 0, row);

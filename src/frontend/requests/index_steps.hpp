@@ -29,6 +29,8 @@ class IndexSteps {
   Verdict send(kv::Args words, int stage = 0, kv::SearchForm form = {});
   // Like send(), but the step is a question to other nodes. REQUIRES: no reply is pending.
   Verdict ask(const AskPeers& question, const kv::Command& row, int stage);
+  // Like ask(), but the step is executed on another thread of this node.
+  Verdict run(kv::DetachedRead work, const kv::Command& row, int stage);
   Verdict finish(const ClientCall& held, kv::Reply reply);
 
   // Called with the reply to a step. Stores the reply for last().

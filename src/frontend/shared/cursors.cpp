@@ -1,9 +1,9 @@
 #include "frontend/shared/cursors.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/integer.hpp"
-#include "search/paging.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -12,22 +12,34 @@ namespace {
 // idle timeout is shorter.
 constexpr Duration kPageTimeMax = std::chrono::minutes(1);
 
-}  // namespace
-
-std::string_view Cursors::Cursor::row_bytes() const {
-  return std::get<kv::Reply::Bulk>(rows.value).bytes.view();
+// Only large dictionaries are shared, because each new cursor examines all shared ones.
+bool is_shareable(const search::Dictionaries::value_type& dictionary) {
+  constexpr std::size_t kSharedBytesMin = 16 << 10;
+  return dictionary->bytes() >= kSharedBytesMin;
 }
+
+}  // namespace
 
 std::size_t Cursors::Cursor::bytes() const {
   constexpr std::size_t kOwnBytes = 512;
-  return kOwnBytes + owner.size() + command.size() + row_bytes().size();
+  std::size_t sum = kOwnBytes + owner.size() + index.second.size() + command.size() + rows.bytes();
+  for (const auto& dictionary : rows.dictionaries()) {
+    if (!is_shareable(dictionary)) sum += dictionary->bytes();
+  }
+  return sum;
 }
 
 bool Cursors::open(Instant now, std::uint64_t id, Cursor cursor, std::size_t bytes_max) {
-  if (bytes_ + cursor.bytes() > bytes_max) return false;
   bytes_ += cursor.bytes();
+  ++counts_[cursor.index];
+  for (const auto& dictionary : cursor.rows.dictionaries() | std::views::filter(is_shareable)) {
+    auto shared = std::ranges::find(shared_, dictionary, &Shared::dictionary);
+    if (shared == shared_.end()) shared = shared_.insert(shared, {dictionary});
+    if (shared->users++ == 0) bytes_ += dictionary->bytes();
+  }
   renew(now, id, by_id_.emplace(id, std::move(cursor)).first->second, kPageTimeMax);
-  return true;
+  if (bytes_ > bytes_max) close(id);
+  return has(id);
 }
 
 kv::Reply Cursors::answer(Instant now, kv::Args request) {
@@ -43,10 +55,10 @@ kv::Reply Cursors::answer(Instant now, kv::Args request) {
         std::max(cursor.idle_max, request[1] == "peek" ? kPageTimeMax : Duration()));
   if (request[1] == "peek") {
     if (number(4) > 0) cursor.count = number(4);
-    std::size_t end = cursor.offset;
-    std::string page = search::next_cursor_page(cursor.row_bytes(), end, cursor.count);
+    std::size_t end = cursor.next;
+    std::string page = cursor.rows.next_page(end, cursor.count);
     return kv::Reply::array({kv::Reply::bulk_of(cursor.command), kv::Reply::bulk(std::move(page)),
-                             kv::Reply::bulk(std::to_string(cursor.offset)),
+                             kv::Reply::bulk(std::to_string(cursor.next)),
                              kv::Reply::bulk(std::to_string(end))});
   }
   if (request[1] == "close") {
@@ -55,9 +67,9 @@ kv::Reply Cursors::answer(Instant now, kv::Args request) {
   }
   // The request is `pass`, which advances the cursor past a page that `peek` has returned. Reject
   // it if another client has advanced the cursor in between.
-  if (number(4) != cursor.offset) return kv::Reply::null();
-  cursor.offset = number(5);
-  const bool has_more = cursor.offset < cursor.row_bytes().size();
+  if (number(4) != cursor.next) return kv::Reply::null();
+  cursor.next = number(5);
+  const bool has_more = cursor.next < cursor.rows.size();
   if (!has_more) close(id);
   return kv::Reply::integer(has_more ? 1 : 0);
 }
@@ -74,8 +86,35 @@ void Cursors::renew(Instant now, std::uint64_t id, Cursor& cursor, Duration time
 
 void Cursors::close(std::uint64_t id) {
   const auto closed = by_id_.extract(id);
-  deadlines_.erase({closed.mapped().deadline, id});
-  bytes_ -= closed.mapped().bytes();
+  if (!closed) return;
+  const Cursor& cursor = closed.mapped();
+  deadlines_.erase({cursor.deadline, id});
+  bytes_ -= cursor.bytes();
+  if (--counts_[cursor.index] == 0) counts_.erase(cursor.index);
+  for (const auto& dictionary : cursor.rows.dictionaries() | std::views::filter(is_shareable)) {
+    const auto shared = std::ranges::find(shared_, dictionary, &Shared::dictionary);
+    if (--shared->users > 0) continue;
+    bytes_ -= dictionary->bytes();
+    shared_.erase(shared);
+  }
+}
+
+search::Dictionaries Cursors::dictionaries() const {
+  search::Dictionaries all;
+  for (const Shared& shared : shared_) all.push_back(shared.dictionary);
+  return all;
+}
+
+search::Part Cursors::census(std::uint32_t database) const {
+  search::Part part;
+  part.total = by_id_.size();
+  for (const auto& [index, count] : counts_) {
+    if (index.first != database) continue;
+    search::Row& row = part.rows.emplace_back();
+    row.key = index.second;
+    row.score = static_cast<double>(count);
+  }
+  return part;
 }
 
 }  // namespace holdfast::frontend

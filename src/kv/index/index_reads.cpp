@@ -164,12 +164,14 @@ Reply read_indexes(const Indexer& indexer, const Call& call, const Reading& read
 
   const SlotSet& hidden = found->moment.hidden;
   const std::uint64_t limit = search_work_limit(reading.request_limits.work());
-  const search::Scope scope{.now_ms = found->moment.expired_until_ms,
-                            .hidden = hidden.empty() ? nullptr : &hidden,
-                            .work_max = std::min(work_max, limit),
-                            .bytes_max = ReplyLimit::bytes(),
-                            .work_done = reading.context.work_done,
-                            .paging = form.paging};
+  const search::Scope scope{
+      .now_ms = found->moment.expired_until_ms,
+      .hidden = hidden.empty() ? nullptr : &hidden,
+      .work_max = std::min(work_max, limit),
+      .bytes_max = ReplyLimit::bytes(),
+      .work_done = reading.context.work_done,
+      .paging = form.paging,
+      .keys_replaced_at = reading.databases[call.database].revisions().all_changed};
   const auto verb = verb_of(*call.row);
   if (!verb) return in_form(form, defined->digest, batch_of_keys(*found->postings, scope));
   const IndexQuery query{*verb, call.args.subspan(1), form, defined->digest, scope, limit};
