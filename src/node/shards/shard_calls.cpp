@@ -37,9 +37,12 @@ void ShardCalls::execute(NodeId from, kv::Args words, const Questions::Respond& 
   }
   if (words[0] == kScripts && words.size() > 1) return respond(missing_scripts(words));
   if (node_.shard_refusal) return respond(*node_.shard_refusal);
-  if (!kv::is_executable(kv::parse_logged_call(words))) return respond(kv::not_in_force(words[0]));
-  if (const auto handler = handlers_.find(words[0]); handler != handlers_.end())
-    return handler->second(words, respond);
+  const kv::Call call = kv::parse_logged_call(words);
+  const auto handler = handlers_.find(words[0]);
+  // A handler may also serve a question that is no command of the log.
+  const bool is_question = handler != handlers_.end() && call.row == nullptr;
+  if (!is_question && !kv::is_executable(call)) return respond(kv::not_in_force(words[0]));
+  if (handler != handlers_.end()) return handler->second(words, respond);
   node_.own_writes.submit(topic_, {words.begin(), words.end()}, respond);
 }
 
