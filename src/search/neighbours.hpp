@@ -34,9 +34,6 @@ class Neighbours {
   Hit candidate(std::size_t i) const {
     return within_ ? (*within_)[i] : Hit{static_cast<DocumentId>(i), 0};
   }
-  bool is_visible(std::size_t i) const {
-    return within_ != nullptr || corpus_.is_visible(static_cast<DocumentId>(i), scope_);
-  }
 
   // The candidates from `begin` to `end`, which have their codes in `block`.
   struct Group {
@@ -46,6 +43,8 @@ class Neighbours {
   };
   std::vector<Group> groups_with_codes() const;
   void compute_bounds();
+  template <class Visit>
+  void for_each_within(const float& limit, const Visit& visit) const;
   Hits take_most_promising(std::uint64_t count);
   // Calls visit(hit, distance) for each candidate whose distance may be at most `limit`.
   template <class Visit>

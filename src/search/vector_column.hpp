@@ -25,6 +25,8 @@ class VectorColumn {
 
   // Returns the document's vectors, concatenated. REQUIRES: set() was called for this id.
   std::string_view operator[](DocumentId id) const { return vectors_[id].bytes; }
+  // Loads the result of operator[] into the CPU cache.
+  void prefetch(DocumentId id) const { __builtin_prefetch(&vectors_[id]); }
   // Null if this field has no codes.
   const VectorSpace* space() const { return space_.get(); }
   // Returns the codes of the documents from number * kCodesInBlock on, or null if they have none.
