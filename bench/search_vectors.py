@@ -94,8 +94,8 @@ class Comparison:
         client = node.connect()
 
         def search(query: Array) -> Any:
-            return client.must("FT.SEARCH", algorithm, f"*=>[KNN {NEIGHBOURS} @v $q]", "PARAMS", 2, "q", query.tobytes(),
-                               "NOCONTENT")[1:]
+            return client.must("FT.SEARCH", algorithm, f"*=>[KNN {NEIGHBOURS} @v $q]", "NOCONTENT",
+                               "PARAMS", 2, "q", query.tobytes())[1:]
 
         before = node.cpu_s()
         client.must("FT.CREATE", algorithm, "SCHEMA", "v", "VECTOR", algorithm, 6, "TYPE", "FLOAT32",

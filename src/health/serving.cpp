@@ -121,7 +121,7 @@ std::string behind_text(const RaftFacts& raft) {
 
 std::string rebuilding_text(const IndexFacts& indexes) {
   if (indexes.percent == 100 && indexes.backlog > 0) {
-    return fmt::format("is rebuilding its search indexes, with a backlog of {} changed keys",
+    return fmt::format("is catching up with a backlog of {} keys in its search indexes",
                        indexes.backlog);
   }
   return fmt::format("is rebuilding its search indexes, and has done {} %", indexes.percent);

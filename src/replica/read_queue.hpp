@@ -86,7 +86,7 @@ class ReadQueue {
   void end_expiry_round(std::uint64_t round);
   void set_memory(const kv::MemoryBudget& memory) { memory_ = memory; }  // see kv::ReadContext
   // A client has one long read at a time. Its further reads wait until that one is done.
-  // Only a few run at once, so that their replies can't pile up while the clients are congested.
+  // LongReadLanes limits how many run at once, so that their replies can't pile up.
   std::vector<LongRead> take_long_reads(Instant now);
   std::vector<std::uint64_t> take_delayed_searches() { return long_reads_.take_delayed(); }
   // Adds a further step of a search. REQUIRES: its client has no other long read.

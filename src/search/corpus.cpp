@@ -100,13 +100,14 @@ Corpus::Record& Corpus::withdraw(DocumentId id) {
 
 // Replacing a document removes its terms and adds new ones, so it takes twice the work of adding
 // it. An update that has left the terms alone says nothing about that, so the old estimate stays.
-void Corpus::note_work(Content& content, const Source& now) const {
+void Corpus::note_work(Content& content, const Source& now) {
   const std::uint64_t old_weight = content.source.weight();
   const std::uint64_t work =
       old_weight == 0 ? 2 * jobs_.work
                       : std::max(jobs_.work, content.rewrite_work *
                                                  std::min(now.weight(), old_weight) / old_weight);
   content.rewrite_work = static_cast<std::uint32_t>(std::min<std::uint64_t>(work, UINT32_MAX));
+  totals_.rewrite_work_max = std::max(totals_.rewrite_work_max, content.rewrite_work);
 }
 
 void Corpus::note_failure(Content& content, DocumentUpdate::Failure failure) {

@@ -72,6 +72,7 @@ class Corpus {
 
   std::uint64_t size() const { return keys_.size() - failures_.count; }
   std::uint64_t total_words() const { return totals_.words; }
+  std::uint32_t rewrite_work_max() const { return totals_.rewrite_work_max; }
   std::uint64_t table_bytes() const;  // the memory usage, excluding the FieldIndexes
   const Failures& failures() const { return failures_; }
 
@@ -106,6 +107,7 @@ class Corpus {
     std::uint64_t words = 0;
     std::uint64_t expiring = 0;
     std::uint64_t key_bytes = 0;
+    std::uint32_t rewrite_work_max = 0;  // the highest that any document has had
   };
   // The state of the tasks that are spread over several calls. It is deliberately not copied, so a
   // copy of the Corpus has no unfinished task.
@@ -127,7 +129,7 @@ class Corpus {
   void free_record(DocumentId id);
   // Subtracts a document from the totals. The caller must then set the record's new state.
   Record& withdraw(DocumentId id);
-  void note_work(Content& content, const Source& now) const;
+  void note_work(Content& content, const Source& now);
   void note_failure(Content& content, DocumentUpdate::Failure failure);
   bool go_on(DocumentUpdate& job, std::uint64_t& work, std::uint64_t work_max);
 

@@ -29,7 +29,7 @@ struct VectorFormat {
   std::uint32_t dimensions = 0;
   bool is_double = false;
   Metric metric = Metric::kCosine;
-  // A field with either algorithm gets codes instead of a graph; see VectorColumn.
+  // A field with either algorithm may get codes instead of a graph; see VectorColumn.
   bool is_vamana = false;
   bool is_hnsw = false;
   // These two options appear in FT.INFO, but have no effect.

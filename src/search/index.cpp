@@ -46,6 +46,10 @@ std::optional<std::uint64_t> Index::work_to_replace(std::string_view key) const 
   return id ? std::optional(corpus_->rewrite_work(*id)) : std::nullopt;
 }
 
+std::uint64_t Index::work_to_replace_max() const {
+  return corpus_->rewrite_work_max();
+}
+
 std::uint64_t Index::clean_up(std::uint64_t work_max) {
   const WorkMeter meter;
   return corpus_->clean_up(work_max);

@@ -72,7 +72,8 @@ class QueryParser {
     return Condition{Combination{kind, std::move(operands)}};
   }
 
-  // Beside other conditions, a document need not have the fillers, so `« refund »` finds "refund".
+  // Words with only punctuation or stop words are optional if there are other conditions. So
+  // `« refund »` finds "refund".
   static void make_fillers_optional(std::vector<Condition>& operands) {
     if (std::ranges::all_of(operands, &Condition::is_filler)) return;
     for (Condition& operand : operands) {

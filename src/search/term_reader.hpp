@@ -15,8 +15,8 @@ namespace holdfast::search {
 
 struct Occurrence {
   std::string term;
-  // The term's position in the field, from 1. A word with marks has its position among the whole
-  // words. Any other term has its position in the sequence that has such words' parts instead.
+  // The term's position in the field, from 1. Each part of a split word has a position. The unsplit
+  // word is stored too, at its position among the whole words.
   std::uint32_t position;
 
   auto operator<=>(const Occurrence&) const = default;

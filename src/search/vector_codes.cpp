@@ -107,8 +107,8 @@ DistanceBounds::DistanceBounds(Point query, const Point& centre, Metric metric) 
   const float length = length_of(residual);
   const float unit = fill_tables(residual);
 
-  // The tables are rounded. Adding what the query's own signs lose by that keeps the estimate for
-  // an equal vector from being too far.
+  // The tables are rounded. The rounding loss for the query's own signs is added back, so that a
+  // vector equal to the query is never skipped.
   float lost = 0;
   for (std::size_t i = 0; i < residual.size(); ++i) {
     const int entry = tables_[i / 2][i % 2][signs_of(residual[i])];

@@ -69,7 +69,7 @@ class CodeBlock {
 // Computes lower bounds on the distances from one query to the vectors of blocks with one centre.
 //
 // A bound is the estimate minus kDeviations standard deviations, so it is wrong with a probability
-// of less than one in three million. For COSINE and L2, it is never wrong for the query's own
+// of about one in three million. For COSINE and L2, it is never wrong for the query's own
 // vector.
 class DistanceBounds {
  public:

@@ -12,7 +12,8 @@
 
 namespace holdfast::search {
 
-// The vectors of one field, and their codes if the field is not FLAT. A copy takes constant time.
+// The vectors of one field. They have codes too, unless the field is FLAT or has few dimensions.
+// A copy takes constant time.
 class VectorColumn {
  public:
   explicit VectorColumn(const VectorFormat& format);

@@ -20,8 +20,8 @@ namespace {
 constexpr unsigned kCursorNodeBits = 24;
 constexpr unsigned kCursorRandomBits = 28;
 
-// The limit for all cursors of a node. They count towards maxmemory. So beyond a small share of
-// memory-limit, they take only a part of the room that the data leaves, and writes keep the rest.
+// Returns the memory limit for all cursors of a node. It is two thirds of the room below maxmemory,
+// so that writes keep the rest, but between 1/16 and 1/4 of memory-limit.
 std::uint64_t cursor_bytes_max(const Settings& settings, std::uint64_t data_bytes) {
   constexpr std::uint64_t kBytesMax = 1 << 30;
   const std::uint64_t limit = settings.memory_limit;

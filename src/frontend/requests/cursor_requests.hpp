@@ -32,8 +32,8 @@ class CursorRequests {
   Verdict read(const ClientCall& call, bool is_in_force);
   // The held command ends with an error. Closes its cursor if the client has not learned the id.
   void give_up();
-  // Returns the paging for an FT.INFO, which tells it this node's cursors. It is valid until the
-  // next call.
+  // Returns an encoded Paging that carries this node's cursor counts to FT.INFO. The view is valid
+  // until the next call.
   std::string_view census();
 
  private:

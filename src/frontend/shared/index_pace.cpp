@@ -25,8 +25,8 @@ bool IndexPace::admits(const kv::Indexer& indexer, std::uint64_t client,
     chosen_.reset();
     return true;
   }
-  // Further changes to documents that are charged already cost little, even if those fill the
-  // limit.
+  // An index reads a document once per batch. So a further change to a charged document is admitted
+  // even if such documents fill the limit.
   const auto is_charged = [&](const auto& document) { return lane.ids.contains(document.id); };
   const bool repeats = !demand.documents.empty() &&
                        std::ranges::all_of(demand.documents, is_charged) &&
@@ -65,6 +65,7 @@ void IndexPace::charge(const kv::Indexer& indexer, const kv::IndexDemand& demand
 void IndexPace::settle(const kv::Indexer& indexer, const Progress& progress) {
   is_cut_off_ = progress.is_cut_off;
   has_new_charges_ = false;
+  if (progress.finished == progress.submitted) outside_bytes_ = 0;
   for (auto& [place, lane] : lanes_) settle(indexer, progress, place, lane);
   std::erase_if(lanes_, [](const auto& placed) {
     return placed.second.charges.empty() && placed.second.writers.empty();
@@ -79,10 +80,15 @@ void IndexPace::settle(const kv::Indexer& indexer, const Progress& progress, con
     charge.applied_at = indexer.turn();
     unapplied_work_ -= charge.work;
   }
+  const auto is_read = [&](std::uint64_t turn) {
+    if (place.first) return indexer.have_read(*place.first, place.second, turn);
+    return std::ranges::all_of(
+        indexer.by_database() | std::views::keys,
+        [&](std::uint32_t database) { return indexer.have_read(database, std::nullopt, turn); });
+  };
   for (; !lane.charges.empty(); lane.charges.pop_front()) {
     const Charge& oldest = lane.charges.front();
-    if (!oldest.applied_at || !indexer.have_read(place.first, place.second, *oldest.applied_at))
-      return;
+    if (!oldest.applied_at || !is_read(*oldest.applied_at)) return;
     for (const std::uint64_t id : oldest.ids) lane.ids.erase(id);
     lane.document_work -= oldest.document_work;
     lane.work -= oldest.work;

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/index/index_demand.hpp"
+#include "kv/machine/index_demand.hpp"
 
 namespace holdfast::kv {
 class Indexer;
@@ -17,8 +17,8 @@ class Indexer;
 
 namespace holdfast::frontend {
 
-// Decides when this node may submit a write that causes indexing, so that a search waits for about
-// kv::Indexer::backlog_work_max() at most. It serves the node's own clients and those of other
+// Decides when this node may submit a write that causes indexing, so that the indexes' backlog
+// stays near kv::Indexer::backlog_work_max(). It serves the node's own clients and those of other
 // shards.
 //
 // Each submitted write is charged its estimated work until the indexes have read it. A write may go
@@ -65,7 +65,7 @@ class IndexPace {
     std::set<std::uint64_t> ids;  // the long documents and new scripts in the charges
     std::deque<std::uint64_t> writers;
   };
-  using Place = std::pair<std::uint32_t, std::optional<std::string>>;
+  using Place = std::pair<std::optional<std::uint32_t>, std::optional<std::string>>;
 
   Lane& lane_of(const kv::IndexDemand::Place& place);
   bool has_room(const kv::Indexer& indexer, const Lane& lane) const;
@@ -76,7 +76,7 @@ class IndexPace {
   std::optional<std::uint64_t> chosen_;  // the last result of take_next(), until it has asked
   std::uint64_t work_ = 0;               // of all charges
   std::uint64_t unapplied_work_ = 0;     // of the charges that are not in the backlog yet
-  std::uint64_t outside_bytes_ = 0;      // since the last move of a value; see kv::IndexDemand
+  std::uint64_t outside_bytes_ = 0;      // of writes that may be unapplied; see kv::IndexDemand
   bool has_new_charges_ = false;
   bool is_cut_off_ = false;
 };

@@ -19,10 +19,10 @@ class Declarations;
 struct Executor;
 class Feeds;
 class FeedWriter;
-class Indexer;
 class Journal;
 class Libraries;
 class ScriptGuard;
+class ScriptObserver;
 class Scripts;
 class Sessions;
 struct ShardState;
@@ -71,9 +71,9 @@ struct Execution {
   SlotGuard* slots = nullptr;              // of the request; null if the store has no shards
   std::string_view sender = kDefaultUser;  // the name of the user, whatever its rights are
   FeedWriter* feed_writer = nullptr;  // unlike that of the notifier, also while there is no feed
-  bool has_flushed = false;         // the request has flushed database 0, but may have been undone
-  bool copies_catalog = false;      // another shard decides which indexes there are
-  Indexer* indexer = nullptr;       // learns how much indexing each script causes
+  bool has_flushed = false;     // the request has flushed database 0, but may have been undone
+  bool copies_catalog = false;  // another shard decides which indexes there are
+  ScriptObserver* script_observer = nullptr;
   AuditedCalls audited_calls = {};  // of the current request
 
   Keyspace& keyspace() const { return databases[database]; }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/core/script_observer.hpp"
 #include "kv/core/work.hpp"
 #include "kv/index/database_indexes.hpp"
 #include "kv/index/script_costs.hpp"
@@ -31,7 +32,7 @@ struct IndexStatus {
 
 // Builds and updates this node's search indexes from the keys and the IndexDefinitions; see
 // docs/internals/search.md. It never changes the replicated state.
-class Indexer {
+class Indexer final : public ScriptObserver {
  public:
   explicit Indexer(Databases& databases) : databases_(databases) {}
   Indexer(const Indexer&) = delete;
@@ -80,8 +81,8 @@ class Indexer {
   std::uint64_t backlog_work() const { return totals_.backlog_work; }
   // Writers are slowed at this backlog. It is the work of 48 steps, or about a fifth of a second.
   std::uint64_t backlog_work_max() const { return 48 * step_work_; }
-  // Learns what a script call causes. `dirty_before` is DirtyKeys::size() at the call's start.
-  void note_script(std::uint32_t database, Args args, std::size_t dirty_before);
+  // Adds the indexing that the script has caused to script_costs().
+  void note_script(std::uint32_t database, Args args, std::size_t dirty_before) override;
   const ScriptCosts& script_costs() const { return script_costs_; }
   const std::map<std::uint32_t, DatabaseIndexes>& by_database() const { return by_database_; }
 

@@ -20,7 +20,8 @@ class ScriptCosts {
     return checksum(args[1], database);
   }
 
-  // An expensive call counts at once, and is forgotten gradually.
+  // The estimate rises at once to a costly call's work, and falls by an eighth with each cheap
+  // call.
   void note(std::uint64_t id, std::uint64_t work) {
     constexpr std::size_t kScriptsMax = 4096;
     if (by_id_.size() == kScriptsMax) by_id_.clear();

@@ -122,7 +122,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .keys_read = events.keys_read,
                       .draws = from.draws,
                       .feed_writer = &feed_writer,
-                      .indexer = &indexer};
+                      .script_observer = &indexer};
   events.batch_begins(batch.source);
   Reader in(batch.commands.substr(from.command_offset));
   for (std::uint32_t i = from.command; i < batch.count; ++i) {

@@ -4,8 +4,8 @@
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/core/script_observer.hpp"
 #include "kv/core/text.hpp"
-#include "kv/index/indexer.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/routed_request.hpp"
 #include "kv/request/slot_guard.hpp"
@@ -123,12 +123,12 @@ Reply fcall(const Reading& reading, Execution* execution, Access access, Args ar
 
 // Calls eval(), evalsha() or fcall() with the right to write.
 Reply run_as_write(decltype(eval)& run, const Reading& reading, Execution* execution, Args args) {
-  if (execution == nullptr || execution->indexer == nullptr)
+  if (execution == nullptr || execution->script_observer == nullptr)
     return run(reading, execution, Access::kReadWrite, args);
   const std::uint32_t database = execution->database;
   const std::size_t dirty = std::as_const(execution->databases)[database].dirty_keys().size();
   Reply reply = run(reading, execution, Access::kReadWrite, args);
-  if (reply != no_such_script()) execution->indexer->note_script(database, args, dirty);
+  if (reply != no_such_script()) execution->script_observer->note_script(database, args, dirty);
   return reply;
 }
 

@@ -211,6 +211,7 @@ void ForwardingHost::end_results(Instant now) {
 }
 
 void ForwardingHost::flush(Instant now) {
+  if (!node_.raft().is_leader()) requests_.resume_all();  // only a leader paces indexed writes
   waits_.end_turn(now);
   listeners_.end_turn(now);
   for (auto at = streams_.begin(); at != streams_.end();) {

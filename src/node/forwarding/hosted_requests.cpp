@@ -134,6 +134,10 @@ void HostedRequests::resume(std::uint64_t id) {
   if (client.under_way == 0 && client.held.empty()) clients_.erase(found);
 }
 
+void HostedRequests::resume_all() {
+  for (auto at = clients_.begin(); at != clients_.end();) resume(at++->first);
+}
+
 std::vector<std::uint64_t> HostedRequests::detach(std::uint64_t stream) {
   std::vector<std::uint64_t> clients = clients_of(stream, clients_);
   for (const std::uint64_t client : clients) clients_.erase(client);

@@ -35,6 +35,7 @@ class HostedRequests {
   void complete(replica::Completion&& completion);
   // Submits as many of the client's held requests as may go on now.
   void resume(std::uint64_t id);
+  void resume_all();
   bool has_requests(std::uint64_t stream) const { return !clients_of(stream, clients_).empty(); }
   // Forgets the stream's clients, and returns those that had pending requests.
   std::vector<std::uint64_t> detach(std::uint64_t stream);

@@ -109,7 +109,7 @@ void Mover::begin_copy(Term term, Index id, SlotSpan span, ShardId to) {
 
 // Sends the next chunk of keys, if the throttling allows it. The plan's rate limit applies only to
 // the first round, which copies all keys. Later rounds resend the changed keys, and must outpace
-// the clients' writes, or the move would never finish.
+// the clients' writes, or the move would never finish. IndexBrake slows any round that gives way.
 void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
   const std::size_t under_way = step_->stream.under_way();
   const bool is_behind = step_->copier.is_behind();

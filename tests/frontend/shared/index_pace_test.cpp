@@ -102,6 +102,21 @@ TEST_F(IndexPaceTest, Transactions_KeepTheBacklogShort) {
   EXPECT_LE(longest_backlog(), kBacklogMax);
 }
 
+TEST_F(IndexPaceTest, TransactionsThatBeginWithAQuickIndex_AwaitTheSlowOneToo) {
+  for (const std::uint32_t database : {0U, 1U}) {
+    machine.run({"|db", std::to_string(database), "FT.CREATE", "counts", "PREFIX", "1",
+                 "count:", "SCHEMA", "n", "NUMERIC"});
+    longest_backlog();
+    send(1, [&](std::size_t n) {
+      kv::TransactionWords words(0);
+      words.command(kv::views({"HINCRBY", "count:1", "n", "1"}), database);
+      words.command(kv::views(append(n)));
+      return words.words();
+    });
+    EXPECT_LE(longest_backlog(), kBacklogMax) << database;
+  }
+}
+
 TEST_F(IndexPaceTest, ScriptWithUndeclaredKeys_KeepsTheBacklogShort) {
   send(1, [](std::size_t n) -> kv::Words {
     return {"EVAL", R"(return redis.call('JSON.ARRAPPEND', ARGV[1], '$', '"thanks"'))", "0",

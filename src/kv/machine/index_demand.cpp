@@ -1,4 +1,4 @@
-#include "kv/index/index_demand.hpp"
+#include "kv/machine/index_demand.hpp"
 
 #include <algorithm>
 
@@ -56,6 +56,13 @@ bool is_for_other_shard(const StateMachine& machine, const Call& call) {
   return is_elsewhere;
 }
 
+// Widens the demand's place so that it includes `more`.
+void add_place(IndexDemand& demand, const IndexDemand::Place& more) {
+  if (!demand.place) demand.place = more;
+  if (demand.place->database != more.database) demand.place = IndexDemand::Place();
+  if (demand.place->prefix != more.prefix) demand.place->prefix.reset();
+}
+
 // Returns the bytes that the command brings: its arguments, and a value that it moves or copies.
 std::uint64_t new_bytes_of(const StateMachine& machine, const Call& call) {
   std::uint64_t bytes = 0;
@@ -75,8 +82,9 @@ std::uint64_t add_keys(IndexDemand& demand, const StateMachine& machine, const C
     std::uint64_t work = 0;
     std::uint64_t covering = 0;
     indexes.for_each_covering(key, [&](std::string_view prefix, const QueuedIndex& index) {
-      if (!demand.place) demand.place = {database, prefix};
-      ++covering;
+      if (++covering == 1) add_place(demand, {database, prefix});
+      // If all documents are short, the charge for the command's bytes covers them.
+      if (index.postings().work_to_replace_max() < work_of_bytes(0)) return;
       if (may_change_terms(call, index.postings().definition()))
         work += work_to_reread(index, machine.keyspace(database), key);
     });
@@ -101,8 +109,11 @@ void add_script(IndexDemand& demand, const ScriptCosts& costs, const Call& call,
   const std::optional<std::uint64_t> known = costs.find(id);
   if (known == 0) return;
   if (!known) demand.new_scripts.push_back(id);
-  if (!demand.place) demand.place = {call.database, std::nullopt};
-  demand.work += std::max(known.value_or(costs.of_newest()), declared_work) - declared_work;
+  const std::uint64_t undeclared =
+      std::max(known.value_or(costs.of_newest()), declared_work) - declared_work;
+  if (!demand.place || !known || undeclared > work_of_bytes(0))
+    add_place(demand, {call.database, std::nullopt});
+  demand.work += undeclared;
 }
 
 }  // namespace

@@ -14,20 +14,20 @@ class StateMachine;
 // Estimates how much indexing a request will cause at this shard, before it is executed. All work
 // is in nanoseconds. A request for another shard has no demand here.
 struct IndexDemand {
-  // The indexes that the request changes first: those that cover the keys with `prefix`, or all of
-  // the database if a script may change any key. The view is valid until the next turn.
+  // The indexes that have to read the request's changes: those of `database` that cover the keys
+  // with `prefix`. For either field, nullopt stands for all. The view is valid until the next turn.
   struct Place {
-    std::uint32_t database = 0;
+    std::optional<std::uint32_t> database;
     std::optional<std::string_view> prefix;
   };
-  // An index reads a document once for all changes in a batch, so a long one is listed by its id.
+  // A long document is listed by its id, so that several pending changes to it are charged once.
   struct LongDocument {
     std::uint64_t id = 0;
     std::uint64_t work = 0;
   };
 
   std::optional<Place> place;  // nullopt: the request causes no indexing
-  std::uint64_t work = 0;      // without that of `documents`
+  std::uint64_t work = 0;      // excludes the work of `documents`
   std::vector<LongDocument> documents;
   std::vector<std::uint64_t> new_scripts;  // the ids of scripts whose work is not known yet
   // A document may be written outside all indexes, and then be renamed into one. These fields have
