@@ -119,8 +119,8 @@ std::string take_word(std::string_view& text) {
 
 std::string_view find_mark(std::string_view text) {
   while (!text.empty()) {
-    const char* const begin = text.data();
-    if (is_mark(take_character(text))) return {begin, text.data()};
+    const std::string_view rest = text;
+    if (is_mark(take_character(text))) return rest.substr(0, rest.size() - text.size());
   }
   return text;
 }

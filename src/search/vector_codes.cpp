@@ -41,7 +41,7 @@ std::optional<Point> VectorSpace::point_of(std::string_view vectors) const {
   Point point(rotation_.quads());
   if (format_.is_double) {
     for (std::size_t i = 0; i < format_.dimensions; ++i)
-      point[i / 4][i % 4] = static_cast<float>(element_at(format_, vectors.data(), i));
+      point[i / 4][i % 4] = static_cast<float>(element_at(format_, vectors.begin(), i));
   } else {
     std::memcpy(point.data(), vectors.data(), vectors.size());
   }

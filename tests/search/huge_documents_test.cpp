@@ -34,7 +34,7 @@ TEST(SearchHugeDocument, AnyPath_IsAddedChangedAndRemovedInShortSteps) {
   for (const std::string path :
        {"$.pair..sku", "$.pair.a[*].sku", "$.pair.a[1:].sku", "$.pair.a[?(@.sku>\"a\")].sku",
         "$.list", "$[?(@.a..sku)].id", "$[?(@.a==@.b)].id", "$[?(@.s==@.t)].id",
-        "$[?(@.s<=@.t)].id", "$[?(@.s=~\"^x*$\")].id"}) {
+        "$[?(@.s<=@.t)].id", "$.pair.a[?(@.sku=~\"^[a-z]+$\")].sku"}) {
     SampleIndex index("ON JSON SCHEMA '" + path + "' AS sku TAG");
     std::uint64_t longest = 0, steps = 0;
     for (const Source& version : {first, second}) {

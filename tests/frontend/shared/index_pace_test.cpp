@@ -141,7 +141,7 @@ TEST_F(IndexPaceTest, CopiesFromAnotherDatabase_KeepTheBacklogShort) {
 }
 
 TEST_F(IndexPaceTest, WritesThatCostTheIndexesLittle_AreNotHeld) {
-  const kv::Words script{"EVAL", "return redis.call('INCR', 'visits')", "0"};
+  kv::Words script{"EVAL", "return redis.call('INCR', 'visits')", "0"};
   machine.run(script);
   send(1, append);
   turn();

@@ -51,9 +51,10 @@ void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
 }
 
 // The second call uses the rules of release 0.6.0. Its total differs from the first, because
-// commands with random results draw different values under those rules.
+// commands with random results draw different values under those rules, and regular expressions
+// count their whole size.
 TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
-  expect_work_of_cases(kRules, 60'576'000);
+  expect_work_of_cases(kRules, 60'575'232);
   expect_work_of_cases(feature::kReadTransactions.since, 60'113'341);
 }
 
