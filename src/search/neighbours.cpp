@@ -45,8 +45,8 @@ Neighbours::Neighbours(const Corpus& corpus, const Scope& scope, const NearVecto
       budget_(budget),
       vectors_(corpus.field(near.field).vectors()) {}
 
-// Returns nothing if codes would not clearly save time, as after a filter that leaves only one or
-// two candidates in most blocks.
+// Returns nothing if a filter leaves only a few candidates in most blocks. Codes could save little
+// then, and would cost much for data whose bounds exclude few vectors.
 std::vector<Neighbours::Group> Neighbours::groups_with_codes() const {
   const auto count = static_cast<std::uint32_t>(candidate_count());
   if (vectors_.space() == nullptr || count < kDistancesPerQuery) return {};
@@ -64,7 +64,8 @@ std::vector<Neighbours::Group> Neighbours::groups_with_codes() const {
     groups.push_back({block, begin, end});
     saved += end - begin - kDistancesPerBlock;
   }
-  if (saved < kDistancesPerQuery + (within_ ? count / 4 : 0)) groups.clear();
+  if (saved < std::max<std::size_t>(kDistancesPerQuery, within_ ? count / 4 * 3 : 0))
+    groups.clear();
   return groups;
 }
 

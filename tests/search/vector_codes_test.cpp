@@ -140,7 +140,7 @@ TEST_P(VectorCodesOfMetric, HardData_GivesTheRepliesOfFlat) {
     for (std::size_t n = 0; n < TwinFields::kCount; n += 200) {
       const Coordinates query = make(n);
       fields.expect_equal_replies(kFiveNearest, query);
-      fields.expect_equal_replies("@n:[3 8]=>[KNN 20 @? $q AS d]", query);
+      fields.expect_equal_replies("@n:[1 8]=>[KNN 20 @? $q AS d]", query);
       fields.expect_equal_replies("@?:[VECTOR_RANGE 0.17 $q]=>{$YIELD_DISTANCE_AS: d}", query);
     }
   }
@@ -157,6 +157,11 @@ TEST_P(VectorCodesOfMetric, OrdinaryData_TakesLessWork) {
     fields.ask(text, "coded", query);
     EXPECT_LT(fields.work(), exact / 2) << text;
   }
+  const std::string filtered = "@n:[2 6]=>[KNN 5 @? $q AS d]";
+  const std::string reply = fields.ask(filtered, "exact", query);
+  const std::uint64_t exact = fields.work();
+  EXPECT_EQ(fields.ask(filtered, "coded", query), reply);
+  EXPECT_LT(fields.work(), exact);
 }
 
 TEST_F(VectorCodesTest, DocumentsChangeExpireAndGo_GivesTheRepliesOfFlat) {
