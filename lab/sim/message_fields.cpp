@@ -97,6 +97,18 @@ Fields fields_of(const wire::PeerMessage& message) {
           [](const wire::SnapshotAck& m) -> Fields {
             return {{"term", m.term.value()}, {"received", m.received}};
           },
+          [](const wire::ColdFileRequest& m) -> Fields {
+            return {{"offset", m.offset}, {"bytes", m.size}};
+          },
+          [](const wire::ColdFileChunk& m) -> Fields {
+            return {{"offset", m.offset}, {"bytes", m.bytes.size()}};
+          },
+          [](const wire::ValueRequest& m) -> Fields {
+            return {{"weight", m.weight}};
+          },
+          [](const wire::ValueCopy& m) -> Fields {
+            return {{"bytes", m.record.size()}};
+          },
           [](const wire::Alive& m) -> Fields {
             return {{"term", m.term.value()}};
           },

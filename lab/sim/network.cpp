@@ -91,6 +91,10 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::Forward>(message)) return "Forward";
   if (std::holds_alternative<wire::SnapshotChunk>(message)) return "SnapshotChunk";
   if (std::holds_alternative<wire::SnapshotAck>(message)) return "SnapshotAck";
+  if (std::holds_alternative<wire::ColdFileRequest>(message)) return "ColdFileRequest";
+  if (std::holds_alternative<wire::ColdFileChunk>(message)) return "ColdFileChunk";
+  if (std::holds_alternative<wire::ValueRequest>(message)) return "ValueRequest";
+  if (std::holds_alternative<wire::ValueCopy>(message)) return "ValueCopy";
   if (std::holds_alternative<wire::Alive>(message)) return "Alive";
   if (std::holds_alternative<wire::Report>(message)) return "HeartbeatReport";
   if (std::holds_alternative<wire::OlderReport>(message)) return "HeartbeatOlderReport";

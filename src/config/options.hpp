@@ -117,6 +117,7 @@ struct Options {
   std::optional<std::string> script_bytes_max;
   std::optional<std::string> guards_scripts;
   std::optional<std::string> cross_slot_commands;
+  std::optional<std::string> data_tiering;
   std::optional<std::string> read_mode;  // if "lease", it applies only to this node
   bool allows_client_eviction{};
 
@@ -134,6 +135,7 @@ struct Options {
   std::uint64_t latency_threshold_ms{};
   std::uint64_t acllog_length_max{};
   bool enable_fault_injection{};
+  bool cools_at_once{};
   bool enable_debug_command{};
 
   // The values of Redis settings that are accepted and shown, but have no effect, by name.

@@ -309,6 +309,14 @@ constexpr Setting kMemoryRows[] = {
      .help = "When this node uses more memory than this, it refuses its clients' writes with an "
              "OOM error, but still serves reads and deletes. Each node checks only its own memory, "
              "so set the same value on all. 0: no limit", .see = "memory.md#the-memory-limit"},
+    {.name = kv::kTieringSetting, .type = kSwitch, .field = at<&Options::data_tiering>,
+     .owner = Owner::kCluster, .feature = kv::feature::kTiering, .changes = kAnyTime,
+     .in_force = [](const Situation& now) {
+       return std::string(now.status.request_limits.tiers_data ? "yes" : "no");
+     },
+     .help = "When the memory gets short, move values that are not in use to the data folder. All "
+             "keys stay in memory. Needs --memory-limit or --maxmemory. Only CONFIG SET turns it off",
+     .see = "memory.md#data-tiering"},
     {.name = kv::kPolicySetting, .type = kChoice, .field = at<&Options::maxmemory_policy>,
      .choices = kv::kMemoryPolicies, .owner = Owner::kCluster,
      .feature = kv::feature::kCaches, .changes = kAnyTime,
@@ -434,6 +442,8 @@ constexpr Setting kTestRows[] = {
      .help = "Allow RAFT CUT and RAFT HEAL, which simulate a network failure between nodes"},
     {.name = "enable-debug-command", .type = kSwitch, .field = at<&Options::enable_debug_command>,
      .initial = "no", .help = "Allow DEBUG SLEEP, which blocks a node"},
+    {.name = "cool-at-once", .type = kSwitch, .field = at<&Options::cools_at_once>, .initial = "no",
+     .help = "With --data-tiering, move most values to the disk before the next request"},
 };
 // clang-format on
 

@@ -4,6 +4,7 @@
 #include "node/clients/http_login.hpp"
 #include "node/clients/role_news.hpp"
 #include "node/defragmenter.hpp"
+#include "node/exchange/declared_room.hpp"
 #include "node/exchange/declared_settings.hpp"
 #include "node/exchange/peer_monitor.hpp"
 #include "node/exchange/rescue_user.hpp"
@@ -143,6 +144,7 @@ class Node final : public PeerEvents {
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};
   DeclaredSettings declared_settings_;
+  DeclaredRoom declared_room_{node_};
   RescueUser rescue_user_{node_, audit_};
   Defragmenter defragmenter_{node_};
   std::optional<Sentinel> sentinel_;

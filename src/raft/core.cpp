@@ -212,9 +212,10 @@ Effects Core::take_effects(Instant now) {
       if (logs_commits_) batch->committed = std::max(commit_index_, committed_before_);
       effects_.persist.push_back(std::move(*batch));
     }
-    hand_out_committed();
+    if (!holds_committed_) hand_out_committed();
+    const Index unneeded = holds_committed_ ? commit_index_ : handed_out_;
     auto evicted =
-        log_.evict(std::min(handed_out_, durability_.durable_index()), config_.log_memory_bytes);
+        log_.evict(std::min(unneeded, durability_.durable_index()), config_.log_memory_bytes);
     if (!evicted.empty()) effects_.dropped.push_back(std::move(evicted));
   }
   return std::exchange(effects_, {});
@@ -279,7 +280,7 @@ bool Core::entries_loaded(NodeId node, Position first, std::vector<Entry> entrie
 
 Instant Core::next_deadline() const {
   if (fault_) return Instant::max();
-  if (handed_out_ < commit_index_ && !replayed_.requested) return Instant();
+  if (handed_out_ < commit_index_ && !replayed_.requested && !holds_committed_) return Instant();
   const auto* leader = std::get_if<Leader>(&role_);
   return leader ? std::min(tick_due(), leader->held_until) : tick_due();
 }

@@ -354,9 +354,10 @@ class Core {
   std::vector<TermRun> snapshot_terms_;  // see SnapshotMeta::terms
   MembershipLog memberships_;
   Index commit_index_;
-  Index committed_before_;  // by an earlier process; see last_committed()
-  Index handed_out_;        // take_effects() has returned the committed entries up to here
-  LoadedEntries replayed_;  // after a restart: the next entries to hand out
+  Index committed_before_;        // by an earlier process; see last_committed()
+  Index handed_out_;              // take_effects() has returned the committed entries up to here
+  bool holds_committed_ = false;  // see Hints::hold_committed()
+  LoadedEntries replayed_;        // after a restart: the next entries to hand out
   std::variant<Follower, PreCandidate, Candidate, Leader> role_;
   Instant election_deadline_;
   Instant promised_until_;             // lease reads: this node votes for nobody before this time

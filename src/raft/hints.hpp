@@ -28,6 +28,9 @@ class Hints {
   // leadership transfer, it avoids them.
   void set_peers_behind(std::set<NodeId> peers) { core_.peers_behind_ = std::move(peers); }
   void set_log_memory(std::size_t bytes) { core_.config_.log_memory_bytes = bytes; }
+  // While this is set, the core hands out no committed entries, and may drop them from memory. Call
+  // this if the state machine has to wait, so that they don't pile up.
+  void hold_committed(bool holds) { core_.holds_committed_ = holds; }
 
  private:
   Core& core_;

@@ -24,15 +24,52 @@ void DataLimit::set_limits(Instant now, const MemoryLimits& limits) {
 std::uint64_t DataLimit::own_bytes() const {
   const kv::Eviction& eviction = machine_.eviction();
   if (!eviction.settings().has_policy() || eviction.is_suspended()) return 0;
+  if (machine_.tiering().is_on) return limits_.maxmemory / 16 * 13;
   return share_of(limits_.maxmemory);
 }
 
+std::uint64_t DataLimit::pinned_part_of(std::uint64_t bytes) const {
+  const kv::ColdTotals cold = machine_.cold_totals();
+  return bytes - std::min(bytes, can_cool_ ? cold.coolable_memory : 0) + cold.misplaced_memory;
+}
+
+// The heap swings with the batches and snapshots under way, so the estimate decides. With a policy,
+// the limit lies above the size at which eviction holds writes back.
+kv::MemoryBudget DataLimit::tiered_budget(std::uint64_t heap_bytes) const {
+  const std::uint64_t maxmemory = limits_.maxmemory;
+  const std::uint64_t kept_free = own_bytes() == 0 ? maxmemory / 8 : maxmemory / 32;
+  kv::MemoryBudget budget =
+      kv::MemoryBudget::of(maxmemory, pinned_bytes() + kept_free, machine_.footprint());
+  budget.request_bytes_max = limits_.request_bytes_max;
+  if (limits_.heap_bytes_max == 0) return budget;
+  const auto by_heap = kv::MemoryBudget::of(limits_.heap_bytes_max, pinned_part_of(heap_bytes),
+                                            machine_.footprint());
+  budget.footprint_max = std::min(budget.footprint_max, by_heap.footprint_max);
+  return budget;
+}
+
+// The log and two snapshots take up to four times the memory. A third of the rest is for garbage in
+// the cold files, and for the copies that remove it.
+kv::MemberRoom DataLimit::room(std::uint64_t disk_bytes, std::uint64_t snapshot_log_bytes) const {
+  if (limits_.maxmemory == 0) return {};
+  const std::uint64_t unit = std::max(limits_.maxmemory, snapshot_log_bytes);
+  const std::uint64_t for_cold = disk_bytes - 4 * std::min(unit, disk_bytes / 8);
+  const kv::ColdTotals cold = machine_.cold_totals();
+  const auto memory = static_cast<double>(machine_.memory() + cold.saved_memory);
+  const auto footprint = static_cast<double>(machine_.footprint() + cold.covered_weight);
+  const double share = std::min((footprint + 1) / (memory + 1), 1.0) * 7 / 8;
+  return {static_cast<std::uint64_t>(static_cast<double>(limits_.maxmemory) * share) + 1,
+          disk_bytes == UINT64_MAX ? 0 : for_cold / 3 * 2 + 1};
+}
+
 kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
+  if (machine_.tiering().is_on) return tiered_budget(heap_bytes);
   // The data must still fit after a node loads it from a snapshot. It may need more heap then,
   // because copies of a key no longer share their memory. So count at least machine_.memory(),
   // which estimates the size without sharing.
   if (limits_.heap_bytes_max != 0 && kv::has(machine_.rules(), kv::feature::kStateMemory))
     heap_bytes = std::max(heap_bytes, machine_.memory());
+  heap_bytes = pinned_part_of(heap_bytes);  // values may still be cold after tiering has ended
   const std::uint64_t footprint = machine_.footprint();
   const auto footprint_at = [&](std::uint64_t limit, std::uint64_t used) {
     return kv::MemoryBudget::of(limit, used, footprint).footprint_max;
@@ -45,7 +82,10 @@ kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
   // Until the eviction index is complete, the size of the unevictable data is unknown: assume 0.
   const kv::Eviction& eviction = machine_.eviction();
   const kv::Cache& store = eviction.caches().back();
-  const std::uint64_t lasting = eviction.is_indexing() ? 0 : machine_.memory() - store.bytes;
+  const std::uint64_t lasting =
+      eviction.is_indexing()
+          ? 0
+          : machine_.memory() + machine_.cold_totals().saved_memory - store.bytes;
   const bool may_last = store.rule.scope.needs_expiry || lasting >= limit;
   const std::uint64_t overshoot = std::min(kOvershootBytes, UINT64_MAX - limit);
   budget.footprint_max =

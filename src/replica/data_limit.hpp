@@ -17,6 +17,9 @@ namespace holdfast::replica {
 // data is limited instead, to share_of(maxmemory). That way, growing buffers never cause evictions;
 // they have their own limits. All nodes hold the same data, so the lowest limit of any voter
 // applies.
+//
+// With data tiering, the limits concern only the memory that cooling can't free. They leave an
+// eighth of `maxmemory` for the values in use.
 class DataLimit {
  public:
   // The arguments must outlive this object.
@@ -28,6 +31,12 @@ class DataLimit {
   void set_limits(Instant now, const MemoryLimits& limits);
   // Returns the budget for writes of this node's clients. Keys that can be evicted count as free.
   kv::MemoryBudget budget_for_writes(std::uint64_t heap_bytes);
+  // While values can't be written to the disk, they count like all others.
+  void set_can_cool(bool can_cool) { can_cool_ = can_cool; }
+  // The estimate of the data's memory that own_bytes() limits.
+  std::uint64_t pinned_bytes() const { return pinned_part_of(machine_.memory()); }
+  // `disk_bytes` is the space for the log, the snapshots and the cold files.
+  kv::MemberRoom room(std::uint64_t disk_bytes, std::uint64_t snapshot_log_bytes) const;
   void set_peer(Instant now, NodeId peer, std::uint64_t bytes) { peers_[peer] = {bytes, now}; }
 
   // own_bytes() is this node's limit on the size of the data. smallest_bytes() is the lowest such
@@ -41,9 +50,13 @@ class DataLimit {
     Instant at;
   };
 
+  std::uint64_t pinned_part_of(std::uint64_t bytes) const;
+  kv::MemoryBudget tiered_budget(std::uint64_t heap_bytes) const;
+
   const kv::StateMachine& machine_;
   const raft::Core& core_;
   MemoryLimits limits_;
+  bool can_cool_ = true;
   std::map<NodeId, MemberLimit> peers_;
 };
 

@@ -30,6 +30,7 @@ class Evictor {
       : machine_(machine), limit_(machine, core) {}
 
   DataLimit& limit() { return limit_; }
+  const DataLimit& limit() const { return limit_; }
   void receive(Instant now, NodeId from, const wire::Report& report);
   // Adds more keys to the eviction index. `work` limits the effort in this event-loop turn.
   void end_turn(std::uint64_t work);

@@ -24,6 +24,6 @@ struct PersistentState {
 // the result.
 [[nodiscard]] std::expected<PersistentState, storage::StorageError> open_persistent_state(
     storage::Disk& disk, const std::string& dir, const storage::WalOptions& options,
-    const kv::Limits& limits);
+    const kv::Limits& limits, const ColdOptions& cold = {});
 
 }  // namespace holdfast::replica

@@ -34,6 +34,7 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   State& s = *state_;
   if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(call))) return;
   if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
+  if (s.refuses(key, s.refuse_unreadable(call))) return;
   // A node that replays its log may know neither the users nor the rules yet. All its clients are
   // `default` then, and the replicas must check their writes.
   const bool names_user = kv::has(s.machine.rules(), kv::feature::kRightsAtExecution) ||
@@ -55,14 +56,18 @@ void Replica::set_memory(const MemoryLimits& limits,
   raft::Hints(s.core).set_log_memory(std::min(s.config.raft.log_memory_bytes, for_log));
   s.machine.limit_compiled_code(limits.maxmemory);
   s.evictor.limit().set_limits(s.now, limits);
+  s.evictor.limit().set_can_cool(s.cooling.can_cool());
+  s.cooling.set_memory(limits.maxmemory, heap_bytes);
+  s.snapshots.set_loading_bytes_max(Cooling::loading_bytes_max(limits.maxmemory));
+  s.request_bytes_max = limits.request_bytes_max;
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
   if (auto error = s.machine.limit_indexes(limits.heap_bytes_max, heap_bytes); !error.empty())
     s.output.errors.push_back(std::move(error));
   // The footprint says nothing while a snapshot is loaded.
   if (!s.snapshots.has_keys() || s.writes.unsent_bytes() == 0) return;
   const std::uint64_t heap = limits.maxmemory == 0 ? 0 : heap_bytes();
-  s.writes.set_memory_budget(
-      s.evictor.limit().budget_for_writes(heap - std::min(heap, s.writes.bytes())));
+  const std::uint64_t passing = s.writes.bytes() + s.cooling.buffer_bytes();
+  s.writes.set_memory_budget(s.evictor.limit().budget_for_writes(heap - std::min(heap, passing)));
 }
 
 void Replica::sweep(std::uint64_t members) {
@@ -89,7 +94,7 @@ void Replica::submit_read(Instant now, RequestKey key, const kv::Call& call, Dur
 std::optional<kv::Reply> Replica::read_at_once(Instant now, const kv::Call& call) {
   State& s = *state_;
   s.now = now;
-  if (s.holds_results || s.refuse_all()) return std::nullopt;
+  if (s.holds_results || s.cooling.holds_reads() || s.refuse_all()) return std::nullopt;
   const auto local_ms = s.admit_locally(call, false);
   if (!local_ms) return std::nullopt;
   return s.reads.execute_at_once(s.machine, call, *local_ms);
@@ -147,6 +152,10 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
           [&](const wire::Forward& m) { state_->proposer.receive(from, m, state_->output.trace); },
           [&](const wire::SnapshotChunk& m) { state_->snapshots.receive(now, from, m); },
           [&](const wire::SnapshotAck& m) { state_->snapshots.receive(now, from, m); },
+          [&](const wire::ColdFileRequest& m) { state_->snapshots.receive(from, m); },
+          [&](const wire::ColdFileChunk& m) { state_->snapshots.receive(now, m); },
+          [&](const wire::ValueRequest& m) { state_->repair.receive(from, m); },
+          [&](const wire::ValueCopy& m) { state_->repair.receive(now, m); },
           [&](const wire::LeaseRequest& m) { state_->local_reads.receive(now, from, m); },
           [&](const wire::LeaseGrant& m) { state_->local_reads.receive(now, from, m); },
           [&](const wire::Alive& m) { state_->note_alive(from, m); },
@@ -211,7 +220,13 @@ void Replica::submit_entries(Instant now, RequestKey key, EntriesRequest request
 void Replica::snapshot_done(Instant now, SnapshotResult result) {
   State& s = *state_;
   s.now = now;
+  if (auto* written = std::get_if<result::ColdValuesWritten>(&result))
+    return s.cooling.on(now, *written);
+  if (auto* tidied = std::get_if<result::ColdFilesTidied>(&result))
+    return s.cooling.on(now, *tidied);
+  if (std::holds_alternative<result::SnapshotMade>(result)) s.cooling.snapshot_changed();
   if (!s.snapshots.done(now, std::move(result))) return;
+  s.repair.note_halt(now);
   s.snapshots.skip_installed(s.committed);
   s.state_check.begin_again();
   s.output.notices.push_back({s.writes.completed(), Notice::Skipped()});
@@ -232,7 +247,11 @@ void Replica::set_disk_room(storage::DiskRoom room) {
 }
 
 void Replica::set_disk_bytes(std::uint64_t bytes) {
-  state_->snapshots.set_disk_bytes(bytes);
+  state_->disk_bytes = bytes;
+}
+
+kv::MemberRoom Replica::own_room() const {
+  return state_->evictor.limit().room(state_->disk_bytes, state_->config.snapshot_log_bytes);
 }
 
 bool Replica::transfer_leadership(Instant now, NodeId target) {
@@ -273,6 +292,7 @@ wire::Report Replica::take_report(Instant now, bool is_complete) {
   s.snapshots.turns().add_to(report, is_complete);
   if (is_complete && s.core.is_leader()) report.cluster_ms = s.clock.estimate(now);
   s.evictor.add_to(report, now, is_complete);
+  s.repair.add_to(report, now, is_complete);
   return report;
 }
 
@@ -283,14 +303,18 @@ Instant Replica::tick_due() const {
 
 Instant Replica::next_deadline() const {
   State& s = *state_;
-  const bool has_work = (!s.committed.empty() && s.snapshots.has_keys()) || s.reads.has_ready();
-  if (has_work && !s.holds_results) return s.now;
+  const bool may_apply = !s.committed.empty() && s.snapshots.has_keys() && !s.holds_results &&
+                         !s.cooling.holds_entries();
+  if (s.reads.has_ready() && !s.holds_results && !s.cooling.holds_reads()) return s.now;
+  if (may_apply && !s.awaits_tiering()) return s.now;
   if (s.machine.eviction().is_indexing() || s.machine.indexer().has_work() ||
       s.reads.wants_expiry())
     return s.now;
   return std::min({tick_due(), s.core.next_deadline(), s.proposer.next_deadline(s.now),
                    s.members.next_deadline(), s.snapshots.next_deadline(),
-                   s.local_reads.next_deadline()});
+                   s.local_reads.next_deadline(), s.cooling.next_deadline(),
+                   s.snapshots.has_keys() ? s.repair.next_deadline() : Instant::max(),
+                   may_apply ? s.repair.retry_at() : Instant::max()});
 }
 
 bool Replica::is_behind() const {
@@ -321,6 +345,7 @@ Output Replica::take_output(Instant now) {
   s.yields_to_readers = s.reads.has_woken();
   s.notice_leader();
   s.follow_disks();
+  s.step_tiering();
   s.change_members();
   s.request_expiry();
   s.send_writes();
@@ -335,7 +360,7 @@ Output Replica::take_output(Instant now) {
   s.machine.indexer().step(s.config.turn_work_max, now);
   s.reads.resume_searches(now);
   if (const auto fresh = s.local_reads.freshness(now)) s.reads.note_freshness(*fresh);
-  if (s.holds_results) {
+  if (s.holds_results || s.cooling.holds_reads()) {
     s.reads.postpone();
   } else if (s.snapshots.has_keys()) {
     CHECK(s.machine.applied_index() <= s.core.commit_index());
@@ -348,6 +373,8 @@ Output Replica::take_output(Instant now) {
   if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads(now);
   s.output.delayed_searches = s.reads.take_delayed_searches();
   s.disk.maybe_refuse_reads(now, s.reads);
+  if (s.snapshots.has_keys()) s.repair.step(now);
+  s.snapshots.serve_halted_peers(s.repair.halted_peers());
   s.snapshots.step(now, s.disk.is_full());
   s.change_members();
   s.notice_membership();

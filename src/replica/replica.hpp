@@ -29,6 +29,10 @@ struct InitialState {
   std::optional<kv::StateMachine> state = {};  // built from `snapshot`; nothing if there is none
   storage::SnapshotId snapshot = {};           // the newest one on disk; number zero if none
   bool log_changes_users = false;              // may also be true if the log does not
+  // These three come from the ColdFolder. Without the first, the node cools nothing.
+  std::shared_ptr<kv::LoadedValues> loaded_values = {};
+  std::size_t cold_files = 0;
+  bool has_cooled = false;  // see result::LoadedSnapshot
 };
 
 // The logic of one node: the Raft core, the state machine, and the client requests that wait for
@@ -122,8 +126,10 @@ class Replica {
   // All batches of Output::persist up to this ticket are durable.
   void persisted(Instant now, Ticket ticket);
   void set_disk_room(storage::DiskRoom room);
-  // The log and the snapshots may take this many bytes together.
+  // The log, the snapshots and the cold files may take this many bytes together.
   void set_disk_bytes(std::uint64_t bytes);
+  // The room that this node must report to the cluster while data tiering is on.
+  kv::MemberRoom own_room() const;
   // Starts to transfer leadership to `target`, or to the follower with the longest log if `target`
   // is zero. False if this node is not the leader, the target can't become one, or can_elect() is
   // false. The transfer succeeds or is given up within an election timeout.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "kv/core/common_replies.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/eviction.hpp"
 #include "raft/hints.hpp"
@@ -41,11 +42,14 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
       proposer(config, disk, machine, core, clock, writes, evictor),
       local_reads(core, machine, clock, output, nonce),
       snapshots(config, nonce, initial.snapshot, core, machine, output),
+      cooling(config, nonce, machine, output, initial.loaded_values, initial.cold_files),
+      repair(config, core, machine, output, initial.loaded_values),
       state_check(config.raft.id),
       now(start),
       was_added(core.votes_from().index) {
   CHECK(machine.applied_index() == core.snapshot().index);
   is_joining = find_out_whether_joining();
+  if (initial.has_cooled) snapshots.renew();  // otherwise each start would write the values again
 }
 
 Duration Replica::State::work_patience() const {
@@ -91,6 +95,28 @@ void Replica::State::follow_disks() {
   if (!disk.members().block_commits()) return;
   writes.refuse_if([this](kv::Args args) { return disk.refuse(kv::parse_logged_call(args)); });
   reads.end_expiry_round(ReadQueue::kAllExpiryRounds);
+}
+
+void Replica::State::step_tiering() {
+  const bool is_current = core.leader() && writes.has_opened() && !repair.is_halted();
+  cooling.step(now, {.has_keys = snapshots.has_keys(),
+                     .is_disk_full = disk.is_full(),
+                     .are_files_lost = disk.are_files_lost(),
+                     .may_need_snapshot = !is_current || snapshots.is_receiving()});
+  if (cooling.take_wish_for_snapshot()) snapshots.renew();
+  snapshots.set_disk_bytes(disk_bytes - std::min(disk_bytes, cooling.file_bytes()));
+  raft::Hints(core).hold_committed(!committed.empty() &&
+                                   (cooling.holds_entries() || repair.is_halted()));
+}
+
+// A write that needs a damaged value would halt this node. The only member of a cluster has nobody
+// to repair it, so it reads the values of each write first.
+std::optional<kv::Reply> Replica::State::refuse_unreadable(const kv::Call& write) const {
+  const bool is_alone = machine.tiering().is_on && core.membership().members.size() == 1;
+  if (!is_alone && !repair.has_damage()) return std::nullopt;
+  if (!is_halted_alone() && machine.can_read_values_of(write, request_bytes_max))
+    return std::nullopt;
+  return kv::unreadable_value();
 }
 
 // Any entry that is proposed from now on has a later time than the reads that wait. A write that
@@ -170,7 +196,7 @@ void Replica::State::gather_completions() {
 void Replica::State::run_core() {
   take_effects();
   snapshots.skip_installed(committed);
-  if (!snapshots.has_keys() || holds_results) return;
+  if (!snapshots.has_keys() || holds_results || awaits_tiering()) return;
   if (committed.empty() && !next_load) return;
   const Instant began = config.stopwatch();
   Duration taken{};
@@ -211,6 +237,7 @@ void Replica::State::take_effects() {
   std::ranges::move(effects.committed, std::back_inserter(committed));
   for (raft::ReadGranted& grant : effects.reads_granted) {
     if (core.is_leader()) grant.time_ms = cluster_time_ms();
+    if (is_halted_alone()) grant.index = machine.applied_index();
     reads.granted(now, grant);
   }
   for (const std::uint64_t read_id : effects.reads_refused) reads.refused(read_id);
@@ -249,6 +276,13 @@ bool Replica::State::apply(const raft::Committed& next) {
   work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,
                                 config.turn_work_max - work_in_turn);
   yields_to_readers = results.wants_pause();
+  repair.note_halt(now);
+  if (machine.halt() == kv::Halt::kInsideRequest) {
+    output.read_failure = "a cold value could not be read in the middle of log entry " +
+                          std::to_string(next.index.value());
+    holds_results = true;
+    return false;
+  }
   const kv::Removals removed = machine.removals() - removals_before;
   if (is_live) removals += removed;
   // A turn evicts about one batch, so that a full cache causes no pause.
@@ -278,6 +312,7 @@ void Replica::State::note_report(NodeId peer, const wire::Report& report) {
   if (report.cluster_ms && peer == core.leader()) clock.reported(now, *report.cluster_ms);
   snapshots.turns().receive(now, peer, report);
   evictor.receive(now, peer, report);
+  repair.receive(now, peer, report);
 }
 
 void Replica::State::note_digest(NodeId node, const wire::StateDigest& state) {

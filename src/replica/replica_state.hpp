@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "replica/cluster_clock.hpp"
+#include "replica/cold_repair.hpp"
+#include "replica/cooling.hpp"
 #include "replica/disk_space.hpp"
 #include "replica/local_reads.hpp"
 #include "replica/member_queue.hpp"
@@ -43,6 +45,14 @@ struct Replica::State {
     if (core.membership_index() != before) proposer.set_known_rules(0);
   }
   void follow_disks();
+  void step_tiering();
+  std::optional<kv::Reply> refuse_unreadable(const kv::Call& write) const;
+  // Whether committed entries must wait for cold values to be written or repaired.
+  bool awaits_tiering() const { return cooling.holds_entries() || now < repair.retry_at(); }
+  // Whether this node is halted, and no other member can have acknowledged a later write.
+  bool is_halted_alone() const {
+    return repair.is_halted() && core.membership().members.size() == 1 && writes.has_opened();
+  }
   void request_expiry();
   void request_read_index();
   std::optional<std::uint64_t> admit_locally(const kv::Call& read, bool is_barrier);
@@ -87,6 +97,8 @@ struct Replica::State {
   Proposer proposer;
   LocalReads local_reads;
   Snapshots snapshots;
+  Cooling cooling;
+  ColdRepair repair;
   StateCheck state_check;
   std::vector<wire::StateDigest> digests_to_tell;  // see take_report()
 
@@ -100,6 +112,8 @@ struct Replica::State {
   std::vector<raft::Committed> committed;      // not applied yet
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
   std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/core/work.hpp
+  std::uint64_t disk_bytes = UINT64_MAX;       // see Replica::set_disk_bytes()
+  std::uint64_t request_bytes_max = 0;         // see MemoryLimits
   bool holds_results = false;                  // see Replica::hold_results()
   bool yields_to_readers = false;  // in this turn; see kv::ApplyEvents::Interest::wakes_reader
   kv::Removals removals;           // since this node was started

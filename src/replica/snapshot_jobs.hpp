@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "kv/cold/cooler.hpp"
 #include "kv/machine/state_machine.hpp"
+#include "kv/store/snapshot_chunk.hpp"
 #include "raft/effects.hpp"
 #include "replica/types.hpp"
 #include "storage/snapshot/snapshot_store.hpp"
@@ -39,6 +41,12 @@ struct EntriesRequest {
   std::optional<std::uint64_t> base_attempt = {};
 };
 
+// A cold file that a follower must fetch.
+struct MissingColdFile {
+  kv::ListedFile file;
+  std::uint64_t received = 0;  // bytes that have arrived for an earlier snapshot
+};
+
 // Work that takes too long for a turn: files, compression, and building or freeing a whole state. A
 // replica puts jobs into Output::snapshot_jobs, and a SnapshotWorker runs them in that order on
 // another thread.
@@ -54,7 +62,9 @@ struct AddChunk {
   std::string chunk;
   bool is_urgent = false;  // see storage::SnapshotStore::add()
 };
-struct FinishSnapshot {};
+struct FinishSnapshot {
+  kv::ColdFiles files = {};  // those that its stubs name
+};
 struct AbandonSnapshot {};
 // To send a snapshot to a peer: reads a part of its file.
 struct ReadChunk {
@@ -82,9 +92,35 @@ struct ReceiveChunk {
   Payload bytes;
 };
 struct CheckReceived {};
-struct FinishReceive {};
+struct FinishReceive {
+  std::uint64_t memory_bytes_max = UINT64_MAX;  // see kv::ColdLoading
+};
 struct AbandonReceive {};
-// Reads a part of a file for a client.
+// Between CheckReceived and FinishReceive, the follower writes the cold files that it lacks.
+struct ReceiveColdBytes {
+  kv::ListedFile file;
+  std::uint64_t offset = 0;
+  Payload bytes;
+};
+// Reads a part of a cold file for such a follower.
+struct ReadColdBytes {
+  NodeId peer;
+  std::uint64_t file = 0;
+  std::uint64_t offset = 0;
+  std::size_t size = 0;
+};
+// Writes values to a cold file.
+struct WriteColdValues {
+  kv::CoolingBatch batch;
+  bool empties_files = false;  // the values are cold already, so this job frees space
+};
+// See ColdUpkeep.
+struct TidyColdFiles {
+  std::size_t scanned_bytes = 0;
+  bool is_disk_full = false;
+  bool drops_spare_files = false;  // this node needs no snapshot from another one
+};
+// Reads a part of a backup for a client.
 struct Fetch {
   RequestKey key;
   FetchRequest wanted;
@@ -102,7 +138,8 @@ using SnapshotJob =
     std::variant<job::BeginSnapshot, job::AddChunk, job::FinishSnapshot, job::AbandonSnapshot,
                  job::ReadChunk, job::Pin, job::DeleteFile, job::BeginReceive, job::ReceiveChunk,
                  job::CheckReceived, job::FinishReceive, job::AbandonReceive, job::Fetch,
-                 job::LoadEntries, job::Free, job::ReturnMemory>;
+                 job::LoadEntries, job::Free, job::ReturnMemory, job::ReceiveColdBytes,
+                 job::ReadColdBytes, job::WriteColdValues, job::TidyColdFiles>;
 
 // The results of the jobs. AbandonSnapshot, AbandonReceive, Pin, DeleteFile and Free have none, and
 // BeginSnapshot has one only if it fails.
@@ -113,6 +150,7 @@ struct ChunkAdded {
 };
 struct SnapshotMade {
   storage::SnapshotId id;
+  bool has_stubs = false;
 };
 struct SnapshotFailed {
   std::uint64_t number = 0;  // see job::BeginSnapshot
@@ -133,12 +171,14 @@ struct ReceiveProgress {
 struct ReceivedIsWhole {
   storage::SnapshotId id;
   std::vector<raft::TermRun> terms = {};  // see raft::SnapshotMeta
+  std::vector<MissingColdFile> missing_files = {};
 };
 // The result of FinishReceive.
 struct LoadedSnapshot {
   storage::SnapshotId id;
   raft::SnapshotMeta meta;
   kv::StateMachine state;
+  bool has_cooled = false;  // the state has stubs in place of values that the snapshot has
 };
 struct ReceiveFailed {
   storage::SnapshotId id;
@@ -148,6 +188,33 @@ struct FetchResult {
   RequestKey key;
   storage::SnapshotId id;  // its index is zero if the requested snapshot does not exist
   storage::IoResult<std::string> bytes;
+  std::uint64_t backup_bytes = 0;  // the size of the whole backup
+  bool is_last_part = false;
+};
+struct ColdBytesReceived {
+  std::uint64_t file = 0;
+  std::uint64_t bytes = 0;                  // on disk by now
+  std::optional<std::string> failure = {};  // the file must be fetched again from its start
+  std::vector<std::string> warnings = {};
+};
+struct ColdBytesRead {
+  NodeId peer;
+  std::uint64_t file = 0;
+  std::uint64_t offset = 0;
+  std::optional<Payload> bytes;  // nullopt if they can't be read
+};
+struct ColdValuesWritten {
+  job::WriteColdValues job;
+  std::optional<std::string> failure;
+};
+struct ColdFilesTidied {
+  std::size_t files = 0;
+  std::uint64_t bytes = 0;
+  bool has_files_to_empty = false;
+  // These two are about the files that only the newest snapshot still needs.
+  std::uint64_t bytes_kept_by_snapshot = 0;
+  bool snapshot_lists_suspect_file = false;
+  std::vector<std::string> warnings = {};
 };
 struct EntriesLoaded {
   NodeId peer;
@@ -159,6 +226,7 @@ using SnapshotResult =
     std::variant<result::ChunkAdded, result::SnapshotMade, result::SnapshotFailed,
                  result::ChunkRead, result::ReceiveProgress, result::ReceivedIsWhole,
                  result::LoadedSnapshot, result::ReceiveFailed, result::FetchResult,
-                 result::EntriesLoaded>;
+                 result::EntriesLoaded, result::ColdBytesReceived, result::ColdBytesRead,
+                 result::ColdValuesWritten, result::ColdFilesTidied>;
 
 }  // namespace holdfast::replica

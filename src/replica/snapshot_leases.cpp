@@ -9,10 +9,14 @@ void SnapshotLeases::renew(std::uint64_t client, const FetchRequest& request,
   const auto known = std::ranges::find(leases_, request.number,
                                        [](const Lease& lease) { return lease.id.number; });
   const storage::SnapshotId id = known == leases_.end() ? newest : known->id;
-  std::erase_if(leases_, [&](const Lease& lease) { return lease.client == client; });
-  if (id.number != request.number || request.offset + request.size >= id.bytes) return;
+  end(client);
+  if (id.number != request.number) return;
   if (leases_.size() == kLeasesMax) leases_.erase(leases_.begin());
   leases_.push_back({client, id});
+}
+
+void SnapshotLeases::end(std::uint64_t client) {
+  std::erase_if(leases_, [&](const Lease& lease) { return lease.client == client; });
 }
 
 std::vector<storage::SnapshotId> SnapshotLeases::step(Instant now, bool is_disk_full) {

@@ -9,7 +9,7 @@
 namespace holdfast::replica {
 
 // Tracks the snapshots that must be kept because clients are fetching them (RAFT FETCH). Each
-// request renews the client's lease, and the request for the file's last bytes ends the lease. A
+// request renews the client's lease, and the reply with the backup's last bytes ends the lease. A
 // lease outlives its connection, so that the client can reconnect and continue.
 class SnapshotLeases {
  public:
@@ -19,6 +19,7 @@ class SnapshotLeases {
 
   // Starts or renews the client's lease. Its kLeaseTime begins at the next step().
   void renew(std::uint64_t client, const FetchRequest& request, const storage::SnapshotId& newest);
+  void end(std::uint64_t client);
   // Returns the snapshots that must stay. A full disk ends all leases: the log needs the space.
   std::vector<storage::SnapshotId> step(Instant now, bool is_disk_full);
   Instant next_deadline() const { return leases_.empty() ? Instant::max() : leases_.front().end; }

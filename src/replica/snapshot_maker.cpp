@@ -126,7 +126,7 @@ void SnapshotMaker::copy(Instant now, kv::StateMachine& machine, std::uint64_t w
                             : std::max(next_chunk_, now - kCatchUpMax) + time_for(bytes);
     if (chunk.empty()) {
       is_copied_ = true;
-      jobs.emplace_back(job::FinishSnapshot{});
+      jobs.emplace_back(job::FinishSnapshot{machine.take_snapshot_files()});
       return;
     }
     unwritten_bytes_ += chunk.size();

@@ -34,7 +34,10 @@ std::string describe_failure(NodeId peer, std::uint32_t failures) {
 
 void SnapshotSender::step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
                           std::vector<storage::SnapshotId> leased, Output& output) {
-  const std::vector<NodeId> behind = core.peers_behind_log();
+  std::vector<NodeId> behind = core.peers_behind_log();
+  for (const NodeId peer : halted_peers_) {
+    if (std::ranges::find(behind, peer) == behind.end()) behind.push_back(peer);
+  }
   std::erase_if(transfers_, [&](const auto& transfer) {
     return std::ranges::find(behind, transfer.first) == behind.end();
   });
@@ -45,7 +48,9 @@ void SnapshotSender::step(Instant now, raft::Core& core, const storage::Snapshot
     // The log after this snapshot is gone, because the transfer took too long or the peer did not
     // answer. So the peer would need a newer snapshot anyway.
     const bool is_overtaken = is_begun && transfer.id.last.index < core.log().base().index;
-    if (is_overtaken && transfer.is_accepted && !transfer.paused_until) {
+    if (is_overtaken && is_tiered_ && transfer.acked == transfer.id.bytes) {
+      ++transfer.times_overtaken;
+    } else if (is_overtaken && transfer.is_accepted && !transfer.paused_until) {
       ++transfer.times_overtaken;
       fail(now, core, peer, transfer, "the log grew faster than the peer received it", output);
     }
@@ -60,6 +65,7 @@ void SnapshotSender::step(Instant now, raft::Core& core, const storage::Snapshot
 // after a lost chunk, the peer would have to begin again, so its file stays for a few offers.
 bool SnapshotSender::needs_file(const Transfer& transfer) const {
   if (transfer.paused_until) return false;
+  if (is_tiered_ && transfer.acked == transfer.id.bytes) return true;  // for its cold files
   const bool has_part = transfer.acked > 0 && transfer.acked < transfer.id.bytes;
   return transfer.is_accepted ||
          (has_part && transfer.patience < config_.resend_interval * kPatienceGrowthMax);
@@ -230,6 +236,12 @@ void SnapshotSender::on(Instant now, raft::Core& core, result::ChunkRead chunk,
     fail(now, core, chunk.peer, transfer, "this node can't read the file", output);
   } else {
     transfer.id = {};  // the next step() begins anew with the newest snapshot
+  }
+}
+
+void SnapshotSender::drop_older(const storage::SnapshotId& newest) {
+  for (auto& [peer, transfer] : transfers_) {
+    if (transfer.id != newest) transfer.id = {};
   }
 }
 

@@ -27,6 +27,10 @@ namespace holdfast::replica {
 // faster than the peer receives (Config::snapshot_log_for_peers). The peer is then offered the
 // newest snapshot after a pause that doubles with each failure. During the pause no log is kept for
 // the peer.
+//
+// With data tiering, the peer fetches cold files before step 4; see ColdFetcher. It keeps them when
+// the log overtakes the transfer, so that is no failure then. A halted peer also gets a snapshot;
+// see ColdRepair.
 class SnapshotSender {
  public:
   explicit SnapshotSender(const Config& config) : config_(config) {}
@@ -35,6 +39,11 @@ class SnapshotSender {
   // ends the transfers. It also pins the snapshots in `leased`.
   void step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
             std::vector<storage::SnapshotId> leased, Output& output);
+  // These peers need the newest snapshot, although the log has the entries that they lack.
+  void set_halted_peers(std::vector<NodeId> peers) { halted_peers_ = std::move(peers); }
+  void set_tiered(bool is_tiered) { is_tiered_ = is_tiered; }
+  // Transfers of an older snapshot begin again with `newest`, so that the older one's files can go.
+  void drop_older(const storage::SnapshotId& newest);
   // Returns true if the peer received the whole file but could not use it: the file may be damaged.
   bool on(Instant now, raft::Core& core, NodeId from, const wire::SnapshotAck& ack, Output& output);
   // A part of a file was read, or could not be. A failed read of the newest snapshot counts as a
@@ -84,6 +93,8 @@ class SnapshotSender {
   std::map<NodeId, Transfer> transfers_;
   std::vector<storage::SnapshotId> pinned_;
   std::uint64_t accepted_ = 0;
+  std::vector<NodeId> halted_peers_;
+  bool is_tiered_ = false;
   // Bytes that may be sent now under Config::snapshot_bytes_per_second, as computed at budget_at_.
   std::uint64_t budget_ = 0;
   Instant budget_at_;

@@ -48,14 +48,43 @@ void Snapshots::save_again() {
   maker_.replace();
 }
 
+// A snapshot up to this entry would not help this node.
+Index Snapshots::needless_until() const {
+  return machine_.halt() == kv::Halt::kNone ? core_.commit_index() : machine_.applied_index();
+}
+
+void Snapshots::abandon_receive() {
+  receiver_.end();
+  fetcher_.end();
+  output_.snapshot_jobs.emplace_back(job::AbandonReceive{});
+}
+
+void Snapshots::serve_halted_peers(const std::map<NodeId, Index>& peers) {
+  std::vector<NodeId> served;
+  for (const auto& [peer, entry] : peers) {
+    if (!core_.is_leader() || !core_.membership().contains(peer)) continue;
+    if (newest_.last.index >= entry) {
+      served.push_back(peer);
+    } else if (machine_.applied_index() >= entry) {
+      renew();
+    }
+  }
+  sender_.set_halted_peers(std::move(served));
+}
+
 void Snapshots::step(Instant now, bool is_disk_full) {
   maker_.set_disk_full(is_disk_full, newest_.bytes);
   if (core_.has_unreadable_entries()) maker_.replace();
   if (maker_.are_files_lost()) maybe_save_later_entries(now);
-  if (receiver_.is_overtaken_by(core_.commit_index())) {
-    receiver_.end();
-    output_.snapshot_jobs.emplace_back(job::AbandonReceive{});
-  }
+  const auto& fetched = fetcher_.snapshot();
+  if (fetched && !receiver_.has_whole(fetched->id)) fetcher_.end();  // another one is arriving
+  if (receiver_.is_overtaken_by(needless_until()) ||
+      (fetched && (fetched->id.last.index <= needless_until() || core_.is_leader())))
+    abandon_receive();
+  fetcher_.step(now, core_.leader(), output_);
+  const bool is_tiered = machine_.tiering().is_on || machine_.cold_totals().keys > 0;
+  sender_.set_tiered(is_tiered);
+  if (is_tiered && is_disk_full) sender_.drop_older(newest_);
   if (has_keys() && !is_ahead_of_core_) {
     maybe_trim_log(now);
     const bool was_waiting = maker_.turns().is_waiting();
@@ -103,7 +132,8 @@ std::size_t Snapshots::log_bytes_for_peers() {
 }
 
 Instant Snapshots::next_deadline() const {
-  return std::min({maker_.next_deadline(), sender_.next_deadline(), leases_.next_deadline()});
+  return std::min({maker_.next_deadline(), sender_.next_deadline(), leases_.next_deadline(),
+                   fetcher_.next_deadline()});
 }
 
 void Snapshots::fetch(RequestKey key, FetchRequest request) {
@@ -118,12 +148,26 @@ void Snapshots::receive(Instant now, NodeId from, const wire::SnapshotChunk& chu
   if (chunk.term != core_.term() || from != core_.leader() || core_.is_leader()) return;
   if (maker_.are_files_lost()) return;  // the folder may belong to another node by now
   if (!core_.accepts({.last = chunk.last, .membership = {}})) return;
-  if (chunk.last.index <= core_.commit_index()) {
+  if (chunk.last.index <= needless_until()) {
     // This node does not need the snapshot: the core tells the leader how far the log goes.
     core_.install(now, {.last = chunk.last, .membership = {}});
     return;
   }
   receiver_.on(from, chunk, output_);
+}
+
+void Snapshots::receive(NodeId from, const wire::ColdFileRequest& request) {
+  constexpr std::uint64_t kColdChunkBytesMax = 16 << 20;
+  if (!core_.membership().contains(from) || request.size > kColdChunkBytesMax) return;
+  output_.snapshot_jobs.emplace_back(
+      job::ReadColdBytes{from, request.file, request.offset, request.size});
+}
+
+// A file that can't be read is emptied, and a later snapshot does not list it.
+void Snapshots::read(result::ColdBytesRead& read) {
+  if (!read.bytes) return sender_.drop_older(newest_);
+  output_.messages.push_back(
+      {read.peer, wire::ColdFileChunk{read.file, read.offset, std::move(*read.bytes)}});
 }
 
 void Snapshots::receive(Instant now, NodeId from, const wire::SnapshotAck& ack) {
@@ -150,7 +194,13 @@ bool Snapshots::done(Instant now, SnapshotResult result) {
                  [&](result::ChunkRead& r) { read(now, r); },
                  [&](const result::ReceiveProgress& r) { receiver_.on(core_, r, output_); },
                  [&](const result::ReceiveFailed& r) { receive_failed(r); },
-                 [&](const result::ReceivedIsWhole& r) { make_room(now, r); },
+                 [&](result::ReceivedIsWhole& r) { checked(now, r); },
+                 [&](result::ColdBytesRead& r) { read(r); },
+                 [&](result::ColdBytesReceived& r) {
+                   if (const auto whole = fetcher_.on(now, r, output_)) make_room(now, *whole);
+                 },
+                 [](const result::ColdValuesWritten& /*for_cooling*/) {},
+                 [](const result::ColdFilesTidied& /*for_cooling*/) {},
                  [&](result::LoadedSnapshot& r) { is_state_replaced = install(now, r); },
                  [&](result::FetchResult& r) { answer_fetch(r); },
                  [&](result::EntriesLoaded& r) { loaded(r); },
@@ -168,10 +218,13 @@ void Snapshots::made(Instant now, const result::SnapshotMade& made) {
   broken_.reset();
   newest_ = made.id;
   if (maker_.are_files_lost()) {
-    output_.warnings.push_back("saved the data in memory, up to log entry " +
-                               std::to_string(last.value()) + ", as snapshot/" +
-                               storage::snapshot_name(made.id.last, made.id.number) +
-                               " in the data folder. That file is a backup");
+    output_.warnings.push_back(
+        "saved the data in memory, up to log entry " + std::to_string(last.value()) +
+        ", as snapshot/" + storage::snapshot_name(made.id.last, made.id.number) +
+        " in the data folder. " +
+        (made.has_stubs ? "The disk has no room for the cold values, so save them with `holdfast "
+                          "backup` while this node runs"
+                        : "That file is a backup"));
   }
   if (maker_.is_disk_full()) {
     // The usual tail of the log may be all the space that deletes can free.
@@ -221,14 +274,22 @@ void Snapshots::replace_newest(const std::string& reason) {
                              "): this node makes a new one");
 }
 
+void Snapshots::checked(Instant now, result::ReceivedIsWhole& whole) {
+  if (whole.missing_files.empty()) return make_room(now, whole);
+  if (!receiver_.has_whole(whole.id)) return;
+  // The old cold files may be deleted for the new ones, so the snapshot must be acceptable.
+  if (!core_.accepts({.last = whole.id.last, .membership = {}, .terms = whole.terms})) return;
+  output_.trace.push_back("fetches " + std::to_string(whole.missing_files.size()) + " cold files");
+  fetcher_.begin(std::move(whole));
+}
+
 void Snapshots::make_room(Instant now, const result::ReceivedIsWhole& whole) {
   const storage::SnapshotId& id = whole.id;
   if (!receiver_.has_whole(id)) return;
   if (!core_.accepts({.last = id.last, .membership = {}, .terms = whole.terms})) return;
-  const bool is_needed = id.last.index > core_.commit_index();
+  const bool is_needed = id.last.index > needless_until();
   if (!is_needed || id.last.term > core_.term()) {
-    receiver_.end();
-    output_.snapshot_jobs.emplace_back(job::AbandonReceive{});
+    abandon_receive();
     if (!is_needed) core_.install(now, {.last = id.last, .membership = {}});
     return;
   }
@@ -237,7 +298,7 @@ void Snapshots::make_room(Instant now, const result::ReceivedIsWhole& whole) {
   machine_.drop_keys();
   keys_ = Keys::kBeingBuilt;
   if (free_dropped()) output_.snapshot_jobs.emplace_back(job::ReturnMemory{});
-  output_.snapshot_jobs.emplace_back(job::FinishReceive{});
+  output_.snapshot_jobs.emplace_back(job::FinishReceive{loading_bytes_max_});
 }
 
 void Snapshots::receive_failed(const result::ReceiveFailed& failed) {
@@ -261,6 +322,8 @@ bool Snapshots::install(Instant now, result::LoadedSnapshot& loaded) {
   CHECK(loaded.state.applied_index() >= machine_.applied_index());
   maker_.abandon(loaded.state.state_bytes(), output_.snapshot_jobs);
   keys_ = Keys::kPresent;
+  // With stubs, the worker keeps only the newest snapshot, and so has deleted the core's.
+  if (loaded.has_cooled || (!is_newer && loaded.state.tiering().is_on)) maker_.replace();
   output_.snapshot_jobs.emplace_back(job::Free{std::exchange(machine_, std::move(loaded.state))});
   return true;
 }
@@ -284,6 +347,7 @@ void Snapshots::answer_fetch(result::FetchResult& fetched) {
     output_.completions.push_back({fetched.key, std::move(reply)});
   };
   const storage::SnapshotId& id = fetched.id;
+  if (fetched.is_last_part) leases_.end(fetched.key.client);
   if (!id.last.index) {
     return answer(Reply::error(resp::ErrorCode::kSnapshotGone,
                                {"this snapshot was deleted, or none was made yet"}));
@@ -294,7 +358,7 @@ void Snapshots::answer_fetch(result::FetchResult& fetched) {
   };
   // The snapshot's number uses all 64 bits, which a signed integer of the protocol can't hold.
   answer(Reply::array({number(id.last.index.value()), number(id.last.term.value()),
-                       Reply::bulk(std::to_string(id.number)), number(id.bytes),
+                       Reply::bulk(std::to_string(id.number)), number(fetched.backup_bytes),
                        Reply::bulk(std::move(*fetched.bytes))}));
 }
 
@@ -303,9 +367,11 @@ void Snapshots::describe(Status& status) const {
   status.unsaved_changes = machine_.change_count() - maker_.saved_changes();
   status.snapshots_sending = sender_.count();
   status.snapshots_accepted = sender_.accepted();
-  status.snapshot_received = receiver_.received();
-  status.snapshot_total = receiver_.total();
+  status.snapshot_received = receiver_.received() + fetcher_.received();
+  status.snapshot_total = receiver_.total() + fetcher_.total();
   status.snapshot_trouble = core_.is_leader() ? sender_.trouble() : receiver_.trouble();
+  if (fetcher_.snapshot() && !fetcher_.trouble().empty())
+    status.snapshot_trouble = fetcher_.trouble();
 }
 
 }  // namespace holdfast::replica

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "replica/cold_fetcher.hpp"
 #include "replica/entry_reads.hpp"
 #include "replica/output.hpp"
 #include "replica/snapshot_leases.hpp"
@@ -41,8 +43,17 @@ class Snapshots {
   void fetch(RequestKey key, FetchRequest request);
   EntryReads& entry_reads() { return entry_reads_; }
   SnapshotTurns& turns() { return maker_.turns(); }
-  // See Replica::set_disk_bytes().
+  // The log and the snapshots may take this many bytes together.
   void set_disk_bytes(std::uint64_t bytes) { disk_bytes_ = bytes; }
+  void set_loading_bytes_max(std::uint64_t bytes) { loading_bytes_max_ = bytes; }  // see Cooling
+  // Makes a snapshot even if nothing has changed, unless one is being made.
+  void renew() {
+    if (!maker_.is_making() && machine_.applied_index()) maker_.replace();
+  }
+  // See ColdRepair::halted_peers(). To be called before each step().
+  void serve_halted_peers(const std::map<NodeId, Index>& peers);
+  void receive(NodeId from, const wire::ColdFileRequest& request);
+  void receive(Instant now, const wire::ColdFileChunk& chunk) { fetcher_.on(now, chunk, output_); }
   void receive(Instant now, NodeId from, const wire::SnapshotChunk& chunk);
   void receive(Instant now, NodeId from, const wire::SnapshotAck& ack);
   // Messages to and from this peer may have been lost.
@@ -80,6 +91,8 @@ class Snapshots {
     kMissing,     // that job has failed
   };
 
+  Index needless_until() const;
+  void abandon_receive();
   void save_again();
   void maybe_save_later_entries(Instant now);
   void maybe_trim_log(Instant now);
@@ -87,6 +100,8 @@ class Snapshots {
   void made(Instant now, const result::SnapshotMade& made);
   void read(Instant now, result::ChunkRead& chunk);
   void loaded(result::EntriesLoaded& loaded);
+  void read(result::ColdBytesRead& read);
+  void checked(Instant now, result::ReceivedIsWhole& whole);
   void make_room(Instant now, const result::ReceivedIsWhole& whole);
   void receive_failed(const result::ReceiveFailed& failed);
   bool install(Instant now, result::LoadedSnapshot& loaded);
@@ -102,7 +117,9 @@ class Snapshots {
   SnapshotSender sender_;
   SnapshotLeases leases_;
   SnapshotReceiver receiver_;
+  ColdFetcher fetcher_{config_};
   EntryReads entry_reads_;
+  std::uint64_t loading_bytes_max_ = UINT64_MAX;
   std::uint64_t disk_bytes_ = UINT64_MAX;
   Keys keys_ = Keys::kPresent;
   bool is_ahead_of_core_ = false;  // the state has entries that the core has yet to hand out

@@ -85,6 +85,8 @@ Status Replica::status() const {
                 .local_reads = s.reads.answered_locally(),
                 .last_term = s.core.log().last_term()};
   s.snapshots.describe(status);
+  s.cooling.describe(status.tiering);
+  s.repair.describe(status.tiering);
   status.is_loading =
       s.is_joining || !s.snapshots.has_keys() || s.machine.import_state().is_restoring();
   return status;

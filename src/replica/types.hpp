@@ -21,10 +21,26 @@
 
 namespace holdfast::replica {
 
+// The settings of data tiering. Only tests change them.
+struct TieringConfig {
+  enum class Eagerness : std::uint8_t {
+    kUnderPressure,  // values are cooled when the memory gets short
+    kAlways,         // most values are cooled soon after they are written, even tiny ones
+    kAtOnce,         // the same, and further requests wait for that
+  };
+
+  Eagerness eagerness = Eagerness::kUnderPressure;
+  std::uint64_t file_bytes = 64 << 20;
+  std::uint64_t batch_bytes = 1 << 20;  // are written and synced at once
+  Duration tidy_interval = std::chrono::seconds(1);
+  std::size_t scanned_bytes = 4 << 20;  // the scan for damage reads this much in each interval
+};
+
 // A replica's settings.
 struct Config {
   raft::Config raft;
   kv::Limits limits;
+  TieringConfig tiering;
   // The newest version of the rules for log entries that this node knows. Tests choose an older
   // one, to play an older version of Holdfast.
   std::uint32_t rules = kv::kRules;
@@ -153,6 +169,20 @@ struct CacheStatus {
   std::uint64_t budget_bytes = 0;  // for the whole store it follows from maxmemory; zero: none
 };
 
+struct TieringStatus {
+  bool is_on = false;
+  std::uint64_t keys = 0;   // whose values are cold at this node
+  std::uint64_t bytes = 0;  // the memory that these values would take
+  std::uint64_t files = 0;
+  std::uint64_t file_bytes = 0;
+  std::uint64_t reads = 0;           // of the disk by commands, since this node was started
+  std::uint64_t damaged_keys = 0;    // that wait for a copy from another node
+  std::uint64_t repaired_keys = 0;   // since this node was started
+  Index halted_at = {};              // the entry that needs a damaged value; zero if none does
+  std::uint64_t data_bytes = 0;      // see kv::StateMachine::footprint_on_disk()
+  std::uint64_t data_bytes_max = 0;  // the limit for it; zero if there is none
+};
+
 // The present state of a node, for INFO, ROLE, CLUSTER and `holdfast status`.
 struct Status {
   NodeId id;
@@ -210,6 +240,7 @@ struct Status {
   Term last_term = {};                   // of the last entry in the log
   std::uint64_t snapshots_accepted = 0;  // transfers to peers, since this node was started
   bool is_loading = false;               // it joins, installs a snapshot, or is being restored
+  TieringStatus tiering = {};
 };
 
 }  // namespace holdfast::replica

@@ -16,8 +16,8 @@
 namespace holdfast::storage {
 
 // A node's data folder DIR. It contains the files `lock`, `identity`, `committed` and `reserve`
-// (see DiskReserve), and the folders `log` and `snapshot`. The object holds the lock on the folder,
-// so it must outlive the folder's Wal and SnapshotStore.
+// (see DiskReserve), the folders `log` and `snapshot`, and with data tiering `cold`. The object
+// holds the lock on the folder, so it must outlive the folder's Wal and SnapshotStore.
 class DataFolder {
  public:
   // Opens DIR for the node `identity.node`. If DIR is new, creates it, its parents, the identity

@@ -12,7 +12,7 @@ constexpr std::string_view kDamagedPrefix = "damaged-";
 // The identity is moved first. Without it, no node can start with the log and the snapshots that
 // are still there.
 constexpr auto kMoved =
-    std::to_array<std::string_view>({"identity", kCommitFileName, "log", "snapshot"});
+    std::to_array<std::string_view>({"identity", kCommitFileName, "log", "snapshot", "cold"});
 
 using Names = std::vector<std::string>;
 

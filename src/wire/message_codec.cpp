@@ -31,6 +31,10 @@ enum class Type : std::uint8_t {
   kChannelFrame = 24,
   kLeaseRequest = 25,
   kLeaseGrant = 26,
+  kColdFileRequest = 27,
+  kColdFileChunk = 28,
+  kValueRequest = 29,
+  kValueCopy = 30,
 };
 
 void fields(auto& io, Is<raft::VoteRequest> auto& m) {
@@ -107,6 +111,27 @@ void fields(auto& io, Is<SnapshotAck> auto& m) {
   io.field(m.number);
   io.field(m.received);
 }
+void fields(auto& io, Is<ColdFileRequest> auto& m) {
+  io.field(m.file);
+  io.field(m.offset);
+  io.field(m.size);
+}
+void fields(auto& io, Is<ColdFileChunk> auto& m) {
+  io.field(m.file);
+  io.field(m.offset);
+  io.field(m.bytes);
+}
+void fields(auto& io, Is<ValueRequest> auto& m) {
+  io.field(m.key);
+  io.field(m.digest);
+  io.field(m.weight);
+  io.field(m.count);
+  io.field(m.type);
+}
+void fields(auto& io, Is<ValueCopy> auto& m) {
+  io.field(m.key);
+  io.field(m.record);
+}
 void fields(auto& io, Is<Alive> auto& m) {
   io.field(m.term);
   io.field(m.leads);
@@ -166,6 +191,7 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(24, m.is_reserve_used_up);
   visit(25, m.are_files_lost);
   visit(26, m.peers_down);
+  visit(27, m.halted_at);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });
@@ -211,6 +237,10 @@ void put_fields(const PeerMessage& message, Writer& out, std::vector<Payload>& p
                  [&](const Forward& forward) { put(Type::kForward, forward); },
                  [&](const SnapshotChunk& chunk) { put(Type::kSnapshotChunk, chunk); },
                  [&](const SnapshotAck& ack) { put(Type::kSnapshotAck, ack); },
+                 [&](const ColdFileRequest& m) { put(Type::kColdFileRequest, m); },
+                 [&](const ColdFileChunk& m) { put(Type::kColdFileChunk, m); },
+                 [&](const ValueRequest& m) { put(Type::kValueRequest, m); },
+                 [&](const ValueCopy& m) { put(Type::kValueCopy, m); },
                  [&](const Alive& alive) { put(Type::kAlive, alive); },
                  [&](const LeaseRequest& request) { put(Type::kLeaseRequest, request); },
                  [&](const LeaseGrant& grant) { put(Type::kLeaseGrant, grant); },
@@ -252,6 +282,14 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<SnapshotChunk>(in, std::move(payloads));
     case Type::kSnapshotAck:
       return get<SnapshotAck>(in, std::move(payloads));
+    case Type::kColdFileRequest:
+      return get<ColdFileRequest>(in, std::move(payloads));
+    case Type::kColdFileChunk:
+      return get<ColdFileChunk>(in, std::move(payloads));
+    case Type::kValueRequest:
+      return get<ValueRequest>(in, std::move(payloads));
+    case Type::kValueCopy:
+      return get<ValueCopy>(in, std::move(payloads));
     case Type::kAlive:
       return get<Alive>(in, std::move(payloads));
     case Type::kLeaseRequest:

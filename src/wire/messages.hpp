@@ -101,6 +101,40 @@ struct SnapshotAck {
   bool operator==(const SnapshotAck&) const = default;
 };
 
+// A follower asks for a part of a cold file that the snapshot it has received lists. It gets no
+// answer if the part can't be read. From feature::kTiering on, like the next three messages.
+struct ColdFileRequest {
+  std::uint64_t file = 0;
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+
+  bool operator==(const ColdFileRequest&) const = default;
+};
+struct ColdFileChunk {
+  std::uint64_t file = 0;
+  std::uint64_t offset = 0;
+  Payload bytes;
+
+  bool operator==(const ColdFileChunk&) const = default;
+};
+
+// A node asks for a value that it can't read. Only peers that have exactly this value answer.
+struct ValueRequest {
+  Payload key;
+  std::uint64_t digest = 0;  // this and the following are those of a kv::ValueSummary
+  std::uint64_t weight = 0;
+  std::uint64_t count = 0;
+  std::uint64_t type = 0;
+
+  bool operator==(const ValueRequest&) const = default;
+};
+struct ValueCopy {
+  Payload key;
+  Payload record;
+
+  bool operator==(const ValueCopy&) const = default;
+};
+
 // The sender executes a command that takes long, and can neither send nor answer heartbeats.
 // Another thread repeats this message meanwhile, so that no election begins. A follower that gets
 // it from its leader answers with its own. It only resets timers, so Raft's safety does not depend
@@ -198,6 +232,8 @@ struct Report {
   bool is_reserve_used_up = false;
   bool are_files_lost = false;
   std::vector<NodeId> peers_down = {};  // empty while all disks have room
+  // The sender can't apply this entry, because it needs a damaged value; see replica::ColdRepair.
+  std::optional<std::uint64_t> halted_at = {};
 
   bool operator==(const Report&) const = default;
 };
@@ -246,6 +282,7 @@ struct Answer {
 
 using PeerMessage =
     std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, Alive, Report, Question,
-                 Answer, OlderReport, ChannelFrame, LeaseRequest, LeaseGrant>;
+                 Answer, OlderReport, ChannelFrame, LeaseRequest, LeaseGrant, ColdFileRequest,
+                 ColdFileChunk, ValueRequest, ValueCopy>;
 
 }  // namespace holdfast::wire

@@ -161,6 +161,21 @@ void clients(const Facts& facts, Section& section) {
   add_pause(facts, section);
 }
 
+void add_tiering(const replica::TieringStatus& tiering, Section& section) {
+  section.add("data_tiering", tiering.is_on ? 1 : 0);
+  if (!tiering.is_on && tiering.files == 0) return;
+  section.add("cold_keys", tiering.keys);
+  section.add("cold_bytes", tiering.bytes);
+  section.add("cold_files", tiering.files);
+  section.add("cold_file_bytes", tiering.file_bytes);
+  section.add("cold_reads", tiering.reads);
+  section.add("cold_damaged_keys", tiering.damaged_keys);
+  section.add("cold_repaired_keys", tiering.repaired_keys);
+  section.add("cold_halted_at", tiering.halted_at.value());
+  section.add("tiered_data_bytes", tiering.data_bytes);
+  section.add("tiered_data_bytes_max", tiering.data_bytes_max);
+}
+
 void memory(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
   const std::uint64_t used = facts.call.services.process.used_memory();
@@ -190,6 +205,7 @@ void memory(const Facts& facts, Section& section) {
   section.add("mem_clients_normal", client_totals(facts).bytes);
   section.add("lazyfree_pending_objects", 0);  // UNLINK frees the memory before it is answered
   section.add("lazyfreed_objects", 0);
+  add_tiering(status.tiering, section);
 }
 
 // Parsers split a field at its last '=', so those in a prefix are escaped.

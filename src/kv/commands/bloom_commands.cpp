@@ -62,7 +62,7 @@ std::optional<Reply> refuse_filter_bytes(Execution& execution, Args args, std::u
   constexpr std::uint64_t kSmallBytes = 1 << 20;
   if (bytes > filter_work_max(execution)) return too_much_filter_work(execution, args);
   if (!execution.memory.is_set() || bytes <= kSmallBytes) return std::nullopt;
-  const std::uint64_t footprint = execution.databases.footprint();
+  const std::uint64_t footprint = execution.databases.pinned_footprint();
   const std::uint64_t limit = execution.databases.caches().empty()
                                   ? execution.memory.footprint_max
                                   : MemoryGrowth(execution.memory, footprint).ceiling();

@@ -25,7 +25,7 @@ std::uint64_t work_to_descend(const Command& command, const Keyspace& keyspace, 
   constexpr std::uint64_t kSmallCount = 128, kDoublingWork = 50, kSortedDoublingWork = 140;
   const Entry* entry = command.keys.first == 1 ? keyspace.find(words[1]) : nullptr;
   if (entry == nullptr || entry->type() == Type::kString) return 0;
-  const std::uint64_t doublings = std::bit_width(count_in(entry->content()) / kSmallCount);
+  const std::uint64_t doublings = std::bit_width(entry->count() / kSmallCount);
   return doublings * (entry->type() == Type::kSortedSet ? kSortedDoublingWork : kDoublingWork);
 }
 
@@ -34,15 +34,14 @@ std::uint64_t work_to_descend(const Command& command, const Keyspace& keyspace, 
 std::uint64_t elements_at(const Keyspace& keyspace, std::string_view key) {
   const Entry* entry = keyspace.find(key);
   if (entry == nullptr || entry->type() == Type::kString) return 0;
-  return std::max(count_in(entry->content()), weight_of(entry->content()) / kInsertWork);
+  return std::max(entry->count(), entry->value_weight() / kInsertWork);
 }
 
 std::uint64_t work_of_value(const Keyspace& keyspace, std::string_view key) {
   const Entry* entry = keyspace.find(key);
   if (entry == nullptr) return 0;
-  if (is_structure(entry->type())) return weight_of(entry->content());
-  return entry->type() == Type::kString ? entry->view().size()
-                                        : kVisitWork * count_in(entry->content());
+  if (is_structure(entry->type())) return entry->value_weight();
+  return entry->type() == Type::kString ? entry->value_weight() : kVisitWork * entry->count();
 }
 
 std::uint64_t work_of_values(const EstimatedCall& call) {
@@ -128,10 +127,10 @@ std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, 
   for_each_key(command.keys, words, [&](std::size_t at) {
     const Entry* entry = keyspace.find(words[at]);
     if (entry == nullptr || entry->type() == Type::kString) return;
-    const std::uint64_t count = count_in(entry->content());
+    const std::uint64_t count = entry->count();
     const std::uint64_t visit = entry->type() == Type::kStream ? kInsertWork : kVisitWork;
     size += count;
-    per_element = std::max(per_element, visit + weight_of(entry->content()) / (count + 1));
+    per_element = std::max(per_element, visit + entry->value_weight() / (count + 1));
   });
   constexpr std::uint64_t kLittle = kShortReadWorkMax / 16;  // not worth a closer look
   if (per_element * size <= kLittle) return std::max(work, per_element * size);

@@ -17,7 +17,8 @@ bool is_slot(std::int64_t number) {
 
 // Copies the value and the expiry.
 void copy(const Entry& from, Keyspace& keyspace, std::string_view to) {
-  const auto* stream = find_in<collection::Stream>(from.content());
+  const auto* stream =
+      from.type() == Type::kStream ? find_in<collection::Stream>(from.content()) : nullptr;
   count_work(Effort::kKeyCopy, stream == nullptr ? 0 : stream->groups.size());
   keyspace.put(EntryHandle(to, from));
 }
@@ -240,7 +241,7 @@ constexpr Command kKeyCommands[] = {
      .run = do_get_keys_in_slot,
      .work = {work_of_slot}, .group = &group::kCluster, .categories = 0, .since = "3.0.0",
      .syntax = "slot count", .summary = "Names some of the keys that hash to a slot."},
-    {.name = "copy", .arity = -3, .flags = kGrows | flag::kMovesValue,
+    {.name = "copy", .arity = -3, .flags = kGrows | flag::kMovesValue | kNoValues,
      .keys = two_keys(Use::kRead, Use::kOverwrite), .run = do_copy,
      .names_database_from = copies_beyond, .since = "6.2.0",
      .syntax = "source destination [DB destination-db] [REPLACE]",
@@ -253,7 +254,7 @@ constexpr Command kKeyCommands[] = {
      .keys = all_keys(Use::kDelete), .run = do_del,
      .since = "1.0.0", .syntax = "key [key ...]",
      .summary = "Removes keys, and tells how many existed."},
-    {.name = "exists", .arity = -2, .flags = kFast | flag::kSplits | flag::kNoTouch,
+    {.name = "exists", .arity = -2, .flags = kFast | flag::kSplits | flag::kNoTouch | kNoValues,
      .keys = all_keys(Use::kLook), .run = do_exists,
      .since = "1.0.0", .syntax = "key [key ...]",
      .summary = "Counts how many of the named keys are there."},
@@ -265,27 +266,29 @@ constexpr Command kKeyCommands[] = {
      .reach = Reach::kAllKeys, .run = do_flushdb, .work = kOnAllSlots,
      .group = &group::kServer, .categories = kDangerousWrite, .since = "1.0.0",
      .syntax = "[ASYNC | SYNC]", .summary = "Empties the selected database."},
-    {.name = "move", .arity = 3, .flags = kFast, .keys = one_key(Use::kReadUpdate), .run = do_move,
+    {.name = "move", .arity = 3, .flags = kFast | kNoValues,
+     .keys = one_key(Use::kReadUpdate), .run = do_move,
      .names_database_from = moves_beyond, .feature = feature::kDatabases, .since = "1.0.0",
      .syntax = "key db", .summary = "Transfers a key to a database that does not have it."},
-    {.name = "rename", .arity = 3, .flags = flag::kMovesValue,
+    {.name = "rename", .arity = 3, .flags = flag::kMovesValue | kNoValues,
      .keys = two_keys(Use::kTake, Use::kOverwrite), .run = do_rename, .since = "1.0.0",
      .syntax = "key newkey", .summary = "Gives a key another name, replacing what had that name."},
-    {.name = "renamenx", .arity = 3, .flags = kFast | flag::kMovesValue,
+    {.name = "renamenx", .arity = 3, .flags = kFast | flag::kMovesValue | kNoValues,
      .keys = two_keys(Use::kTake, Use::kCreate), .run = do_renamenx, .since = "1.0.0",
      .syntax = "key newkey", .summary = "Gives a key another name, if that name is free."},
-    {.name = "revision", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook),
+    {.name = "revision", .arity = 2, .flags = kFast | kNoValues, .keys = one_key(Use::kLook),
      .run = do_revision, .since = "0.1.0", .syntax = "key", .summary = "Returns the number of the "
          "key's last change, which is above that of every earlier change."},
-    {.name = "swapdb", .arity = 3, .flags = kFast, .audit = audit::kFlush, .run = do_swapdb,
+    {.name = "swapdb", .arity = 3, .flags = kFast | flag::kPinsValues,
+     .audit = audit::kFlush, .run = do_swapdb,
      .names_database_from = swaps_beyond, .feature = feature::kDatabases, .group = &group::kServer,
      .categories = kDangerousWrite, .since = "4.0.0", .syntax = "index1 index2",
      .summary = "Exchanges the contents of two databases."},
-    {.name = "touch", .arity = -2, .flags = kFast | flag::kAlwaysTouches | flag::kSplits,
+    {.name = "touch", .arity = -2, .flags = kFast | flag::kAlwaysTouches | flag::kSplits | kNoValues,
      .keys = all_keys(Use::kLook), .run = do_exists,
      .since = "3.2.1", .syntax = "key [key ...]",
      .summary = "Like EXISTS; counts as a use of keys in a cache."},
-    {.name = "type", .arity = 2, .flags = kFast | flag::kNoTouch,
+    {.name = "type", .arity = 2, .flags = kFast | flag::kNoTouch | kNoValues,
      .keys = one_key(Use::kLook), .run = do_type,
      .since = "1.0.0", .syntax = "key",
      .summary = "Tells whether a key holds a string, a list, a hash and so on."},

@@ -144,7 +144,8 @@ Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args
   while (in.take("samples", 1)) in.integer(kSyntaxError, 0);
   if (auto error = in.finish()) return std::move(*error);
   return reply_for(keyspace, args[2], [&](const Entry& entry) {
-    std::size_t bytes = entry.value_bytes();
+    std::size_t bytes =
+        entry.type() == Type::kString ? entry.value_weight() : bytes_of(entry.content());
     if (context.is_replicated && entry.type() != Type::kString) {
       bytes = is_structure(entry.type()) ? weight_of(entry.content())
                                          : kElementBytes * count_in(entry.content());

@@ -21,6 +21,7 @@ struct Rows {
 inline constexpr Flags kFast = flag::kFast;
 inline constexpr Flags kGrows = flag::kDenyOom;
 inline constexpr Flags kFrees = flag::kFreesSpace;
+inline constexpr Flags kNoValues = flag::kIgnoresValues;
 inline constexpr Flags kNoScript = flag::kNoScript;
 
 constexpr Keys one_key(Use use) {

@@ -11,6 +11,7 @@
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/live_hash.hpp"
+#include "kv/store/load_limit.hpp"
 #include "kv/store/typed.hpp"
 
 // SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE key]
@@ -49,6 +50,7 @@ class Pattern {
     if (is_constant_) return std::nullopt;
     std::string key(before_);
     key.append(element).append(after_);
+    LoadLimit::count(keyspace, key);
     if (field_.empty()) {
       const Entry* entry = find_string(keyspace, key).value_or(nullptr);
       return entry == nullptr ? std::nullopt : std::optional(entry->value());

@@ -133,7 +133,7 @@ Reply do_mget(const Keyspace& keyspace, Args args) {
 Reply do_strlen(const Keyspace& keyspace, Args args) {
   const auto entry = find_string(keyspace, args[1]);
   if (!entry) return entry.error();
-  return size_reply(view_or_empty(*entry).size());
+  return size_reply(*entry == nullptr ? 0 : (*entry)->value_weight());
 }
 
 Reply do_append(Execution& execution, Args args) {
@@ -388,7 +388,8 @@ constexpr Command kStringCommands[] = {
     {.name = "setrange", .arity = 4, .flags = kGrows, .keys = one_key(Use::kUpdate),
      .run = do_setrange, .since = "2.2.0", .syntax = "key offset value",
      .summary = "Writes bytes into a string, which grows as needed."},
-    {.name = "strlen", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_strlen,
+    {.name = "strlen", .arity = 2, .flags = kFast | kNoValues,
+     .keys = one_key(Use::kLook), .run = do_strlen,
      .since = "2.2.0", .syntax = "key", .summary = "Counts the bytes of a string."},
     {.name = "substr", .arity = 4, .keys = one_key(Use::kRead), .run = do_getrange,
      .since = "1.0.0", .syntax = "key start end", .summary = "The older name of GETRANGE."},

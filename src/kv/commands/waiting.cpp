@@ -32,12 +32,6 @@ std::uint64_t available_in_stream(const Keyspace& keyspace, const Awaited& await
   return group == nullptr ? UINT64_MAX : entries_after(*stream, group->last_delivered);
 }
 
-template <class T>
-std::uint64_t count_of(const Keyspace& keyspace, std::string_view key) {
-  const T* collection = find_typed<T>(keyspace, key).value_or(nullptr);
-  return collection == nullptr ? 0 : collection->count();
-}
-
 }  // namespace
 
 std::optional<Waiting> waiting_of(const Databases& databases, const Call& call,
@@ -59,8 +53,8 @@ std::optional<Waiting> waiting_of(const Databases& databases, const Call& call,
 std::uint64_t available(const Databases& databases, const Awaited& awaited) {
   const Keyspace& keyspace = databases[awaited.database];
   if (awaited.type == Type::kStream) return available_in_stream(keyspace, awaited);
-  return awaited.type == Type::kList ? count_of<collection::List>(keyspace, awaited.key)
-                                     : count_of<collection::SortedSet>(keyspace, awaited.key);
+  const Entry* entry = keyspace.find(awaited.key);
+  return entry != nullptr && entry->type() == awaited.type ? entry->count() : 0;
 }
 
 std::expected<std::uint64_t, Reply> parse_timeout(std::string_view seconds) {

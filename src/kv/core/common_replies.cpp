@@ -21,6 +21,12 @@ Reply string_too_long(std::uint64_t bytes_max) {
   return Reply::error(resp::ErrorCode::kStringTooLong, {std::to_string(bytes_max)});
 }
 
+Reply unreadable_value() {
+  return Reply::error(resp::ErrorCode::kTryAgain,
+                      {"this node can't read a value from its disk, and needs a copy from another "
+                       "node. Its log has the details"});
+}
+
 Reply out_of_memory() {
   return Reply::error(resp::ErrorCode::kOutOfMemory, {kOutOfMemoryCause});
 }

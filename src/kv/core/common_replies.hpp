@@ -41,6 +41,11 @@ inline Reply no_such_key() {
 inline constexpr std::string_view kOutOfMemoryCause =
     "command not allowed when used memory > 'maxmemory'.";
 Reply out_of_memory();
+// With data tiering, these are the texts of an OOM error if the disk is the limit.
+inline constexpr std::string_view kOutOfDiskCause =
+    "command not allowed when the data fills the disk of a node.";
+inline constexpr std::string_view kOutOfDiskRemedy = "Delete keys, or enlarge the smallest disk";
+Reply unreadable_value();
 // The reply to EXEC if nothing was executed because of this error; see resp::QuotedError.
 Reply discarded_because_of(const std::string& error, std::optional<std::size_t> command = {});
 Reply reply_too_long();

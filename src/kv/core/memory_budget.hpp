@@ -27,6 +27,9 @@ struct MemoryBudget {
   // The request's Lua memory, its replies and its published messages may each be this large. During
   // the request, the data plus the undo copies may exceed footprint_max by this much.
   std::uint64_t request_bytes_max = 0;
+  // With data tiering, the footprint leaves out the values that may be cold. The log does not carry
+  // this field: each replica sets it from its state.
+  bool is_tiered = false;
 
   // The budget of a node that uses `used_bytes` of memory while its state has this footprint.
   static MemoryBudget of(std::uint64_t maxmemory, std::uint64_t used_bytes,

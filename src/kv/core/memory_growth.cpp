@@ -29,7 +29,7 @@ void MemoryGrowth::note_write(const Command& spec, const Write& write) {
   now_ = write.footprint;
   if (budget_.request_bytes_max != 0) held_ = write.held_bytes;
   has_added_lasting_key_ |= write.has_added_lasting_key;
-  has_growing_command_ |= spec.has(flag::kDenyOom);
+  has_growing_command_ |= grows(spec, budget_);
   if (exhausted_at_ != UINT64_MAX) may_have_added_ |= may_add_data(spec);
   if (write.has_changed_keys && !std::exchange(has_changed_keys_, true)) {
     has_taken_first_ = spec.takes_out();

@@ -25,7 +25,12 @@ class MemoryGrowth {
   // Whether the command can be refused for growing the data.
   static bool concerns(const Command& spec, const MemoryBudget& budget, std::uint32_t rules) {
     return budget.is_set() &&
-           (spec.has(flag::kDenyOom) || (has_last_reserve(budget, rules) && may_add_data(spec)));
+           (grows(spec, budget) || (has_last_reserve(budget, rules) && may_add_data(spec)));
+  }
+
+  // Whether the command may make so many cold values count that it must not even cross the limit.
+  static bool pins(const Command& spec, const MemoryBudget& budget) {
+    return budget.is_tiered && spec.has(flag::kPinsValues);
   }
 
   const MemoryBudget& budget() const { return budget_; }
@@ -35,6 +40,7 @@ class MemoryGrowth {
   // data. If so, the caller must be prepared to undo the command. That can happen even if the store
   // was not full, because a command such as COPY can add any amount of data.
   bool may_refuse(const Command& spec) const {
+    if (pins(spec, budget_)) return true;
     if (!spec.has(flag::kDenyOom)) return first_ >= exhausted_at_;
     return was_full() || (exhausted_at_ != UINT64_MAX &&
                           (spec.has(flag::kMovesValue) || spec.work.may_be_long()));
@@ -70,8 +76,11 @@ class MemoryGrowth {
 
  private:
   static bool has_last_reserve(const MemoryBudget& budget, std::uint32_t rules) {
-    return budget.request_bytes_max != 0 && budget.maxmemory >= kRealMaxmemoryMin &&
-           has(rules, feature::kStateMemory);
+    return (budget.request_bytes_max != 0 || budget.is_tiered) &&
+           budget.maxmemory >= kRealMaxmemoryMin && has(rules, feature::kStateMemory);
+  }
+  static bool grows(const Command& spec, const MemoryBudget& budget) {
+    return spec.has(flag::kDenyOom) || pins(spec, budget);
   }
   static std::uint64_t end_of_reserves(const MemoryBudget& budget);
   static bool may_add_data(const Command& spec);

@@ -81,8 +81,19 @@ Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
       cause = kOutOfMemoryCause;
       remedy = how_to_raise("maxmemory");
       break;
+    case Limit::kDisk:
+      cause = kOutOfDiskCause;
+      remedy = kOutOfDiskRemedy;
+      break;
+    case Limit::kLoad:
+      cause = it + " uses more than " + std::to_string(growth_.budget().request_bytes_max) +
+              " bytes of values, which is the limit with data-tiering.";
+      remedy = by_memory_limit;
+      break;
+    case Limit::kUnreadable:
+      return unreadable_value();
   }
-  const Reply error = limit == Limit::kMemory
+  const Reply error = limit == Limit::kMemory || limit == Limit::kDisk
                           ? Reply::error(resp::ErrorCode::kOutOfMemory,
                                          {cause + " Nothing of it was executed. " + remedy})
                           : Reply::error(resp::ErrorCode::kStepUndone, {cause, remedy});

@@ -20,7 +20,10 @@ enum class Limit : std::uint8_t {
   kOneReply,  // the size of a single command's reply
   kMessages,
   kScriptMemory,
-  kMemory,  // maxmemory
+  kMemory,      // maxmemory
+  kDisk,        // the room for data on the disks, with data tiering
+  kLoad,        // see LoadLimit
+  kUnreadable,  // a cold value can't be read; unlike the others, this happens at one node only
   kValueSize,
   kOfCommand,  // a fixed limit of one command; see stop_for()
 };

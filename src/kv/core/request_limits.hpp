@@ -23,12 +23,15 @@ struct RequestLimits {
   bool splits_commands = false;
   // Whether a node may answer reads without asking another node. Needs feature::kLocalReads.
   bool reads_locally = false;
+  // The setting data-tiering; Tiering::is_on tells whether it is in effect. Needs
+  // feature::kTiering.
+  bool tiers_data = false;
 
   std::uint64_t work() const { return work_ms * 1'000'000; }  // in work units, about 1 ns each
   // Packs the boolean settings into one byte, for snapshots and digests.
   std::uint8_t switches() const {
     return static_cast<std::uint8_t>((guards_scripts ? 1 : 0) | (splits_commands ? 2 : 0) |
-                                     (reads_locally ? 4 : 0));
+                                     (reads_locally ? 4 : 0) | (tiers_data ? 8 : 0));
   }
   bool operator==(const RequestLimits&) const = default;
 };
@@ -49,6 +52,7 @@ inline constexpr std::string_view kScriptMemorySetting = "max-script-memory";
 inline constexpr std::string_view kGuardSetting = "runaway-script-guard";
 inline constexpr std::string_view kCrossSlotSetting = "cross-slot-commands";
 inline constexpr std::string_view kReadModeSetting = "read-mode";
+inline constexpr std::string_view kTieringSetting = "data-tiering";
 inline constexpr std::string_view kKeyEventsSetting = "notify-keyspace-events";
 
 // Returns the settings in the order in which snapshots store them.

@@ -135,6 +135,7 @@ inline constexpr Feature kEvenDraws{9};           // random choices in the log a
 inline constexpr Feature kLoggedCommits{9};       // the records of the log on disk carry the commit index
 inline constexpr Feature kScriptAddress{9};       // the log can name a script's client, for the audit log
 inline constexpr Feature kPatternWidth{9};        // =~ in JSONPath counts only the parts that can be active at once
+inline constexpr Feature kTiering{9};             // the setting data-tiering; a string's digest needs only its checksum
 }  // namespace feature
 // clang-format on
 

@@ -19,11 +19,18 @@ KeyVersion indexed_version(const Keyspace& keyspace, std::string_view key) {
   return {};
 }
 
+std::uint64_t indexed_weight(const Keyspace& keyspace, std::string_view key) {
+  const Entry* entry = keyspace.tables().find(key);
+  const bool is_document =
+      entry != nullptr && (entry->type() == Type::kHash || entry->type() == Type::kJson);
+  return is_document ? entry->value_weight() : 0;
+}
+
 std::uint64_t work_to_reread(const QueuedIndex& index, const Keyspace& keyspace,
                              std::string_view key) {
   if (const auto measured = index.postings().work_to_replace(key)) return *measured;
-  const search::Source unread = indexed_version(keyspace, key).source;
-  return unread.empty() ? 0 : work_of_bytes(unread.weight());
+  const std::uint64_t unread = indexed_weight(keyspace, key);
+  return unread == 0 ? 0 : work_of_bytes(unread);
 }
 
 std::uint64_t DerivedIndex::bytes() const {
@@ -84,6 +91,7 @@ void DatabaseIndexes::retire(std::optional<QueuedIndex>& index) {
 }
 
 void DatabaseIndexes::notice_built() {
+  if (lacks_unreadable_key_) return;
   for (DerivedIndex& index : indexes_ | std::views::values) {
     if (index.is_built || !index.queued || index.slots_left > 0 ||
         (index.queued->has_changes() && index.queued->read_turn() < index.scanned_turn))
@@ -114,6 +122,23 @@ void DatabaseIndexes::maybe_retry(const Keyspace& keyspace, std::uint64_t room_b
   }
 }
 
+// Reads a document that was cold when an index came to cover it. If that fails, the key stays
+// dirty, so searches wait until it is repaired, and never miss it.
+bool DatabaseIndexes::warm(Keyspace& keyspace, std::string_view key, std::uint64_t& work) {
+  constexpr std::uint64_t kDiskReadWork = 20'000;
+  const auto found = keyspace.stored().tables().locate(key).entry;
+  if (!found || !(**found)->is_cold() || indexed_weight(keyspace, key) == 0) return true;
+  work += kDiskReadWork;
+  try {
+    keyspace.stored().warm(**found);
+    return true;
+  } catch (const UnreadableValue&) {
+    keyspace.dirty_keys().note(key);
+    lacks_unreadable_key_ = true;
+    return false;
+  }
+}
+
 // Queues the key's current value for the indexes that cover the key, and returns the work done.
 // This includes expired keys, and keys of slots that this shard does not serve, because both may
 // become visible later without any write.
@@ -121,12 +146,13 @@ void DatabaseIndexes::maybe_retry(const Keyspace& keyspace, std::uint64_t room_b
 // `scan_turn` is nonzero if the key comes from the scan that builds new indexes. The document's
 // size then counts as work too, so that the scan queues little at a time. A long queue could make
 // writers wait.
-std::uint64_t DatabaseIndexes::pass_key(const Keyspace& keyspace, std::string_view key,
+std::uint64_t DatabaseIndexes::pass_key(Keyspace& keyspace, std::string_view key,
                                         std::uint64_t scan_turn) {
   constexpr std::uint64_t kKeyWork = 500;
   constexpr std::uint64_t kScannedByteWork = 2;
   std::uint64_t work = kKeyWork;
   for_each_prefix_of(key, by_prefix_, [&](const auto& covering) {
+    if (keyspace.cold().keys > 0 && !warm(keyspace, key, work)) return false;
     KeyVersion version = indexed_version(keyspace, key);
     if (scan_turn == 0 && !version.source.empty())
       version.work = work_of_bytes(version.source.weight());
@@ -149,16 +175,17 @@ std::uint64_t DatabaseIndexes::pass_key(const Keyspace& keyspace, std::string_vi
   return work;
 }
 
-std::uint64_t DatabaseIndexes::pass_dirty_keys(const Keyspace& keyspace, std::uint64_t work_max) {
+std::uint64_t DatabaseIndexes::pass_dirty_keys(Keyspace& keyspace, std::uint64_t work_max) {
   DirtyKeys& dirty = keyspace.dirty_keys();
   std::uint64_t work = 0;
   while (dirty.size() > 0 && work < work_max) work += pass_key(keyspace, dirty.take_oldest(), 0);
+  if (dirty.size() == 0) lacks_unreadable_key_ = false;
   return work;
 }
 
 // Continues the scan that queues existing keys for the indexes being built. To keep the queues
 // short, it does nothing until the indexes have begun to process the keys of the previous call.
-std::uint64_t DatabaseIndexes::scan(const Keyspace& keyspace, std::uint64_t turn,
+std::uint64_t DatabaseIndexes::scan(Keyspace& keyspace, std::uint64_t turn,
                                     std::uint64_t work_max) {
   const auto is_ahead = [](const DerivedIndex& index) {
     return index.slots_left > 0 && index.scanned_turn > index.queued->moment().turn;
@@ -179,7 +206,7 @@ std::uint64_t DatabaseIndexes::scan(const Keyspace& keyspace, std::uint64_t turn
   return work;
 }
 
-std::uint64_t DatabaseIndexes::scan_in_slot(const Keyspace& keyspace, std::uint64_t turn,
+std::uint64_t DatabaseIndexes::scan_in_slot(Keyspace& keyspace, std::uint64_t turn,
                                             std::uint64_t work_max) {
   constexpr std::size_t kScannedAtOnce = 256;
   std::vector<PositionedKey> keys;

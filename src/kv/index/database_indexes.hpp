@@ -42,6 +42,8 @@ struct DerivedIndex {
 
 // Returns the key's value as an index reads it, even if it has expired or its slot is hidden.
 KeyVersion indexed_version(const Keyspace& keyspace, std::string_view key);
+// The weight of that version, or zero. Unlike indexed_version(), it reads no cold value.
+std::uint64_t indexed_weight(const Keyspace& keyspace, std::string_view key);
 // Estimates the nanoseconds that the index takes if the key's present document changes.
 std::uint64_t work_to_reread(const QueuedIndex& index, const Keyspace& keyspace,
                              std::string_view key);
@@ -65,8 +67,8 @@ class DatabaseIndexes {
               bool is_rebuild);
   // pass_dirty_keys() queues changed keys for the indexes, and scan() queues the already existing
   // ones. They stop after about `work_max`, and return the work done; see kv/core/work.hpp.
-  std::uint64_t pass_dirty_keys(const Keyspace& keyspace, std::uint64_t work_max);
-  std::uint64_t scan(const Keyspace& keyspace, std::uint64_t turn, std::uint64_t work_max);
+  std::uint64_t pass_dirty_keys(Keyspace& keyspace, std::uint64_t work_max);
+  std::uint64_t scan(Keyspace& keyspace, std::uint64_t turn, std::uint64_t work_max);
   bool is_scanning() const { return slots_left_ > 0; }
   void notice_built();
 
@@ -90,16 +92,18 @@ class DatabaseIndexes {
   void begin(DerivedIndex& index);
   void retire(std::optional<QueuedIndex>& index);
   // `scan_turn` is the Indexer::turn() for a key found by the scan, and zero for a changed key.
-  std::uint64_t pass_key(const Keyspace& keyspace, std::string_view key, std::uint64_t scan_turn);
-  std::uint64_t scan_in_slot(const Keyspace& keyspace, std::uint64_t turn, std::uint64_t work_max);
+  bool warm(Keyspace& keyspace, std::string_view key, std::uint64_t& work);
+  std::uint64_t pass_key(Keyspace& keyspace, std::string_view key, std::uint64_t scan_turn);
+  std::uint64_t scan_in_slot(Keyspace& keyspace, std::uint64_t turn, std::uint64_t work_max);
   void pass_slots(std::size_t count, std::uint64_t turn);
 
   RetiredIndexes& retired_;
   ByName indexes_;
   std::map<std::string, std::vector<DerivedIndex*>, std::less<>> by_prefix_;
-  std::uint16_t slot_ = 0;      // the slot at which the scan resumes
-  std::uint64_t position_ = 0;  // hash position in that slot
-  std::size_t slots_left_ = 0;  // the maximum of DerivedIndex::slots_left over all indexes
+  std::uint16_t slot_ = 0;             // the slot at which the scan resumes
+  std::uint64_t position_ = 0;         // hash position in that slot
+  std::size_t slots_left_ = 0;         // the maximum of DerivedIndex::slots_left over all indexes
+  bool lacks_unreadable_key_ = false;  // see warm()
 };
 
 }  // namespace holdfast::kv

@@ -202,10 +202,12 @@ Reply no_right_to_index() {
 
 // clang-format off
 constexpr Command kIndexCommands[] = {
-    {.name = "ft.create", .arity = -4, .flags = kDefines, .reach = Reach::kCatalog,
+    {.name = "ft.create", .arity = -4, .flags = kDefines | flag::kPinsValues,
+     .reach = Reach::kCatalog,
      .run = do_ft_create<Repetition::kFails>, .since = "8.0.0", .syntax = kCreateIndexSyntax,
      .summary = "Defines an index of the hashes or JSON documents whose keys have some prefixes."},
-    {.name = "ft._createifnx", .arity = -4, .flags = kDefines, .reach = Reach::kCatalog,
+    {.name = "ft._createifnx", .arity = -4, .flags = kDefines | flag::kPinsValues,
+     .reach = Reach::kCatalog,
      .run = do_ft_create<Repetition::kSucceeds>, .since = "8.0.0", .syntax = kCreateIndexSyntax,
      .summary = "Like FT.CREATE, but does nothing if the index exists."},
     {.name = "ft.alter", .arity = -5, .flags = kDefines, .reach = Reach::kCatalog,

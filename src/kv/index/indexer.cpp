@@ -41,7 +41,7 @@ void Indexer::step(std::uint64_t work_max, Instant now) {
   std::uint64_t for_dirty_keys = work_max;
   std::uint64_t for_scans = retired_.empty() ? work_max / 8 + 1 : 0;
   for (auto& [database, indexes] : by_database_) {
-    const Keyspace& keys = keyspace(database);
+    Keyspace& keys = databases_[database];
     for_dirty_keys -= std::min(for_dirty_keys, indexes.pass_dirty_keys(keys, for_dirty_keys));
     for_scans -= std::min(for_scans, indexes.scan(keys, turn_, for_scans));
   }

@@ -56,6 +56,7 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
   }
   bytes += declarations.encoded();  // empty until feature::kDeclaredSettings is in force
   bytes += shards.encoded();
+  bytes += databases.tiering().encoded();
   if (!databases.indexes().empty()) out.put(databases.indexes().digest());
   if (has(rules, feature::kWatchOfMissingKeys)) out.put(databases.digest_of_removed_keys());
   if (has(rules, feature::kRunawayScripts)) {
@@ -99,9 +100,9 @@ std::uint64_t State::digest_of_next_keys() {
       sum = checksum(key.key, sum + next_keys.database);
       const Entry* entry = keyspace.find(key.key);
       if (entry == nullptr) continue;  // the bytes of this key are damaged
-      sum += digest_of(*entry);
+      sum += digest_of(*entry, rules);
       // A collection keeps its digest up to date, so it is not read.
-      if (entry->type() == Type::kString) read += entry->view().size();
+      if (entry->type() == Type::kString) read += entry->value_weight();
     }
     next_keys.position = step.next.value_or(0);
     if (step.next) continue;

@@ -68,7 +68,7 @@ std::uint64_t new_bytes_of(const StateMachine& machine, const Call& call) {
   std::uint64_t bytes = 0;
   for (const std::string_view word : call.args) bytes += word.size();
   if (!takes_whole_value(*call.row)) return bytes;
-  return bytes + indexed_version(machine.keyspace(call.database), call.args[1]).source.weight();
+  return bytes + indexed_weight(machine.keyspace(call.database), call.args[1]);
 }
 
 // Adds the work of the command's keys in the indexes of one database. Returns the part of it that

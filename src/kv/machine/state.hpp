@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/cold/cooler.hpp"
 #include "kv/index/indexer.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "kv/request/request.hpp"
@@ -17,6 +18,10 @@
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
+
+inline std::string_view sender_name(const Call& call) {
+  return call.sender ? call.sender->name : kDefaultUser;
+}
 
 // The contents of a StateMachine.
 struct State {
@@ -40,6 +45,10 @@ struct State {
   void apply(const Renumber& batch, ApplyEvents& events);
   Reply execute(const CommandBatch& batch, Execution& execution);  // the request in `args`
   Reply execute(const Call& call, Execution& execution);
+  // Returns nullopt, and sets `halt`, if the request needs a value that this node can't read.
+  std::optional<Reply> try_execute(const CommandBatch& batch, Execution& execution);
+  Reply read(const Call& call, const ReadContext& context, std::uint64_t work_max,
+             DetachedRead& detached);
   Reply execute_in_slot(const Call& call, Execution& execution);
   // Appends the changes of a request or of advance() to the feeds, and prepares for the next ones.
   void update_feeds();
@@ -71,6 +80,7 @@ struct State {
   FeedWriter feed_writer{feeds, databases};
   Eviction eviction{databases, feeds};
   Indexer indexer{databases};
+  Cooler cooler{databases, feeds};
   Sources sources;
   std::uint64_t renumbered_cluster = 0;  // of the last Renumber
   Journal journal{databases, scripts, libraries, notifier};
@@ -89,6 +99,7 @@ struct State {
     std::size_t command_offset = 0;  // in CommandBatch::commands
   };
   std::optional<Pause> pause;
+  Halt halt = Halt::kNone;
   bool entry_is_of_first_release = false;  // see kv/compat/first_release.hpp
   Index index_before;                      // of the entry before it
   std::uint32_t rules = kFirstRules;       // the rules in force; see kRules
@@ -101,6 +112,7 @@ struct State {
   std::uint64_t checkpoint_interval;
   // The chunks of the snapshot in progress that were made when it began, until they are taken.
   std::deque<std::string> first_chunks;
+  ColdFiles snapshot_files;              // see StateMachine::take_snapshot_files()
   std::uint64_t reported_until_ms = 0;   // see Keyspace::report_expired()
   std::uint32_t compacted_database = 0;  // these two are the place of StateMachine::compact()
   CompactionCursor compacted;

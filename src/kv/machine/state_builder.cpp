@@ -8,7 +8,11 @@
 
 namespace holdfast::kv {
 
-StateBuilder::StateBuilder(Limits limits) : state_(std::make_unique<State>(limits)) {}
+StateBuilder::StateBuilder(Limits limits, ColdLoading cold)
+    : cold_(cold),
+      reader_(cold.storage == nullptr ? StateReader::Stubs::kRefused
+                                      : StateReader::Stubs::kAccepted),
+      state_(std::make_unique<State>(limits)) {}
 StateBuilder::~StateBuilder() = default;
 StateBuilder::StateBuilder(StateBuilder&&) noexcept = default;
 StateBuilder& StateBuilder::operator=(StateBuilder&&) noexcept = default;
@@ -17,7 +21,7 @@ bool StateBuilder::add(std::string_view chunk) {
   if (state_ == nullptr) return false;
   auto contents = reader_.read(chunk);
   const auto load_part = [this](auto&& part) { return load(std::move(part)); };
-  const bool good = contents && std::visit(load_part, std::move(*contents));
+  const bool good = contents && std::visit(load_part, std::move(*contents)) && maybe_cool();
   if (!good) state_ = nullptr;
   return good;
 }
@@ -52,6 +56,9 @@ bool StateBuilder::load(StateHeader header) {
   IndexDefinitions indexes;
   if (!indexes.restore(header.indexes)) return false;
   state_->databases.set_indexes(std::move(indexes));
+  Tiering tiering;
+  if (!tiering.restore(header.tiering)) return false;
+  state_->databases.set_tiering(std::move(tiering));
   hide_moving_slots(state_->shards, state_->databases[0]);
   state_->import = header.import;
   state_->databases.declare(header.caches);
@@ -80,8 +87,7 @@ bool StateBuilder::load(const std::vector<Run>& runs) {
 }
 
 bool StateBuilder::load(const Run& run, const Pair& pair) {
-  const bool is_string = pair.type == Type::kString;
-  if (!is_string) {
+  if (pair.type != Type::kString && !run.has_stubs) {
     if (type_of(unfinished_) != pair.type) unfinished_ = make_content(pair.type);
     if (!add_piece(unfinished_, pair.value)) return false;
     if (!pair.is_complete) return true;
@@ -89,16 +95,49 @@ bool StateBuilder::load(const Run& run, const Pair& pair) {
   }
   Keyspace& keyspace = state_->databases[run.database];
   if (pair.revision == 0 || pair.revision > keyspace.revision()) return false;
-  EntryHandle entry =
-      is_string ? EntryHandle(pair.key, pair.value, pair.expires_ms)
-                : EntryHandle(pair.key, std::exchange(unfinished_, Content()), pair.expires_ms);
+  EntryHandle entry = entry_of(run, pair);
   entry->set_revision(pair.revision);
-  return keyspace.stored().restore(run.slot, std::move(entry));
+  return keyspace.stored().restore(run.slot, std::move(entry), state_->rules);
+}
+
+EntryHandle StateBuilder::entry_of(const Run& run, const Pair& pair) {
+  if (run.has_stubs) {
+    Reader in(pair.value);
+    const StoredStub stub = get_stub(pair.type, in);
+    const ColdValue value{{cold_.storage->file(stub.file), stub.offset, stub.length}, stub.summary};
+    return {pair.key, value, pair.expires_ms};
+  }
+  if (pair.type == Type::kString) return {pair.key, pair.value, pair.expires_ms};
+  return {pair.key, std::exchange(unfinished_, Content()), pair.expires_ms};
+}
+
+bool StateBuilder::load(std::vector<ListedFile> files) {
+  listed_files_ = std::move(files);
+  return true;
+}
+
+// Cools more than it must, so that the batches are not tiny.
+bool StateBuilder::maybe_cool() {
+  Databases& databases = state_->databases;
+  const std::uint64_t bytes_max = cold_.memory_bytes_max;
+  if (cold_.storage == nullptr || databases.memory() - databases.cold().saved_memory <= bytes_max)
+    return true;
+  if (!databases.tiering().is_on) {
+    if (!cold_.cools_without_tiering && !reader_.has_stubs()) return true;
+    databases.set_tiering({.is_on = true});
+    is_tiering_temporary_ = true;
+  }
+  const std::uint64_t keys_before = databases.cold().keys;
+  const auto cooled = state_->cooler.cool_now(*cold_.storage, bytes_max - bytes_max / 8);
+  has_cooled_ |= databases.cold().keys > keys_before;
+  if (!cooled) cooling_failure_ = cooled.error();
+  return cooled.has_value();
 }
 
 std::optional<StateMachine> StateBuilder::finish() {
   auto state = std::exchange(state_, nullptr);
   if (state == nullptr || !reader_.is_complete()) return std::nullopt;
+  if (is_tiering_temporary_) state->databases.set_tiering({});
   return StateMachine(std::move(state));
 }
 

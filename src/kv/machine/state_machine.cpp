@@ -7,14 +7,12 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
-#include "kv/commands/estimates.hpp"
 #include "kv/compat/executors.hpp"
 #include "kv/compat/first_release.hpp"
 #include "kv/core/number_floor.hpp"
-#include "kv/index/index_reads.hpp"
 #include "kv/machine/state.hpp"
 #include "kv/request/rights.hpp"
-#include "kv/request/slot_guard.hpp"
+#include "kv/request/state_limits.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/shard_commands/restore_commands.hpp"
 #include "kv/store/moving_keys.hpp"
@@ -39,8 +37,13 @@ std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
   return std::nullopt;
 }
 
-std::string_view sender_name(const Call& call) {
-  return call.sender ? call.sender->name : kDefaultUser;
+// The disks limit the data also if the memory does not. The sums in fill_of() must not overflow.
+MemoryBudget tiered(MemoryBudget budget) {
+  constexpr std::uint64_t kUnlimited = std::uint64_t{1} << 60;
+  if (!budget.is_set()) budget = {.maxmemory = kUnlimited, .footprint_max = kUnlimited};
+  budget.footprint_max = std::min(budget.footprint_max, kUnlimited);
+  budget.is_tiered = true;
+  return budget;
 }
 
 }  // namespace
@@ -65,6 +68,7 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
       execution.user = *user;
     }
   }
+  if (databases.tiering().is_on) execution.memory = tiered(execution.memory);
   const ReplyLimit reply_limit(execution.memory);
   Reply reply = shards.is_sharded() ? execute_in_slot(call, execution) : execute(call, execution);
   if (!execution.audited_calls.counts.empty()) {
@@ -74,7 +78,29 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
       notifier.events->audited(notifier.origin, execution.sender, call.limits.address, calls);
   }
   update_feeds();
+  if (request_limits.tiers_data != databases.tiering().is_on) follow_tiering_setting(execution);
   return reply;
+}
+
+// Only this node may lack the value, so the request must not fail. It is taken back, and executed
+// again when the value is there. Scripts that it has cached stay, and its session has seen its ACK,
+// but the next attempt would do the same.
+std::optional<Reply> State::try_execute(const CommandBatch& batch, Execution& execution) {
+  const std::uint64_t changes_before = databases.changes();
+  const std::uint64_t work_before = work_done;
+  const std::uint64_t draws_before = execution.draws;
+  try {
+    return execute(batch, execution);
+  } catch (const UnreadableValue&) {
+    const bool can_undo = journal.is_open();
+    if (can_undo) journal.undo();
+    halt = can_undo || databases.changes() == changes_before ? Halt::kBeforeRequest
+                                                             : Halt::kInsideRequest;
+    notifier.published_count = nullptr;
+    work_done = work_before;
+    execution.draws = draws_before;
+    return std::nullopt;
+  }
 }
 
 Reply State::execute(const Call& call, Execution& execution) {
@@ -132,15 +158,16 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
     get_command(in, args);
     CHECK(in.ok());
     if (batch.first_seq + i < source.next_seq) continue;
-    if (work_done >= work_end || events.wants_pause()) {
+    const std::uint64_t revision = databases.revision();
+    const std::uint64_t expiries = databases.expiries();
+    const bool may_go_on = work_done < work_end && !events.wants_pause();
+    if (may_go_on) events.executing();
+    std::optional<Reply> reply = may_go_on ? try_execute(batch, execution) : std::nullopt;
+    if (!reply) {
       pause = {.draws = execution.draws, .command = i, .command_offset = offset};
       return;
     }
-    events.executing();
-    const std::uint64_t seq = source.next_seq++;
-    const std::uint64_t revision = databases.revision();
-    const std::uint64_t expiries = databases.expiries();
-    events.applied(batch.source, batch.epoch, seq, execute(batch, execution));
+    events.applied(batch.source, batch.epoch, source.next_seq++, std::move(*reply));
     if (databases.revision() != revision) {
       ++changes;
       keep_up_with_expiries(expiries);
@@ -246,6 +273,7 @@ void State::apply(const Renumber& batch, ApplyEvents&) {
   if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
   declarations = {};  // they are those of the nodes of another cluster
   shards.forget_nodes();
+  databases.set_tiering({.is_on = databases.tiering().is_on});
   std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
   std::uint64_t session_floor = floor;
   if (has(rules, feature::kShortNumbers) && batch.cluster % kShortNumbersIdFactor == 0) {
@@ -286,65 +314,16 @@ std::uint64_t StateMachine::apply(Index index, std::string_view payload, ApplyEv
   const std::uint64_t work_before = state.work_done;
   const std::uint64_t work_end = work_before + std::min(work_max, UINT64_MAX - work_before);
   state.notifier.events = &events;
-  if (!payload.empty()) state.apply(payload, events, work_end);
+  state.halt = Halt::kNone;
+  try {
+    if (!payload.empty()) state.apply(payload, events, work_end);
+    if (!state.pause) state.record(payload);
+  } catch (const UnreadableValue&) {
+    state.halt = Halt::kInsideRequest;
+    state.pause = State::Pause();
+  }
   state.notifier.events = nullptr;
-  if (!state.pause) state.record(payload);
   return state.work_done - work_before;
-}
-
-Reply StateMachine::read(Args words, const ReadContext& context) const {
-  DetachedRead never;
-  return read(parse_logged_call(words), context, UINT64_MAX, never);
-}
-
-Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint64_t work_max,
-                         DetachedRead& detached) const {
-  CHECK(!call.once);
-  const Args args = call.args;
-  const Command* command = call.row;
-  if (command == nullptr) return unknown_command(args);
-  if (!call.is_valid()) return wrong_arity(command->name);
-  if (state_->import.is_restoring() && is_refused_by_restore(call)) return restore_refusal();
-  if (command->keys.may_store && !command->writes(args)) {
-    const std::string read_only = std::string(command->name) + "_ro";
-    command = parse_call(std::array<std::string_view, 1>{read_only}).row;
-  }
-  std::optional<SlotGuard> guard;
-  if (state_->shards.is_sharded()) guard.emplace(state_->shards).take_scope(call, state_->rules);
-  if (guard && !guard->admits(call)) return *guard->refusal();
-  // A node catches up by a DBSIZE, and the tool that watches a move by a SCRIPT EXISTS.
-  if (guard && command->has(flag::kReadonly | flag::kTransaction) && args.size() > 1 &&
-      command->name != "script|exists")
-    ++state_->client_requests;
-  const ReplyLimit reply_limit(context.memory);
-  const Reading reading{.executor = executor_for(state_->rules),
-                        .databases = state_->databases,
-                        .scripts = state_->scripts,
-                        .libraries = state_->libraries,
-                        .users = state_->users,
-                        .subscribers = state_->subscribers,
-                        .request_limits = state_->request_limits,
-                        .import = state_->import,
-                        .guard = state_->script_guard,
-                        .rules = state_->rules,
-                        .database = call.database,
-                        .limits = call.limits,
-                        .context = context,
-                        .slots = guard ? &*guard : nullptr,
-                        .sender = sender_name(call)};
-  const Activity::Request shown(reading.guard.activity(), command);
-  if (reads_indexes(*command))
-    return read_indexes(state_->indexer, call, reading, work_max, detached);
-  if (command->has(flag::kTransaction)) return read_transaction(call, reading);
-  if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
-  if (detached && context.counts_as_use(command->flags)) {
-    reading.databases[call.database].note_use(*command, args, true);
-  }
-  if (detached) return Reply::null();
-  if (!guard) return reading.executor.read(*command, reading, args);  // saves a move
-  Reply reply = reading.executor.read(*command, reading, args);
-  if (guard->refusal()) reply = *guard->refusal();
-  return reply;
 }
 
 bool StateMachine::is_read(const Call& call) const {
@@ -358,14 +337,6 @@ std::optional<Reply> StateMachine::check_rules(const Call& call, std::uint32_t c
   const std::uint32_t rules = std::max(state_->rules, coming);
   if (!are_newer(kRules, rules)) return std::nullopt;  // this version has no newer command
   return refuse_newer(call, rules);
-}
-
-std::optional<Waiting> StateMachine::waiting_of(const Call& call,
-                                                std::span<std::string> words) const {
-  return kv::waiting_of(state_->databases, call, words);
-}
-std::uint64_t StateMachine::available(const Awaited& awaited) const {
-  return kv::available(state_->databases, awaited);
 }
 
 std::optional<StateMachine> StateMachine::take_dropped() {
@@ -399,36 +370,6 @@ std::optional<std::uint64_t> StateMachine::next_expiry_ms() const {
   return state_->databases.next_expiry_ms();
 }
 
-bool StateMachine::may_see_due_key(const Call& call, std::uint64_t time_ms) const {
-  if (call.has(flag::kTransaction)) {
-    if (next_expiry_ms().value_or(UINT64_MAX) > time_ms) return false;
-    const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
-    const auto is_watch_due = [&](const Transaction::Watch& watch) {
-      const std::array<std::string_view, 2> words{kVersions, watch.key};
-      Call versions = parse_logged_call(words);
-      versions.database = watch.database;
-      return may_see_due_key(versions, time_ms);
-    };
-    return std::ranges::any_of(transaction.watches, is_watch_due) ||
-           std::ranges::any_of(transaction.commands, [&](Args words) {
-             return words[0] != kLocalReply && may_see_due_key(parse_logged_call(words), time_ms);
-           });
-  }
-  const Keyspace& keyspace = std::as_const(state_->databases)[call.database];
-  const bool is_any_due = keyspace.next_expiry_ms().value_or(UINT64_MAX) <= time_ms;
-  if (!is_any_due || time_ms <= cluster_time_ms() || !call.is_valid()) return false;
-  bool has_keys = false, is_due = false;
-  for_each_key(call.row->keys, call.args, [&](std::size_t at) {
-    has_keys = true;
-    const Entry* entry = keyspace.find(call.args[at]);
-    if (entry == nullptr) return;
-    const auto* hash = find_in<collection::Hash>(entry->content());
-    is_due =
-        is_due || has_expired(*entry, time_ms) || (hash != nullptr && hash->expired(time_ms) > 0);
-  });
-  return is_due || !has_keys || call.has(flag::kKeyPatterns);
-}
-
 bool StateMachine::is_feed(std::string_view key) const {
   return !state_->feeds.empty() && state_->feeds.is_stream_anywhere(key);
 }
@@ -438,6 +379,9 @@ Index StateMachine::applied_index() const {
 }
 bool StateMachine::is_inside_entry() const {
   return state_->pause.has_value();
+}
+Halt StateMachine::halt() const {
+  return state_->halt;
 }
 std::uint64_t StateMachine::cluster_time_ms() const {
   return state_->cluster_time_ms;
@@ -499,13 +443,13 @@ std::uint64_t StateMachine::renumbered_cluster() const {
 }
 
 std::uint64_t StateMachine::digest() {
-  return state_->digest_with(state_->databases.digest());
+  return state_->digest_with(state_->databases.digest(rules()));
 }
 
 std::uint64_t StateMachine::digest_of_data() {
   std::string bytes = state_->users.encoded();
   Writer out(bytes);
-  out.put(state_->databases.digest());
+  out.put(state_->databases.digest(rules()));
   if (has(rules(), feature::kWatchOfMissingKeys))
     out.put(state_->databases.digest_of_removed_keys());
   out.put(state_->libraries.digest());
@@ -554,10 +498,6 @@ std::uint64_t StateMachine::client_requests() const {
 }
 std::uint64_t StateMachine::work_of_last_entry() const {
   return state_->work_done;
-}
-std::uint64_t StateMachine::estimate_work(const Call& call) const {
-  if (!call.is_valid() || !call.row->work.may_be_long()) return 0;
-  return work_with_reply(*call.row, std::as_const(state_->databases)[call.database], call.args);
 }
 StateMachine::ScriptCounts StateMachine::scripts() const {
   return {.scripts = state_->scripts.size(),

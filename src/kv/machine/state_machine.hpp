@@ -18,11 +18,14 @@
 #include "kv/shards/shard_state.hpp"
 #include "kv/state/subscribers.hpp"
 #include "kv/store/apply_events.hpp"
+#include "kv/store/key_tables.hpp"
+#include "kv/store/keyspace_snapshot.hpp"
 #include "kv/store/session.hpp"
 
 namespace holdfast::kv {
 
 class Activity;
+class Cooler;
 class Declarations;
 class Eviction;
 class IndexDefinitions;
@@ -40,6 +43,13 @@ struct DatabaseCounts {
   std::size_t expiring = 0;          // keys that have an expiry
   std::uint64_t mean_expiry_ms = 0;  // of these keys; zero: there are none
   std::size_t hashes_expiring = 0;   // hashes with fields that have an expiry
+};
+
+// Says whether the last call of StateMachine::apply() has ended at a cold value that it can't read.
+enum class Halt : std::uint8_t {
+  kNone,
+  kBeforeRequest,  // the request has had no effect, and the next call tries it again
+  kInsideRequest,  // the state is half changed, and must not be used any more
 };
 
 // The replicated state: the keys, the sessions, the scripts, the progress of each source node, and
@@ -73,6 +83,10 @@ class StateMachine {
   std::uint64_t apply(Index index, std::string_view payload, ApplyEvents& events,
                       std::uint64_t work_max = UINT64_MAX);
   bool is_inside_entry() const;
+  Halt halt() const;  // a halt is a pause, too
+  // Loads the cold values that the request names, up to a LoadLimit of `bytes_max`. Returns false
+  // if one can't be read.
+  bool can_read_values_of(const Call& call, std::uint64_t bytes_max) const;
 
   // Answers a command that does not write. Returns an error reply if the command is unknown or has
   // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in
@@ -141,8 +155,13 @@ class StateMachine {
   const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
   std::uint64_t footprint() const;                         // see kv/core/memory_budget.hpp
   // An estimate of the memory of the keys, indexes, scripts and recorded replies. It is closer than
-  // the footprint, but differs between replicas.
+  // the footprint, but differs between replicas. Of a cold value, only the stub counts.
   std::uint64_t memory() const;
+  const Tiering& tiering() const;
+  ColdTotals cold_totals() const;
+  // The footprint of the keys with all their values. Tiering::disk_bytes_max() limits it.
+  std::uint64_t footprint_on_disk() const;
+  Cooler& cooler();  // valid as long as eviction()
   // Does a step of a walk through all keys, and returns true at its end. During a snapshot it does
   // nothing.
   bool compact(collection::Compaction& compaction);
@@ -214,6 +233,9 @@ class StateMachine {
   // longer, and the run time is proportional. Returns an empty string if there is no snapshot or if
   // it is complete; is_taking_snapshot() is false then.
   std::string next_state_chunk(std::size_t bytes);
+  // Returns the cold files that the chunks of the last snapshot name. If there are any, the
+  // snapshot must end with their list; see chunk_of_files().
+  ColdFiles take_snapshot_files();
   // The extra memory for the snapshot: copies of what has changed, and keys that FLUSHALL has
   // removed, until a chunk contains them. At most what state_bytes() was when the snapshot began.
   std::size_t snapshot_bytes_waiting() const;

@@ -16,8 +16,24 @@ std::uint64_t StateMachine::memory() const {
       has(state.rules, feature::kStateMemory)
           ? state.scripts.memory() + state.libraries.memory() + state.users.memory()
           : state.scripts.bytes() + state.libraries.bytes();
-  return state.databases.memory() + definitions + state.sessions.reply_bytes() +
-         state.indexer.bytes();
+  return state.databases.memory() - state.databases.cold().saved_memory + definitions +
+         state.sessions.reply_bytes() + state.indexer.bytes();
+}
+
+const Tiering& StateMachine::tiering() const {
+  return state_->databases.tiering();
+}
+
+ColdTotals StateMachine::cold_totals() const {
+  return state_->databases.cold();
+}
+
+std::uint64_t StateMachine::footprint_on_disk() const {
+  return state_->databases.footprint();
+}
+
+Cooler& StateMachine::cooler() {
+  return state_->cooler;
 }
 
 void StateMachine::limit_compiled_code(std::uint64_t maxmemory) {
@@ -51,6 +67,7 @@ bool StateMachine::compact(collection::Compaction& compaction) {
 bool StateMachine::has_right_account() const {
   const Databases& databases = state_->databases;
   std::uint64_t memory = 0, footprint = 0, size = 0, cached = 0, unswept = 0;
+  ColdTotals cold;
   for (const Keyspace& keyspace : databases) {
     footprint += keyspace.footprint();
     keyspace.for_each([&](const Entry& entry) {
@@ -58,13 +75,15 @@ bool StateMachine::has_right_account() const {
       memory += is_indexed ? cached_bytes_of(entry) : memory_of(entry);
       cached += is_indexed ? cached_bytes_of(entry) : 0;
       ++size;
-      const auto* set = find_in<collection::SortedSet>(entry.content());
+      cold.add(cold_totals_of(entry, keyspace.tables().cold_rule()), 1);
+      const auto* set = entry.resident<collection::SortedSet>();
       if (set != nullptr && set->is_worth_sweeping()) ++unswept;
     });
   }
   for (const Cache& cache : databases.caches()) cached -= cache.bytes;
   return memory == databases.memory() && footprint == databases.footprint() &&
-         size == databases.size() && cached == 0 && unswept == databases.unswept();
+         size == databases.size() && cached == 0 && unswept == databases.unswept() &&
+         cold == databases.cold();
 }
 
 }  // namespace holdfast::kv

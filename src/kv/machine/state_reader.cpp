@@ -20,6 +20,8 @@ std::optional<ChunkContents> StateReader::read(std::string_view chunk) {
       return read_runs(in.u32(), in);
     case ChunkKind::kScripts:
       return read_scripts(in);
+    case ChunkKind::kColdFiles:
+      return read_files(in);
   }
   return std::nullopt;
 }
@@ -62,22 +64,38 @@ std::optional<ChunkContents> StateReader::read_runs(std::uint32_t database, Read
   return runs;
 }
 
+std::optional<ChunkContents> StateReader::read_files(Reader& in) {
+  std::vector<ListedFile> files;
+  while (!in.at_end()) {
+    files.push_back({in.u64(), in.u64()});
+    if (unlisted_files_.erase(files.back().id) == 0) return std::nullopt;
+  }
+  return in.ok() && !files.empty() ? std::optional<ChunkContents>(files) : std::nullopt;
+}
+
 // Fails `in` if the run is malformed. The announced number of pairs must fit into the input before
 // memory is reserved for them.
 Run StateReader::read_run(std::uint32_t database, Reader& in) {
   Run run{.database = database, .slot = 0, .pairs = {}};
   const auto number = in.u32();
-  const std::uint32_t count = number & ~kCollections;
-  std::uint8_t type = 0;
-  if (number != count) {
-    type = in.u8();
-    if (type == 0 || !rules_have_type(header_.rules, type)) in.fail();
-  }
+  const std::uint32_t count = number & ~(kCollections | kStubs);
+  const std::uint8_t type = number == count ? 0 : in.u8();
+  run.has_stubs = (number & kStubs) != 0;
+  if (!rules_have_type(header_.rules, type) ||
+      number - count != mark_of_run(Type{type}, run.has_stubs))
+    in.fail();
+  has_stubs_ |= run.has_stubs && in.ok();
+  if (run.has_stubs && stubs_ == Stubs::kRefused) in.fail();
   if (count == 0 || count > in.remaining() / kPairBytes) in.fail();
   if (!in.ok()) return run;
   run.pairs.reserve(count);
   for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
-    const Pair& pair = run.pairs.emplace_back(get_pair(static_cast<Type>(type), in));
+    Pair& pair = run.pairs.emplace_back(get_pair(run.has_stubs ? Type::kString : Type{type}, in));
+    pair.type = Type{type};
+    if (Reader stub(pair.value); run.has_stubs) {
+      unlisted_files_.insert(get_stub(pair.type, stub).file);
+      if (!stub.finished()) in.fail();
+    }
     const std::uint16_t slot = key_slot(pair.key);
     if (i == 0) run.slot = slot;
     if (slot != run.slot) in.fail();

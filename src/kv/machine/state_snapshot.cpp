@@ -95,7 +95,8 @@ void StateMachine::begin_snapshot() {
               .revision_floor = state.databases.revision_floor(),
               .shards = state.shards.encoded(),
               .runaways = state.script_guard.encoded(state.rules),
-              .indexes = state.databases.indexes().encoded()},
+              .indexes = state.databases.indexes().encoded(),
+              .tiering = state.databases.tiering().encoded()},
              out);
   put_scripts(scripts, state.first_chunks);
 }
@@ -126,11 +127,17 @@ std::string StateMachine::next_state_chunk(std::size_t bytes) {
           return std::tuple(snapshot->is_inside_collection(), true, snapshot->bytes_waiting());
         });
     std::string chunk = new_chunk_of_keys(next.stored().snapshot()->database(), bytes);
-    if (next.stored().put_snapshot(bytes, chunk)) return chunk;
+    if (next.stored().put_snapshot(bytes, chunk, state.snapshot_files)) return chunk;
     next.stored().end_snapshot();
   }
+  ColdFiles files = take_snapshot_files();
   abandon_snapshot();
+  state.snapshot_files = std::move(files);
   return {};
+}
+
+ColdFiles StateMachine::take_snapshot_files() {
+  return std::exchange(state_->snapshot_files, {});
 }
 
 std::size_t StateMachine::snapshot_bytes_waiting() const {
@@ -145,6 +152,7 @@ std::size_t StateMachine::snapshot_bytes_waiting() const {
 
 void StateMachine::abandon_snapshot() {
   state_->first_chunks.clear();
+  state_->snapshot_files.clear();
   state_->sessions.end_snapshot();
   for (Keyspace& keyspace : state_->databases.activate_all()) keyspace.stored().end_snapshot();
 }

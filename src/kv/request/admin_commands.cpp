@@ -7,6 +7,7 @@
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/request/request.hpp"
 #include "kv/request/state_limits.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/shards/shard_state.hpp"
@@ -47,6 +48,10 @@ Reply do_configure(Execution& execution, Args args) {
   for (std::size_t at = 1; at < args.size(); at += 2) {
     if (ClusterSettings::is_too_new(args[at], execution.rules)) return syntax_error();
     if (!settings.set(args[at], args[at + 1])) return syntax_error();
+  }
+  if (execution.request_limits.tiers_data && !settings.limits.tiers_data) {
+    if (const auto obstacle = why_tiering_must_stay(execution))
+      return Reply::error("ERR data-tiering stays on, because " + *obstacle);
   }
   for (std::size_t at = 1; at < args.size(); at += 2) execution.declarations.overrule(args[at]);
   return store_settings(std::move(settings), execution);
@@ -114,6 +119,24 @@ Reply do_set_members(Execution& execution, Args args) {
   return follow_declarations(execution, [&](ClusterSettings& settings, Users& users) {
     execution.declarations.set_members(members, {settings, users, execution.index});
   });
+}
+
+// |room NODE MEMORY DISK LEADS MEMBERS records a node's MemberRoom. The node's view of the members
+// may be outdated, so only a leader's removes any.
+Reply do_set_room(Execution& execution, Args args) {
+  const auto node = parse_unsigned<std::uint64_t>(args[1]);
+  const auto memory = parse_unsigned<std::uint64_t>(args[2]);
+  const auto disk = parse_unsigned<std::uint64_t>(args[3]);
+  const std::set<NodeId> members = parse_member_ids(args[5]);
+  if (!node || !memory || !disk || members.empty()) return syntax_error();
+  Tiering tiering = execution.databases.tiering();
+  if (!tiering.is_on) return Reply::ok();
+  tiering.members[NodeId(*node)] = MemberRoom{*memory, *disk};
+  for (const NodeId id : members) tiering.members.try_emplace(id);
+  if (args[4] == "1")
+    std::erase_if(tiering.members, [&](const auto& one) { return !members.contains(one.first); });
+  execution.databases.set_tiering(std::move(tiering));
+  return Reply::ok();
 }
 
 // Returns how users can log in at the node that sent this command. That node appends the argument
@@ -242,6 +265,8 @@ constexpr Command kAdminCommands[] = {
      .run = do_set_subscribers, .feature = feature::kSubscriberCounts},
     {.name = kSetRunDuration, .arity = 3, .flags = flag::kAlone | kFrees,
      .run = do_set_run_duration, .feature = feature::kMeasuredThrottle},
+    {.name = kSetRoom, .arity = 6, .flags = flag::kAlone | kFrees, .run = do_set_room,
+     .feature = feature::kTiering},
 };
 // clang-format on
 extern constexpr Rows kAdminRows{group::kServer, feature::kUsers, kAdminCommands};

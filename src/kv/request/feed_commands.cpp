@@ -66,8 +66,8 @@ std::optional<Reply> refuse_new_feed(const Execution& execution, const FeedSetti
     return Reply::error("ERR there are " + std::to_string(Feeds::kCountMax) +
                         " feeds already; see FEED LIST");
   }
-  const MemoryGrowth growth(execution.memory, footprint_of(execution));
-  return growth.was_full() ? std::optional(out_of_memory()) : std::nullopt;
+  const MemoryGrowth growth(execution.memory, fill_of(execution));
+  return growth.was_full() ? std::optional(out_of_room(execution)) : std::nullopt;
 }
 
 // FEED CREATE key prefix [MAXLEN count] [MAXBYTES bytes] [VALUES bytes] [TTL seconds]

@@ -9,10 +9,12 @@
 #include "base/check.hpp"
 #include "base/overload.hpp"
 #include "base/work_meter.hpp"
+#include "kv/cold/needed_values.hpp"
 #include "kv/commands/estimates.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/script_replies.hpp"
 #include "kv/store/feed_writer.hpp"
+#include "kv/store/load_limit.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::kv {
@@ -40,9 +42,13 @@ Reply too_much_work(const Command& command) {
                          std::string(kWorkSetting)});
 }
 
+bool is_disk_fuller(const Execution& execution) {
+  return fill_of(execution) > footprint_of(execution);
+}
+
 MemoryGrowth growth_from_now(const Execution& execution) {
   const MemoryBudget& memory = execution.memory;
-  return {memory, memory.is_set() ? footprint_of(execution) : 0, execution.rules};
+  return {memory, memory.is_set() ? fill_of(execution) : 0, execution.rules};
 }
 
 // Returns the FeedWriter if pending feed entries count toward a request's memory, or else null.
@@ -57,7 +63,7 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
   const std::uint64_t revision = databases.revision();
   const std::size_t lasting = databases.lasting();
   Reply reply = execute(command, execution, args);
-  std::uint64_t footprint = footprint_of(execution);
+  std::uint64_t footprint = fill_of(execution);
   if (FeedWriter* feeds = counted_feeds(execution)) {
     const std::uint64_t room = std::max(growth.ceiling(), footprint) - footprint;
     execution.note_work(feeds->end_command(command.has(flag::kDenyOom) ? room : UINT64_MAX));
@@ -93,13 +99,14 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
   }
   // A full store refuses growth, except by a command that first removes an element
   // (has_taken_first()). Such a command, LMOVE for example, adds at most a key for that element.
-  const bool adds_to_full =
-      growth.was_full() && growth.has_grown_beyond_limit() && !growth.has_taken_first();
+  const bool adds_to_full = (growth.was_full() || MemoryGrowth::pins(command, execution.memory)) &&
+                            growth.has_grown_beyond_limit() && !growth.has_taken_first();
   if (adds_to_full || growth.has_grown_beyond_reserves() ||
       (feeds != nullptr && feeds->waiting_bytes() > 0 && growth.is_running_away())) {
+    reply = out_of_room(execution);
     execution.journal.undo();
     execution.is_refused_for_memory = true;
-    return out_of_memory();
+    return reply;
   }
   execution.journal.commit();
   return reply;
@@ -141,10 +148,12 @@ Reply execute_with_budget(const Command& command, Execution& execution, Args arg
   execution.budget = nullptr;
   execution.work_done += budget.work_done();
   if (budget.growth().is_too_much()) budget.stop(Limit::kMemory);
-  if (const auto limit = budget.reached()) {
+  if (auto limit = budget.reached()) {
+    if (limit == Limit::kUnreadable) throw UnreadableValue();
+    execution.is_refused_for_memory = limit == Limit::kMemory;
+    if (execution.is_refused_for_memory && is_disk_fuller(execution)) limit = Limit::kDisk;
     execution.journal.undo();
     execution.audited_calls.note_undo();
-    execution.is_refused_for_memory = limit == Limit::kMemory;
     return budget.refusal(*limit, !is_script(command));
   }
   execution.is_refused_for_memory = is_refused_by_full_node(reply, execution);
@@ -182,6 +191,32 @@ Reply count_part(const Command& command, const Keyspace& keyspace, std::uint32_t
   const std::uint64_t paid = left_before - budget.work_left();
   budget.spend(std::max(visited(), paid) - paid);
   return reply;
+}
+
+// Calls `run`, which executes a part of a transaction or script. An exception must not pass through
+// the Lua interpreter, so the budget stops the request instead.
+template <class Run>
+Reply stop_at_cold_failure(RequestBudget& budget, const Run& run) {
+  try {
+    return run();
+  } catch (const UnreadableValue&) {
+    budget.stop(Limit::kUnreadable);
+  } catch (const LoadLimitReached&) {
+    budget.stop(Limit::kLoad);
+  }
+  return Reply::null();
+}
+
+Reply execute_tiered_request(const Command& command, Execution& execution, Args args) {
+  const MemoryBudget& memory = execution.memory;
+  const LoadLimit limit(memory.is_tiered ? memory.request_bytes_max : 0);
+  try {
+    warm_needed_values(command, execution.keyspace(), execution.feeds, args);
+    return execution.executor.write(command, execution, args);
+  } catch (const LoadLimitReached&) {
+    if (execution.journal.is_open()) execution.journal.undo();
+    return loads_too_much(memory.request_bytes_max);
+  }
 }
 
 Reply execute_write_part(const Command& command, Execution& execution, Args args) {
@@ -273,6 +308,22 @@ Reply run_script_in_budget(const Reading& reading, Execution* execution, ScriptC
 constexpr Executor kExecutorWithUndo{
     .write = write_with_undo, .read = read_within_limits, .run_script = run_script_in_budget};
 
+std::uint64_t fill_of(const Execution& execution) {
+  const std::uint64_t footprint = footprint_of(execution);
+  if (!execution.memory.is_tiered) return footprint;
+  const Databases& databases = execution.databases;
+  const std::uint64_t disk_bytes_max = databases.tiering().disk_bytes_max();
+  if (disk_bytes_max == 0) return footprint;
+  const std::uint64_t shifted = execution.memory.footprint_max + databases.footprint();
+  return std::max(footprint, shifted - std::min(shifted, disk_bytes_max));
+}
+
+Reply out_of_room(const Execution& execution) {
+  if (!is_disk_fuller(execution)) return out_of_memory();
+  return Reply::error(resp::ErrorCode::kOutOfMemory,
+                      {std::string(kOutOfDiskCause) + " " + std::string(kOutOfDiskRemedy)});
+}
+
 Reply execute(const Command& command, Execution& execution, Args args) {
   if (execution.import.is_active() && !execution.import_after &&
       is_refused_by_import(command, args)) {
@@ -330,21 +381,32 @@ Reply execute_request(const Command& command, Execution& execution, Args args) {
   execution.aborts_at_error = false;
   execution.import_after.reset();
   if (command.has(flag::kAlone)) return execute(command, execution, args);
+  const bool is_tiered = execution.memory.is_tiered ||
+                         std::as_const(execution.databases)[execution.database].is_tiered();
+  if (is_tiered) return execute_tiered_request(command, execution, args);
   return execution.executor.write(command, execution, args);
 }
 
 Reply execute_part(const Command& command, Execution& execution, Args args) {
   const bool writes = command.is_write() && !is_script(command);
-  return count_part(command, execution.keyspace(), execution.rules, args, *execution.budget, [&] {
-    return writes ? execute_write_part(command, execution, args)
-                  : execute(command, execution, args);
+  Keyspace& keyspace = execution.keyspace();
+  return stop_at_cold_failure(*execution.budget, [&] {
+    if (keyspace.is_tiered()) warm_needed_values(command, keyspace, execution.feeds, args);
+    return count_part(command, keyspace, execution.rules, args, *execution.budget, [&] {
+      return writes ? execute_write_part(command, execution, args)
+                    : execute(command, execution, args);
+    });
   });
 }
 
 Reply execute_part(const Command& command, Reading& reading, Args args) {
   reading.context.seed = Prng(reading.context.seed).next();
-  return count_part(command, reading.databases[reading.database], reading.rules, args,
-                    *reading.budget, [&] { return execute(command, reading, args); });
+  const Keyspace& keyspace = reading.databases[reading.database];
+  return stop_at_cold_failure(*reading.budget, [&] {
+    if (keyspace.is_tiered()) load_needed_values(command, keyspace, args);
+    return count_part(command, keyspace, reading.rules, args, *reading.budget,
+                      [&] { return execute(command, reading, args); });
+  });
 }
 
 }  // namespace holdfast::kv

@@ -13,15 +13,21 @@ inline constexpr Categories kOnlyScripting = categories({"scripting"});
 inline constexpr std::string_view kWorkRemedy =
     "Process the data in parts, for example with SCAN, SSCAN or ZSCAN";
 
-// Estimates the memory that the data takes. The result is equal on all replicas; see
+// Estimates the memory that the data must take. The result is equal on all replicas; see
 // kv/core/memory_budget.hpp. `state` is a State or an Execution.
 template <class Parts>
 std::uint64_t footprint_of(const Parts& state) {
-  const std::uint64_t keys = state.databases.footprint();
+  const std::uint64_t keys = state.databases.pinned_footprint();
   if (!has(state.rules, feature::kStateMemory)) return keys + state.libraries.bytes();
   return keys + state.libraries.memory() + state.scripts.memory_of_loaded() + state.users.memory() +
          state.databases.indexes().bytes();
 }
+
+// Returns the number that is compared with MemoryBudget::footprint_max. It is the footprint, unless
+// the disks have less room left than the memory. Then it is below footprint_max by the disks' room.
+std::uint64_t fill_of(const Execution& execution);
+// The OOM error for data that does not fit. It says whether the memory or a disk is full.
+Reply out_of_room(const Execution& execution);
 
 // Executes a command that is part of a log entry.
 Reply execute(const Command& command, Execution& execution, Args args);
@@ -31,6 +37,7 @@ Reply execute(const Command& command, const Reading& reading, Args args);
 Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
               const ReadContext& context, Args args);
 // Like execute(), for a client's whole request. `execution.executor` limits the request's work.
+// Throws UnreadableValue; the caller must then undo the request if the journal is open.
 Reply execute_request(const Command& command, Execution& execution, Args args);
 // Like execute(), for a command in a transaction or script. The caller must then check
 // `execution.budget`, and ignore the reply if a limit was reached. REQUIRES: the budget is set.

@@ -47,6 +47,28 @@ Reply refuse_definition(Execution& execution, std::string_view kind, std::string
                        " fit. Make room with " + std::string(remedy) + ", or raise " + setting});
 }
 
+std::optional<std::string> why_tiering_must_stay(const Execution& execution) {
+  const Tiering& tiering = execution.databases.tiering();
+  const std::uint64_t covered = execution.databases.cold().covered_weight;
+  if (covered == 0) return std::nullopt;
+  if (tiering.members.empty()) return "the nodes have not reported their memory yet. Try again";
+  const std::uint64_t footprint = footprint_of(execution) + covered;
+  const auto member = tiering.find_member_without(footprint);
+  if (!member) return std::nullopt;
+  const std::string node = "node " + std::to_string(member->value());
+  const std::optional<MemberRoom>& room = tiering.members.at(*member);
+  if (!room) return node + " has not reported its memory yet. Start it, and try again";
+  return "the data takes " + std::to_string(footprint) + " bytes, and the memory of " + node +
+         " has room for " + std::to_string(room->memory_bytes) +
+         ". Delete keys, or give the nodes more memory";
+}
+
+void follow_tiering_setting(Execution& execution) {
+  const bool is_wanted = execution.request_limits.tiers_data;
+  if (is_wanted || !why_tiering_must_stay(execution))
+    execution.databases.set_tiering({.is_on = is_wanted});
+}
+
 std::size_t compiler_bytes_max(const Execution* execution) {
   if (execution == nullptr || !has(execution->rules, feature::kStateMemory)) return SIZE_MAX;
   return execution->memory.limited(SIZE_MAX);

@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "kv/commands/execution.hpp"
@@ -18,6 +20,12 @@ std::uint64_t definition_bytes_max(const Execution& execution, std::uint64_t byt
 // Stops a request that would exceed definition_bytes_max(), and returns its OOM error. `remedy`
 // names the command that frees this kind of memory.
 Reply refuse_definition(Execution& execution, std::string_view kind, std::string_view remedy);
+
+// Returns why the data would not fit into the members' memory without data tiering, if so.
+std::optional<std::string> why_tiering_must_stay(const Execution& execution);
+// Puts the setting data-tiering into effect. A shard that has copied `no` from the home shard keeps
+// tiering until its own data fits.
+void follow_tiering_setting(Execution& execution);
 
 // The limit for the memory of Lua while it compiles a script or loads a library.
 std::size_t compiler_bytes_max(const Execution* execution);  // `execution` is null for a read

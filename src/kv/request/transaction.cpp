@@ -237,7 +237,8 @@ std::optional<Batch> get_batch(Reader& in) {
 constexpr Command kTransactionCommands[] = {
     {.name = kExec, .arity = -2, .flags = flag::kTransaction, .run = do_exec},
     {.name = kLocalReply, .arity = 2, .run = do_local_reply},
-    {.name = kVersions, .arity = -2, .flags = flag::kNoTouch, .keys = all_keys(Use::kLook),
+    {.name = kVersions, .arity = -2, .flags = flag::kNoTouch | kNoValues,
+     .keys = all_keys(Use::kLook),
      .run = do_versions},
 };
 // clang-format on

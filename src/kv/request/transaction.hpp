@@ -58,6 +58,7 @@ inline constexpr std::string_view kCertificatesLogIn = "certificates log in";  /
 inline constexpr std::string_view kRescue = "|rescue";
 inline constexpr std::string_view kSetSubscribers = "|subscribers";
 inline constexpr std::string_view kSetRunDuration = "|run-duration";
+inline constexpr std::string_view kSetRoom = "|room";
 
 struct Transaction {
   struct Watch {

@@ -232,8 +232,8 @@ Reply do_import_load(Execution& execution, Args args) {
   if (!state.is_restoring() || attempt != state.owner) return restore_is_over();
   if (state.offset == after) return Reply::ok();
   if (state.offset != before) return restore_is_over();
-  if (execution.memory.is_set() && footprint_of(execution) > execution.memory.footprint_max)
-    return out_of_memory();
+  if (execution.memory.is_set() && fill_of(execution) > execution.memory.footprint_max)
+    return out_of_room(execution);
   const std::string records = joined_arguments(args.subspan(5));
   execution.work_done += records.size();
   for (Reader in(records); !in.at_end(); ++state.writes) {
@@ -360,10 +360,11 @@ std::string RestoredCatalog::encoded() const {
   Writer out(bytes);
   out.put_bytes(users.encoded());
   out.put_bytes(indexes.encoded());
-  out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size() - 1));
+  out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size() - 2));
   for (const std::string_view name : ClusterSettings::kNames) {
     // read-mode is not restored, because some modes are safe only on machines with reliable clocks.
-    if (name == kReadModeSetting) continue;
+    // data-tiering also depends on the machines, and must be set before the keys arrive.
+    if (name == kReadModeSetting || name == kTieringSetting) continue;
     out.put_bytes(name);
     out.put_bytes(settings.get(name));
   }

@@ -12,6 +12,7 @@ std::string ClusterSettings::get(std::string_view name) const {
   if (name == kGuardSetting) return limits.guards_scripts ? "yes" : "no";
   if (name == kCrossSlotSetting) return limits.splits_commands ? "split" : "refuse";
   if (name == kReadModeSetting) return limits.reads_locally ? "local" : "read-index";
+  if (name == kTieringSetting) return limits.tiers_data ? "yes" : "no";
   return std::to_string(limits.*find_limit_setting(name)->field);
 }
 
@@ -35,6 +36,10 @@ bool ClusterSettings::set(std::string_view name, std::string_view value) {
     limits.reads_locally = value == "local";
     return true;
   }
+  if (name == kTieringSetting && (value == "yes" || value == "no")) {
+    limits.tiers_data = value == "yes";
+    return true;
+  }
   const LimitSetting* setting = find_limit_setting(name);
   const auto number = parse_unsigned<std::uint64_t>(value);
   if (setting == nullptr || !number || !setting->allows(*number)) return false;
@@ -45,8 +50,9 @@ bool ClusterSettings::set(std::string_view name, std::string_view value) {
 std::uint64_t ClusterSettings::digest() const {
   std::uint64_t sum = 0;
   for (const std::string_view name : kNames) {
-    // Skip read-mode at its default, so that shards that predate the setting get the same digest.
-    if (name != kReadModeSetting || limits.reads_locally) sum = checksum(get(name), sum);
+    // Skip these two at their defaults, so that shards that predate them get the same digest.
+    const bool is_recent = name == kReadModeSetting || name == kTieringSetting;
+    if (!is_recent || get(name) != default_of(name)) sum = checksum(get(name), sum);
   }
   return sum;
 }

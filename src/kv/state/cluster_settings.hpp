@@ -13,9 +13,9 @@ namespace holdfast::kv {
 
 // The replicated settings, accessible by name. Values are formatted as in CONFIG GET.
 struct ClusterSettings {
-  static constexpr std::array kNames{kCachesSetting, kPolicySetting,    kKeyEventsSetting,
-                                     kWorkSetting,   kReplySetting,     kScriptMemorySetting,
-                                     kGuardSetting,  kCrossSlotSetting, kReadModeSetting};
+  static constexpr std::array kNames{
+      kCachesSetting,       kPolicySetting, kKeyEventsSetting, kWorkSetting,     kReplySetting,
+      kScriptMemorySetting, kGuardSetting,  kCrossSlotSetting, kReadModeSetting, kTieringSetting};
 
   static std::string default_of(std::string_view name) { return ClusterSettings().get(name); }
   static bool is_about_eviction(std::string_view name) {
@@ -26,7 +26,8 @@ struct ClusterSettings {
   static bool is_too_new(std::string_view name, std::uint32_t rules) {
     return (name == kGuardSetting && !has(rules, feature::kRunawayScripts)) ||
            (name == kCrossSlotSetting && !has(rules, feature::kStoreScope)) ||
-           (name == kReadModeSetting && !has(rules, feature::kLocalReads));
+           (name == kReadModeSetting && !has(rules, feature::kLocalReads)) ||
+           (name == kTieringSetting && !has(rules, feature::kTiering));
   }
 
   // REQUIRES: the name is one of kNames.

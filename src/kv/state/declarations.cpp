@@ -101,6 +101,7 @@ bool Declarations::has_line(std::string_view setting, std::string_view value,
 
 void Declarations::put_in_force(std::string_view setting, std::string_view value,
                                 ClusterSettings& settings) {
+  if (setting == kTieringSetting && value == ClusterSettings::default_of(setting)) return;
   settings.set(setting, value);  // the value was checked when it was declared
   overrule(setting);
 }

@@ -32,6 +32,8 @@ bool has_password(const User& user, std::string_view rule);
 //    none has another value. A member without a line does not object.
 //  - CONFIG SET overrules the lines until one of them changes, or until all members have the same
 //    line and have been restarted.
+//  - No line turns data-tiering off, because the data may not fit into memory. Only CONFIG SET
+//  does.
 //
 // Passwords are recorded if the user `default` is replicated, or if the cluster is a shard. When
 // all members have changed to the same new password, it replaces that user's old one. This is

@@ -24,6 +24,7 @@ class Journal {
   void begin();
   void commit();
   void undo();
+  bool is_open() const { return notifier_.held != nullptr; }
 
   // Must be called before a command loads or removes scripts or libraries.
   void before_change_of_code();

@@ -21,6 +21,10 @@ ScriptRun script_run_of(const Reading& reading, std::string_view script, std::st
           .work_max = reading.request_limits.work()};
 }
 
+bool is_blameless(Limit limit) {
+  return limit == Limit::kOfCommand || limit == Limit::kUnreadable;
+}
+
 // Whether the script itself did much work. A short script is not blamed when the rest of its
 // transaction has used up the budget.
 bool was_long(const ScriptRun& run, std::uint64_t work) {
@@ -56,10 +60,10 @@ Reply ScriptGuard::run(const Reading& reading, std::string_view script, std::str
   const std::optional<Limit> limit = reading.budget->reached();
   if (!limit) {
     if (work > kHarmlessWork && is_guarded(reading)) throttle.note_long_success(run);
-  } else if (throttled && limit != Limit::kOfCommand) {
+  } else if (throttled && !is_blameless(*limit)) {
     throttle.note_throttled_stop();
     count_stop(throttled->script, throttled->user, run.now_ms);
-  } else if (was_long(run, work) && limit != Limit::kOfCommand) {
+  } else if (was_long(run, work) && !is_blameless(*limit)) {
     Stops& stops = count_stop(run.script, run.user, run.now_ms);
     if (!is_stop_for_work(*limit, run, work)) return std::move(reply);
     stops.last_full_stop = ++full_stops_;
@@ -77,10 +81,10 @@ Reply ScriptGuard::run_by_earlier_rules(const Reading& reading, const ScriptRun&
   const std::optional<Limit> limit = reading.budget->reached();
   if (!limit) {
     if (work > kHarmlessWork && is_guarded(reading)) earlier_.note_long_success(run);
-  } else if (throttle != nullptr && limit != Limit::kOfCommand) {
+  } else if (throttle != nullptr && !is_blameless(*limit)) {
     earlier_.note_throttled_stop(run, *throttle);
     count_stop(throttle->script, throttle->user, run.now_ms);
-  } else if (was_long(run, work) && limit != Limit::kOfCommand) {
+  } else if (was_long(run, work) && !is_blameless(*limit)) {
     if (is_guarded(reading)) earlier_.note_stop(run);
     count_stop(run.script, run.user, run.now_ms).last_full_stop = ++full_stops_;
   }

@@ -150,6 +150,14 @@ void CacheIndex::add_used(const Entry& entry, Usage usage) {
   insert(*part, {member_hash(entry.key()), usage, &entry});
 }
 
+void CacheIndex::relocated(const Member& member, const Entry& entry, std::uint64_t bytes_before) {
+  member.entry = &entry;
+  Part& part = *const_cast<Part*>(part_of(entry.key()));
+  const std::uint64_t growth = cached_bytes_of(entry) - bytes_before;
+  part.bytes += growth;
+  part.cache->bytes += growth;
+}
+
 void CacheIndex::add_old(const Entry& entry, std::uint32_t age) {
   Part* part = part_for(entry);
   if (part == nullptr) return;

@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/work_meter.hpp"
+#include "search/definition.hpp"
 
 namespace holdfast::kv {
 
@@ -26,6 +27,8 @@ void Databases::Sums::add(const Keyspace& keyspace, int sign) {
   unswept += factor * keyspace.unswept();
   indexing += keyspace.is_indexing_caches() ? factor : 0;
   snapshots += factor * snapshots_of(keyspace);
+  changes += factor * changes_of(keyspace);
+  cold.add(keyspace.cold(), factor);
 }
 
 void Databases::activate(std::uint32_t number) {
@@ -82,6 +85,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
     keyspace.numbering().set_floor(revision_floor_);
     keyspace.report_to(notifier_, count() - 1);
     keyspace.follow_caches(caches_, feeds_);
+    keyspace.stored().tables().set_cold_rule(cold_rule_of(count() - 1));
     resting_.add(keyspace, 1);
   }
   activate(number);
@@ -146,6 +150,31 @@ void Databases::declare(CacheSettings settings) {
 void Databases::set_indexes(IndexDefinitions indexes) {
   if (is_in_step_ && !indexes_before_) indexes_before_ = std::move(indexes_);
   indexes_ = std::move(indexes);
+  follow_cold_rules();
+}
+
+void Databases::set_tiering(Tiering tiering) {
+  const bool was_on = std::exchange(tiering_, std::move(tiering)).is_on;
+  if (was_on != tiering_.is_on) follow_cold_rules();
+}
+
+ColdRule Databases::cold_rule_of(std::uint32_t number) const {
+  ColdRule rule{.is_on = tiering_.is_on};
+  if (!rule.is_on) return rule;
+  for (const auto& [name, defined] : indexes_.all()) {
+    if (name.first != number) continue;
+    for (const std::string& prefix : defined.definition->prefixes) rule.indexed_prefixes[prefix];
+  }
+  return rule;
+}
+
+void Databases::follow_cold_rules() {
+  for (std::uint32_t number = 0; number < count(); ++number) {
+    ColdRule rule = cold_rule_of(number);
+    if (rule == keyspaces_[number].tables().cold_rule()) continue;
+    activate(number);
+    keyspaces_[number].stored().tables().set_cold_rule(std::move(rule));
+  }
 }
 
 void Databases::exchange(std::uint32_t first, std::uint32_t second) {
@@ -158,6 +187,8 @@ void Databases::exchange(std::uint32_t first, std::uint32_t second) {
   other.report_to(notifier_, second);
   one.follow_caches(caches_, feeds_);
   other.follow_caches(caches_, feeds_);
+  one.stored().tables().set_cold_rule(cold_rule_of(first));
+  other.stored().tables().set_cold_rule(cold_rule_of(second));
 }
 
 void Databases::swap(std::uint32_t first, std::uint32_t second) {
@@ -195,8 +226,10 @@ void Databases::undo_step() {
   is_in_step_ = false;
   for (const auto& [first, second] : swaps_ | std::views::reverse) exchange(first, second);
   swaps_ = {};
-  if (indexes_before_) indexes_ = std::move(*indexes_before_);
-  indexes_before_.reset();
+  if (indexes_before_) {
+    indexes_ = *std::exchange(indexes_before_, {});
+    follow_cold_rules();
+  }
   for (const std::uint32_t number : active_) keyspaces_[number].remove_keys_of_step();
   for (const std::uint32_t number : active_) keyspaces_[number].undo_step();
 }
@@ -226,12 +259,12 @@ std::optional<std::uint64_t> Databases::next_expiry_ms() const {
 }
 
 // Leaves out databases that were never changed, because another replica may not have them.
-std::uint64_t Databases::digest() {
-  std::uint64_t sum = keyspaces_.front().digest();
+std::uint64_t Databases::digest(std::uint32_t rules) {
+  std::uint64_t sum = keyspaces_.front().digest(rules);
   for (std::uint32_t number = 1; number < count(); ++number) {
     Keyspace& keyspace = keyspaces_[number];
     if (keyspace.revision() == 0) continue;
-    sum = checksum({}, sum + checksum({}, keyspace.digest() + number));
+    sum = checksum({}, sum + checksum({}, keyspace.digest(rules) + number));
   }
   return sum;
 }

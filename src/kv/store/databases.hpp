@@ -66,6 +66,10 @@ class Databases {
   // The definitions stay with their database's number, also after swap() and clear().
   const IndexDefinitions& indexes() const { return indexes_; }
   void set_indexes(IndexDefinitions indexes);
+  const Tiering& tiering() const { return tiering_; }
+  // Visits all keys if that turns tiering on or off. With tiering, set_indexes() and swap() also
+  // visit those of a database whose indexed prefixes change.
+  void set_tiering(Tiering tiering);
   // Exchanges the contents of two databases, in constant time. This counts as a change of each of
   // their keys.
   void swap(std::uint32_t first, std::uint32_t second);
@@ -90,6 +94,17 @@ class Databases {
   std::size_t bytes() const { return sum_of(&Sums::bytes, &Keyspace::bytes); }
   std::uint64_t footprint() const { return sum_of(&Sums::footprint, &Keyspace::footprint); }
   std::uint64_t memory() const { return sum_of(&Sums::memory, &Keyspace::memory); }
+  // The part of the footprint that must stay in memory.
+  std::uint64_t pinned_footprint() const {
+    return footprint() - (tiering_.is_on ? cold().covered_weight : 0);
+  }
+  ColdTotals cold() const {
+    ColdTotals sum = resting_.cold;
+    for (const std::uint32_t number : active_) sum.add(keyspaces_[number].cold(), 1);
+    return sum;
+  }
+  // See StoredKeys::changes().
+  std::uint64_t changes() const { return sum_of(&Sums::changes, changes_of); }
   std::size_t unswept() const { return sum_of(&Sums::unswept, &Keyspace::unswept); }
   bool is_indexing_caches() const {
     return sum_of(&Sums::indexing, &Keyspace::is_indexing_caches) > 0;
@@ -97,7 +112,7 @@ class Databases {
   bool has_snapshot() const { return sum_of(&Sums::snapshots, snapshots_of) > 0; }
   std::uint64_t held_bytes() const;
   std::optional<std::uint64_t> next_expiry_ms() const;
-  std::uint64_t digest();
+  std::uint64_t digest(std::uint32_t rules = kRules);
   std::uint64_t digest_of_removed_keys() const;  // see RemovedKeys
   // See Keyspace::weight(). Older rules used bytes() instead. The growth is never negative.
   std::uint64_t weight(std::uint32_t rules) const;
@@ -111,7 +126,8 @@ class Databases {
   struct Sums {
     std::uint64_t size = 0, lasting = 0, expiries = 0, expired = 0, expired_fields = 0;
     std::uint64_t revision = 0, bytes = 0, weight = 0, footprint = 0, memory = 0;
-    std::uint64_t indexing = 0, snapshots = 0, unswept = 0;
+    std::uint64_t indexing = 0, snapshots = 0, unswept = 0, changes = 0;
+    ColdTotals cold = {};
 
     // `sign` is 1, or -1 to take the keyspace out again.
     void add(const Keyspace& keyspace, int sign);
@@ -120,6 +136,7 @@ class Databases {
   static std::uint64_t snapshots_of(const Keyspace& keyspace) {
     return keyspace.stored().snapshot() == nullptr ? 0 : 1;
   }
+  static std::uint64_t changes_of(const Keyspace& keyspace) { return keyspace.stored().changes(); }
   template <class Of>
   std::uint64_t sum_of(std::uint64_t Sums::*field, const Of& of) const {
     std::uint64_t sum = resting_.*field;
@@ -130,6 +147,8 @@ class Databases {
   void activate(std::uint32_t number);
   void put_to_rest();
   void collect_dropped();
+  ColdRule cold_rule_of(std::uint32_t number) const;
+  void follow_cold_rules();
   Keyspace& find_or_add(std::uint32_t number);
   void exchange(std::uint32_t first, std::uint32_t second);
   const Keyspace& find(std::uint32_t number) const;
@@ -148,6 +167,7 @@ class Databases {
   std::vector<Cache> caches_;  // the keyspaces point to them
   IndexDefinitions indexes_;
   std::optional<IndexDefinitions> indexes_before_;  // their first change in the current step
+  Tiering tiering_;
   bool is_in_step_ = false;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> swaps_;  // of the current step
 };

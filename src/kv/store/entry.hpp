@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -10,6 +11,7 @@
 
 #include "base/check.hpp"
 #include "kv/core/value.hpp"
+#include "kv/store/cold_value.hpp"
 #include "kv/store/content.hpp"
 
 namespace holdfast::kv {
@@ -27,6 +29,9 @@ namespace holdfast::kv {
 // The bytes of a long string are elsewhere, shared with the replies that carry them (see Value).
 // So are those of a shorter one if that takes less memory, because of the allocator's sizes.
 // The elements of a collection are elsewhere, too.
+//
+// A cold entry has a ColdValue in place of the Content. content(), view() and value() then load the
+// value, and may throw UnreadableValue. No other function reads the disk.
 class [[gnu::packed]] Entry {
  public:
   // At ten million changes a second, a keyspace would need 228 years to get here.
@@ -47,18 +52,46 @@ class [[gnu::packed]] Entry {
     CHECK(revision <= kRevisionMax);
     revision_ = revision & kRevisionMax;
   }
-  Type type() const { return is_short_ ? Type::kString : type_of(stored_content()); }
-  const Content& content() const { return is_short_ ? kShortString : stored_content(); }
+  Type type() const {
+    if (is_short_) return Type::kString;
+    return is_cold_ ? cold().summary.type : type_of(stored_content());
+  }
+  const Content& content() const {
+    if (is_short_) return kShortString;
+    return is_cold_ ? loaded_content() : stored_content();
+  }
+  // Returns the collection if it has this type and is not cold, and otherwise null.
+  template <class T>
+  const T* resident() const {
+    return is_short_ || is_cold_ ? nullptr : find_in<T>(stored_content());
+  }
 
   // The value of a string. REQUIRES: type() == Type::kString.
   std::string_view view() const {
     return is_short_ ? std::string_view(value_begin(), short_bytes_) : long_string()->view();
   }
   Value value() const { return is_short_ ? Value(std::string(view())) : Value(long_string()); }
-  // The length of a string, or the memory that a collection takes.
+  // The length of a string, or the memory that a collection takes. That of a cold collection is an
+  // estimate.
   std::size_t value_bytes() const {
+    if (is_cold_) return std::max(cold().summary.weight, cold().place.length());
     return type() == Type::kString ? view().size() : bytes_of(stored_content());
   }
+  // The length of a string, or weight_of() a collection.
+  std::uint64_t value_weight() const {
+    if (is_cold_) return cold().summary.weight;
+    return type() == Type::kString ? view().size() : weight_of(stored_content());
+  }
+  // REQUIRES: the value is a collection.
+  std::uint64_t count() const {
+    return is_cold_ ? cold().summary.count : count_in(stored_content());
+  }
+
+  bool is_cold() const { return is_cold_; }
+  const ColdValue& cold() const { return stored_stub(); }  // REQUIRES: is_cold()
+  // Whether a command has used the value since the Cooler last looked at it.
+  bool was_used() const { return was_used_; }
+  void set_used(bool was_used) const { was_used_ = was_used; }
 
   std::uint16_t done_snapshot = 0;  // number of the last snapshot that does not need this entry
 
@@ -89,14 +122,17 @@ class [[gnu::packed]] Entry {
     const auto address = reinterpret_cast<std::uintptr_t>(value_begin());
     return value_begin() + (aligned(address) - address);
   }
-  // REQUIRES: !is_short_.
+  // REQUIRES: the entry is neither short nor cold.
   Content& stored_content() const { return *static_cast<Content*>(content_address()); }
+  ColdValue& stored_stub() const { return *static_cast<ColdValue*>(content_address()); }
+  const Content& loaded_content() const;
   const Value::Shared& long_string() const;
 
   std::uint16_t short_bytes_ : 12 = 0;  // the length of a short string
   bool is_short_ : 1 = false;
   bool has_expiry_ : 1 = false;
-  std::uint16_t : 2;
+  bool is_cold_ : 1 = false;
+  mutable bool was_used_ : 1 = false;
   std::uint64_t revision_ : 56 = 0;
   std::uint64_t key_bytes_ : 8 = 0;  // the length of the key, or kLongKey
 };
@@ -105,17 +141,25 @@ static_assert(sizeof(Entry) == 12);
 // A hash expires with its last field at the latest.
 inline bool has_expired(const Entry& entry, std::uint64_t now_ms) {
   if (entry.expires_ms() != 0 && entry.expires_ms() <= now_ms) return true;
-  const auto* hash = find_in<collection::Hash>(entry.content());
+  const auto* hash = entry.resident<collection::Hash>();
   return hash != nullptr && hash->has_expired(now_ms);
 }
 
 // The digest of a key with its value, expiry and revision. The others are the seed for the value,
-// so that two keys can't swap any of them unnoticed.
-std::uint64_t digest_of(const Entry& entry);
+// so that two keys can't swap any of them unnoticed. Under rules without feature::kTiering, it
+// reads a cold string.
+std::uint64_t digest_of(const Entry& entry, std::uint32_t rules = kRules);
+
+// REQUIRES: the value is cold, or a ColdRule allows it to be.
+ValueSummary summary_of(const Entry& entry);
+// Returns the record of a value; see decode_record(). Requires the same.
+std::string record_of(const Entry& entry);
 
 // An estimate of the memory of a key, with the allocator's rounding and its places in the tables.
-// It may differ between replicas.
+// It may differ between replicas. A cold value counts as if it were in memory.
 std::uint64_t memory_of(const Entry& entry);
+// The part of memory_of() that a stub saves, or would save.
+std::uint64_t memory_beyond_stub(const Entry& entry);
 
 // Tells who else may own the bytes of a long string while they are changed in place.
 enum class Sharing : std::uint8_t { kWithNobody, kWithJournal };
@@ -128,8 +172,9 @@ class EntryHandle {
   EntryHandle(std::string_view key, std::string_view value, std::uint64_t expires_ms = 0);
   // REQUIRES: the content is not a short string.
   EntryHandle(std::string_view key, Content content, std::uint64_t expires_ms = 0);
-  // A copy of the entry with its metadata, for another key. The bytes of a long string and the
-  // elements of a collection are shared.
+  EntryHandle(std::string_view key, const ColdValue& value, std::uint64_t expires_ms = 0);
+  // A copy of the entry with its metadata, for another key. The bytes of a long string, the
+  // elements of a collection and the record of a cold value are shared.
   EntryHandle(std::string_view key, const Entry& original);
   EntryHandle(EntryHandle&& other) noexcept : entry_(std::exchange(other.entry_, nullptr)) {}
   EntryHandle& operator=(EntryHandle&& other) noexcept {
@@ -152,6 +197,7 @@ class EntryHandle {
   // Makes the value a string, whatever it was, and sets the expiry.
   void assign(std::string_view value, std::uint64_t expires_ms = 0) const;
   void set_expiry(std::uint64_t expires_ms) const;
+  // append() and both edit() functions require that the value is not cold.
   // REQUIRES: the value is a string.
   void append(std::string_view more, Sharing sharing = Sharing::kWithNobody) const;
   // Returns the value's bytes, to be changed in place. A value shorter than `size` is first
@@ -159,12 +205,17 @@ class EntryHandle {
   std::span<char> edit(std::size_t size, Sharing sharing = Sharing::kWithNobody) const;
   // Returns the value, to be changed in place. REQUIRES: it is a collection, and stays one.
   Content& edit() const {
-    CHECK(!entry_->is_short_);
+    CHECK(!entry_->is_short_ && !entry_->is_cold_);
     return entry_->stored_content();
   }
   // Removes the value if it takes long to destroy. The entry is about to be destroyed or to get
   // another value.
   void discard_large(collection::Garbage& garbage) const;
+
+  // These functions change where the value is, but not what it is. cool() replaces the value or its
+  // stub, and may move the entry. warm() does not move it, and requires that it is cold.
+  void cool(const ColdValue& value) const;
+  void warm(Content value) const;
 
   // These two serve a Compaction. The second one begins at a position of a collection, and returns
   // that for the next step, or zero.
@@ -173,6 +224,7 @@ class EntryHandle {
 
  private:
   friend std::uint64_t memory_of(const Entry& entry);
+  friend std::uint64_t memory_beyond_stub(const Entry& entry);
 
   explicit EntryHandle(Entry* entry) : entry_(entry) {}
 
@@ -180,11 +232,15 @@ class EntryHandle {
   using ShortBytes = std::optional<std::size_t>;
 
   // The size of the block of memory for such an entry.
-  static std::size_t block_bytes(std::size_t key_bytes, bool has_expiry, ShortBytes short_bytes);
+  static std::size_t block_bytes(std::size_t key_bytes, bool has_expiry, ShortBytes short_bytes,
+                                 std::size_t content_bytes = sizeof(Content));
   // Whether a new string of this length becomes a part of the block.
   static bool is_short(std::size_t key_bytes, bool has_expiry, std::size_t size);
   // Allocates an entry whose short string is not written yet, or whose Content is empty.
-  static Entry* allocate(std::string_view key, std::uint64_t expires_ms, ShortBytes short_bytes);
+  static Entry* allocate(std::string_view key, std::uint64_t expires_ms, ShortBytes short_bytes,
+                         std::size_t content_bytes = sizeof(Content));
+  // Replaces the entry by a cold one with this stub and expiry.
+  void make_stub(const ColdValue& value, std::uint64_t expires_ms) const;
   static void destroy(Entry* entry);
   ShortBytes short_bytes() const;
   // Gives the entry this expiry, and room for such a value. If the entry has to move for that, its
@@ -197,5 +253,10 @@ class EntryHandle {
 
   mutable Entry* entry_ = nullptr;
 };
+
+// Like EntryHandle::clone(), but loads a cold value. Throws UnreadableValue.
+EntryHandle resident_copy(const Entry& entry);
+// Returns a copy of a cold value that shares its memory with the loaded one. Throws the same.
+Content loaded_copy(const Entry& entry);
 
 }  // namespace holdfast::kv

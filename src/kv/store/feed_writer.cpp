@@ -58,7 +58,7 @@ void trim_to_bytes(Stream& stream, std::uint64_t bytes_max, collection::Garbage&
 // Whether the feed can append to its stream key `entry`. A missing key (null) is fine.
 bool can_take_entries(const Entry* entry, const Feed& feed) {
   if (entry == nullptr) return true;
-  const auto* stream = find_in<Stream>(entry->content());
+  const auto* stream = entry->type() == Type::kStream ? find_in<Stream>(entry->content()) : nullptr;
   return stream != nullptr && entry->expires_ms() == 0 &&
          stream->last_id <= collection::StreamId{feed.last, 0};
 }
@@ -170,7 +170,7 @@ std::uint64_t FeedWriter::make_entries(const Note& note, std::uint64_t bytes_max
     if (waiting.ends.empty()) with_entries_.push_back(index);
     const std::size_t begin = waiting.bytes.size();
     const bool has_value =
-        is_string && feed.value_bytes > 0 && entry->view().size() <= feed.value_bytes;
+        is_string && feed.value_bytes > 0 && entry->value_weight() <= feed.value_bytes;
     waiting.bytes += static_cast<char>(has_value);
     Stream::pack(is_reset ? feed.prefix : key, waiting.bytes);
     Stream::pack(event, waiting.bytes);

@@ -48,6 +48,7 @@ class Feeds {
   bool empty() const { return feeds_.empty(); }
   std::size_t size() const { return feeds_.size(); }
   Feed& operator[](std::size_t index) { return feeds_[index]; }
+  const Feed& operator[](std::size_t index) const { return feeds_[index]; }
   auto begin() const { return feeds_.begin(); }
   auto end() const { return feeds_.end(); }
 

@@ -8,23 +8,19 @@
 namespace holdfast::kv {
 namespace {
 
-std::size_t bytes_of(const Entry& entry) {
-  return kPairBytes + entry.key().size() + entry.value_bytes();
-}
-
 std::uint64_t expiring_fields(const Entry& entry) {
-  const auto* hash = find_in<collection::Hash>(entry.content());
+  const auto* hash = entry.resident<collection::Hash>();
   return hash == nullptr ? 0 : hash->expiring();
 }
 
 // Zero if no field expires.
 std::uint64_t field_expiry_ms(const Entry& entry) {
-  const auto* hash = find_in<collection::Hash>(entry.content());
+  const auto* hash = entry.resident<collection::Hash>();
   return hash == nullptr ? 0 : hash->next_expiry_ms().value_or(0);
 }
 
 bool is_unswept(const Entry& entry) {
-  const auto* set = find_in<collection::SortedSet>(entry.content());
+  const auto* set = entry.resident<collection::SortedSet>();
   return set != nullptr && set->is_worth_sweeping();
 }
 
@@ -39,8 +35,25 @@ std::uint64_t overhead_of(const Entry& entry) {
 }  // namespace
 
 std::uint64_t weight_of(const Entry& entry) {
-  if (entry.type() == Type::kString) return bytes_of(entry);
-  return kPairBytes + entry.key().size() + kv::weight_of(entry.content());
+  return kPairBytes + entry.key().size() + entry.value_weight();
+}
+
+std::size_t snapshot_bytes_of(const Entry& entry) {
+  return kPairBytes + entry.key().size() + (entry.is_cold() ? kStubBytes : entry.value_bytes());
+}
+
+ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule) {
+  ColdTotals totals;
+  const bool is_covered = rule.covers(entry);
+  if (is_covered) totals.covered_weight = entry.value_weight() - sizeof(ColdValue);
+  if (entry.is_cold()) {
+    totals.keys = 1;
+    totals.saved_memory = memory_beyond_stub(entry);
+    if (!is_covered && !rule.allows(entry)) totals.misplaced_memory = totals.saved_memory + 1;
+  } else if (is_covered) {
+    totals.coolable_memory = memory_beyond_stub(entry);
+  }
+  return totals;
 }
 
 KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
@@ -49,7 +62,7 @@ KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
   tables.slot_memory_.resize(1);
   for (const Entry* entry : entries) {
     if (tables.find(0, entry->key()) != nullptr) continue;
-    tables.add(0, position_of(entry->key()), EntryHandle(entry->key(), *entry));
+    tables.add(0, position_of(entry->key()), resident_copy(*entry));
   }
   return tables;
 }
@@ -107,26 +120,46 @@ void KeyTables::forget(std::uint16_t slot, const Entry& entry) {
   deadlines_.remove(entry.expires_ms(), entry);
   field_deadlines_.remove(field_expiry_ms(entry), entry);
   if (is_unswept(entry)) unswept_.remove(1, entry);
-  totals_.bytes -= bytes_of(entry);
+  totals_.bytes -= snapshot_bytes_of(entry);
   totals_.weight -= weight_of(entry);
   totals_.overhead -= overhead_of(entry);
   const std::uint64_t memory = memory_of(entry);
   totals_.memory -= memory;
   slot_memory_[slot] -= memory;
   totals_.expiring_fields -= expiring_fields(entry);
+  if (cold_rule_.is_on || entry.is_cold()) count_cold(slot, entry, -std::uint64_t{1});
 }
 
 void KeyTables::remember(std::uint16_t slot, const Entry& entry) {
   deadlines_.add(entry.expires_ms(), entry);
   field_deadlines_.add(field_expiry_ms(entry), entry);
   if (is_unswept(entry)) unswept_.add(1, entry);
-  totals_.bytes += bytes_of(entry);
+  totals_.bytes += snapshot_bytes_of(entry);
   totals_.weight += weight_of(entry);
   totals_.overhead += overhead_of(entry);
   const std::uint64_t memory = memory_of(entry);
   totals_.memory += memory;
   slot_memory_[slot] += memory;
   totals_.expiring_fields += expiring_fields(entry);
+  if (cold_rule_.is_on || entry.is_cold()) count_cold(slot, entry, 1);
+}
+
+void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, std::uint64_t factor) {
+  const ColdTotals own = cold_totals_of(entry, cold_rule_);
+  totals_.cold.add(own, factor);
+  if (factor == 1 && !entry.is_cold()) warm_slots_.set(slot);
+  if (own.covered_weight == 0) return;
+  slot_tiered_memory_.resize(kSlotCount);
+  slot_tiered_memory_[slot] += factor * (own.saved_memory + own.coolable_memory);
+}
+
+void KeyTables::set_cold_rule(ColdRule rule) {
+  if (rule == cold_rule_) return;
+  cold_rule_ = std::move(rule);
+  totals_.cold = {};
+  slot_tiered_memory_ = {};
+  for (std::uint16_t slot = 0; slot < slots_.size(); ++slot)
+    slots_[slot].entries.for_each([&](const Entry& entry) { count_cold(slot, entry, 1); });
 }
 
 KeyTables::Location KeyTables::locate(std::string_view key) {
@@ -169,10 +202,10 @@ bool KeyTables::erase(const Location& location, collection::Garbage& garbage) {
 
 // Adds to the digest while the bytes are in the cache. Otherwise the first call of digest() would
 // have to read the whole keyspace.
-bool KeyTables::restore(std::uint16_t slot, EntryHandle entry) {
+bool KeyTables::restore(std::uint16_t slot, EntryHandle entry, std::uint32_t rules) {
   const std::uint64_t position = position_of(entry->key());
   if (for_insertion(slot).find(position, entry->key()) != Table::end()) return false;
-  digests_.add(slots_[slot], digest_of(*add(slot, position, std::move(entry))));
+  digests_.add(slots_[slot], *add(slot, position, std::move(entry)), rules);
   return true;
 }
 

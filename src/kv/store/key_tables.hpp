@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -11,11 +12,36 @@
 #include "base/slot_set.hpp"
 #include "kv/store/deadlines.hpp"
 #include "kv/store/slot_table.hpp"
+#include "kv/store/tiering.hpp"
 
 namespace holdfast::kv {
 
 // The bytes of a key and its contents. They are equal on all replicas.
 std::uint64_t weight_of(const Entry& entry);
+// The approximate bytes of a key in a snapshot, which has only the stub of a cold value.
+std::size_t snapshot_bytes_of(const Entry& entry);
+
+// Sums over the entries that are cold, or may be. Only the first is equal on all replicas.
+struct ColdTotals {
+  std::uint64_t covered_weight = 0;  // of the values that the ColdRule covers, less their stubs
+  std::uint64_t keys = 0;            // the number of cold values
+  std::uint64_t saved_memory = 0;    // the memory that their stubs save
+  // Cooling all other values that the rule covers would free this much memory.
+  std::uint64_t coolable_memory = 0;
+  // The cold values that the rule does not allow need this much memory.
+  std::uint64_t misplaced_memory = 0;
+
+  // `factor` is 1, or -1 to subtract.
+  void add(const ColdTotals& other, std::uint64_t factor) {
+    covered_weight += factor * other.covered_weight;
+    keys += factor * other.keys;
+    saved_memory += factor * other.saved_memory;
+    coolable_memory += factor * other.coolable_memory;
+    misplaced_memory += factor * other.misplaced_memory;
+  }
+  bool operator==(const ColdTotals&) const = default;
+};
+ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule);
 
 // The entries of a keyspace by slot, and all that is derived from them: deadlines, totals and the
 // digest. It knows nothing of time, so expired entries are like all others here.
@@ -36,9 +62,11 @@ class KeyTables {
     std::uint64_t overhead = 0;
     std::uint64_t memory = 0;
     std::uint64_t expiring_fields = 0;
+    ColdTotals cold = {};
   };
 
-  // Returns copies of these entries. All slots share one table, because many take long to create.
+  // Returns copies of these entries, none of which is cold. All slots share one table, because many
+  // take long to create.
   // REQUIRES: the result is not changed.
   static KeyTables of_copies(std::span<const Entry* const> entries);
 
@@ -62,7 +90,18 @@ class KeyTables {
   std::uint64_t memory_of_slot(std::uint16_t number) const {
     return number < slot_memory_.size() ? slot_memory_[number] : 0;
   }
-  std::uint64_t digest() { return digests_.sum(slots_); }
+  // The part of that memory which is free when all values that the ColdRule covers are cold.
+  std::uint64_t tiered_memory_of_slot(std::uint16_t number) const {
+    return number < slot_tiered_memory_.size() ? slot_tiered_memory_[number] : 0;
+  }
+  std::uint64_t digest(std::uint32_t rules = kRules) { return digests_.sum(slots_, rules); }
+
+  const ColdRule& cold_rule() const { return cold_rule_; }
+  // Visits all entries if the rule is a new one.
+  void set_cold_rule(ColdRule rule);
+  // The slots that may have values which could be cooled. The Cooler clears their bits.
+  const std::bitset<kSlotCount>& warm_slots() const { return warm_slots_; }
+  std::bitset<kSlotCount>& warm_slots() { return warm_slots_; }
 
   Location locate(std::string_view key);
   const EntryHandle& insert(const Location& location, EntryHandle entry);
@@ -84,7 +123,7 @@ class KeyTables {
   // These functions serve snapshots. restore() returns false if the key is there already.
   std::vector<Slot>& slots() { return slots_; }
   void reserve(std::uint16_t slot, std::size_t more) { for_insertion(slot).reserve(more); }
-  bool restore(std::uint16_t slot, EntryHandle entry);
+  bool restore(std::uint16_t slot, EntryHandle entry, std::uint32_t rules);
 
  private:
   static constexpr std::size_t kBlockSlots = 128;  // slots in a block, see block_sizes_
@@ -93,6 +132,8 @@ class KeyTables {
   SlotTable& for_insertion(std::uint16_t slot);
   // REQUIRES: the key is not there.
   const EntryHandle& add(std::uint16_t slot, std::uint64_t position, EntryHandle entry);
+  // `factor` is 1 for remember(), and -1 for forget().
+  void count_cold(std::uint16_t slot, const Entry& entry, std::uint64_t factor);
   // Counts an entry that is inserted (change = 1) or erased (-1).
   void count(std::uint16_t slot, const Entry& entry, int change) {
     totals_.size += static_cast<std::size_t>(change);
@@ -101,12 +142,15 @@ class KeyTables {
   }
 
   std::vector<Slot> slots_;  // empty until there is a key, so an unused database is small
-  std::vector<std::uint64_t> slot_memory_;  // Totals::memory for each of these
+  std::vector<std::uint64_t> slot_memory_;         // Totals::memory for each of these
+  std::vector<std::uint64_t> slot_tiered_memory_;  // empty without tiering
   Totals totals_;
   Deadlines deadlines_;
   Deadlines field_deadlines_;  // hashes by the first expiry of a field
   Deadlines unswept_;
   SlotDigests digests_;
+  ColdRule cold_rule_;
+  std::bitset<kSlotCount> warm_slots_;
   // The number of keys in each block of slots. slot_of() would be slow without it.
   std::array<std::uint32_t, kSlotCount / kBlockSlots> block_sizes_{};
 };

@@ -150,6 +150,7 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   }
   const EntryHandle& entry = **location.entry;
   CHECK(entry->type() == type);
+  stored_.warm(entry);
   const bool has_inverse = static_cast<bool>(inverse);
   const bool was_reported = journal_.has_changed(*entry);
   const bool has_changed = stored_.modify(location.slot, entry, [&] {
@@ -180,6 +181,7 @@ std::size_t Keyspace::append(std::string_view key, std::string_view bytes) {
   const Location location = locate_unexpired(key);
   if (!location.entry) return insert(location, EntryHandle(key, bytes))->view().size();
   const EntryHandle& entry = **location.entry;
+  stored_.warm(entry);
   change(
       location.slot, entry, [&] { entry.append(bytes, journal_.before_patch(*entry, 0, 0)); },
       kNoBytesOverwritten);
@@ -191,6 +193,7 @@ std::span<char> Keyspace::edit(std::string_view key, std::size_t size, std::size
   const Location location = locate_unexpired(key);
   const EntryHandle& entry =
       location.entry ? **location.entry : insert(location, EntryHandle(key, std::string_view()));
+  stored_.warm(entry);
   const ByteRange whole{offset, length};
   std::span<char> bytes;
   change(

@@ -131,6 +131,7 @@ class Keyspace {
     notifier_ = notifier;
     database_ = database;
   }
+  std::uint32_t database() const { return database_; }
   // Reports an event of a key by its name in Redis. Commands call this, because only they know it.
   void report(EventClass kind, std::string_view name, std::string_view key) const {
     if (notifier_ != nullptr) notifier_->happened(kind, name, database_, key);
@@ -202,7 +203,9 @@ class Keyspace {
 
   // A digest of everything that influences replies, whatever the layout of the tables. Reads only
   // the slots that have changed since the last call.
-  std::uint64_t digest() { return revisions_.digest_with(stored_.tables().digest()); }
+  std::uint64_t digest(std::uint32_t rules = kRules) {
+    return revisions_.digest_with(stored_.tables().digest(rules));
+  }
   // The approximate size of a snapshot of the keys. It includes the memory of collections, which
   // depends on their history. So it differs between replicas, and must not influence a reply.
   std::size_t bytes() const { return tables().totals().bytes; }
@@ -211,10 +214,13 @@ class Keyspace {
   // An estimate of the memory of the keys that is equal on all replicas; see
   // kv/core/memory_budget.hpp.
   std::uint64_t footprint() const { return weight() + tables().totals().overhead; }
-  // A closer estimate, which differs between replicas; see memory_of().
+  // A closer estimate, which differs between replicas; see memory_of(). Both count cold values.
   std::uint64_t memory() const {
     return tables().totals().memory + kCacheIndexBytes * cache_index().size();
   }
+  const ColdTotals& cold() const { return tables().totals().cold; }
+  // False if no value is cold, and none may become cold.
+  bool is_tiered() const { return tables().cold_rule().is_on || cold().keys > 0; }
   // The sorted sets that still hold the memory of erased members. Their number differs between
   // replicas.
   std::size_t unswept() const { return tables().unswept().size(); }

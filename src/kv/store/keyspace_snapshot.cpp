@@ -12,8 +12,11 @@ namespace holdfast::kv {
 // Writes runs of pairs until the chunk has the requested size.
 class KeyRuns {
  public:
-  KeyRuns(std::string& chunk, std::size_t bytes)
-      : chunk_(chunk), begin_(chunk.size()), bytes_(std::max<std::size_t>(bytes, 1)) {}
+  explicit KeyRuns(const ChunkTarget& target)
+      : chunk_(target.chunk),
+        files_(target.files),
+        begin_(chunk_.size()),
+        bytes_(std::max<std::size_t>(target.bytes, 1)) {}
 
   bool has_room() const { return chunk_.size() - begin_ + extra_bytes_ < bytes_; }
   bool is_empty() const { return chunk_.size() == begin_; }
@@ -25,6 +28,16 @@ class KeyRuns {
     begin_pair(Type::kString);
     Writer out(chunk_);
     put_pair({entry.key(), entry.view(), entry.expires_ms(), entry.revision()}, out);
+  }
+  void put_stub(const Entry& entry) {
+    begin_pair(entry.type(), true);
+    const ColdFileRef& file = entry.cold().place.file();
+    files_.try_emplace(file->id(), file);
+    stub_.clear();
+    Writer stub(stub_);
+    kv::put_stub(entry.cold(), stub);
+    Writer out(chunk_);
+    put_pair({entry.key(), stub_, entry.expires_ms(), entry.revision()}, out);
   }
   // Writes the next piece of a collection; see List::put_piece(). `piece` is its number.
   std::uint64_t put_piece(const Entry& entry, std::uint32_t piece, std::uint64_t next) {
@@ -44,29 +57,32 @@ class KeyRuns {
   }
   void end_run() {
     if (pairs_ == 0) return;
-    const std::uint32_t mark = type_ == Type::kString ? 0 : kCollections;
-    Writer(chunk_).patch(run_, std::exchange(pairs_, 0) | mark);
+    Writer(chunk_).patch(run_, std::exchange(pairs_, 0) | mark_of_run(type_, is_cold_));
   }
 
  private:
   // Makes sure that the current run has this type, and counts a pair.
-  void begin_pair(Type type) {
-    if (type != type_) end_run();
+  void begin_pair(Type type, bool is_cold = false) {
+    if (type != type_ || is_cold != is_cold_) end_run();
     type_ = type;
+    is_cold_ = is_cold;
     if (pairs_++ > 0) return;
     Writer out(chunk_);
     run_ = out.size();
     out.put(pairs_);
-    if (type != Type::kString) out.put(static_cast<std::uint8_t>(type));
+    if (mark_of_run(type, is_cold) != 0) out.put(static_cast<std::uint8_t>(type));
   }
 
   std::string& chunk_;
+  ColdFiles& files_;
   std::size_t begin_;
   std::size_t bytes_;
   std::size_t extra_bytes_ = 0;  // see count_skipped()
   std::size_t run_ = 0;          // offset at which the current run begins
   std::uint32_t pairs_ = 0;      // in the current run
   Type type_ = Type::kString;    // of the current run
+  bool is_cold_ = false;         // the current run has stubs
+  std::string stub_;             // reused, so that a stub does not allocate
 };
 
 void KeyspaceSnapshot::before_change(const EntryHandle& entry) {
@@ -87,7 +103,7 @@ void KeyspaceSnapshot::keep_old_version(const EntryHandle& entry) {
   if (entry->done_snapshot == number_) return;
   entry->done_snapshot = number_;
   old_versions_.push_back(entry.clone());
-  old_version_bytes_ += entry->key().size() + entry->value_bytes();
+  old_version_bytes_ += snapshot_bytes_of(*entry) - kPairBytes;
 }
 
 bool KeyspaceSnapshot::needs_tables() const {
@@ -105,9 +121,9 @@ void KeyspaceSnapshot::take_tables(std::vector<Slot> slots, std::size_t bytes) {
   at_.reset();
 }
 
-bool KeyspaceSnapshot::put_next(std::vector<Slot>& live, std::size_t bytes, std::string& chunk,
+bool KeyspaceSnapshot::put_next(std::vector<Slot>& live, const ChunkTarget& target,
                                 collection::Garbage& garbage) {
-  KeyRuns out(chunk, bytes);
+  KeyRuns out(target);
   if (unfinished_) continue_collection(out, garbage);
   put_old_versions(out, garbage);
   if (live.empty() && taken_.empty()) slot_ = kSlotCount;
@@ -130,6 +146,7 @@ bool KeyspaceSnapshot::can_begin_entry(const KeyRuns& out) const {
 }
 
 void KeyspaceSnapshot::put(const EntryHandle& entry, KeyRuns& out) {
+  if (entry->is_cold()) return out.put_stub(*entry);
   if (entry->type() == Type::kString) return out.put(*entry);
   const std::uint64_t next = out.put_piece(*entry, 0, 0);
   if (next != 0) unfinished_ = Unfinished{entry.clone(), 1, next};
@@ -149,7 +166,7 @@ void KeyspaceSnapshot::put_old_versions(KeyRuns& out, collection::Garbage& garba
     const EntryHandle& entry = old_versions_.back();
     put(entry, out);
     out.end_run();
-    old_version_bytes_ -= entry->key().size() + entry->value_bytes();
+    old_version_bytes_ -= snapshot_bytes_of(*entry) - kPairBytes;
     entry.discard_large(garbage);
   }
 }
@@ -183,7 +200,7 @@ void KeyspaceSnapshot::put_part(SlotTable& slot, KeyRuns& out, collection::Garba
 }
 
 void KeyspaceSnapshot::destroy(SlotTable& slot, Table::Iterator at, collection::Garbage& garbage) {
-  taken_bytes_ -= kPairBytes + (*at)->key().size() + (*at)->value_bytes();
+  taken_bytes_ -= snapshot_bytes_of(**at);
   at->discard_large(garbage);
   slot.erase(position_, at);
 }

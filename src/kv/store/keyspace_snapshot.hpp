@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,15 @@
 namespace holdfast::kv {
 
 class KeyRuns;
+
+using ColdFiles = std::map<std::uint64_t, ColdFileRef>;  // by id
+
+// The place to which a snapshot writes its next entries.
+struct ChunkTarget {
+  std::string& chunk;
+  std::size_t bytes;  // about this many are appended
+  ColdFiles& files;   // gets the files of the stubs
+};
 
 // A snapshot of the keyspace at the time when the snapshot began, written while the keyspace keeps
 // changing.
@@ -51,12 +61,11 @@ class KeyspaceSnapshot {
   bool needs_tables() const;
   void take_tables(std::vector<Slot> slots, std::size_t bytes);
 
-  // Appends about `bytes` to a chunk, or one string or element if that is longer. The run time
-  // depends on `bytes`. Appends nothing and returns false if the snapshot is complete. `live` are
-  // the keyspace's slots, or nothing if it has not had a key since the snapshot began. Large
-  // collections that nobody needs any more become garbage.
-  bool put_next(std::vector<Slot>& live, std::size_t bytes, std::string& chunk,
-                collection::Garbage& garbage);
+  // Appends the requested bytes to a chunk, or one string or element if that is longer. The run
+  // time depends on their number. Appends nothing and returns false if the snapshot is complete.
+  // `live` are the keyspace's slots, or nothing if it has not had a key since the snapshot began.
+  // Large collections that nobody needs any more become garbage.
+  bool put_next(std::vector<Slot>& live, const ChunkTarget& target, collection::Garbage& garbage);
   // If a collection is in the chunks only in part, the next chunk of the state must continue it.
   bool is_inside_collection() const { return unfinished_.has_value(); }
   // Size of the old versions and of the tables that were handed over, as far as no chunk has them.

@@ -53,6 +53,7 @@ bool change_staged_key(Keyspace& keyspace, const Pair& pair,
   const auto location = keyspace.stored().tables().locate(pair.key);
   if (!location.entry || pair.revision == 0 || pair.revision > Entry::kRevisionMax) return false;
   const EntryHandle& entry = **location.entry;
+  keyspace.stored().warm(entry);
   bool fits = false;
   keyspace.stored().modify(location.slot, entry, [&] {
     fits = change(entry);

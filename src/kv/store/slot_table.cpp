@@ -87,11 +87,14 @@ void SlotTable::split(Table& part) {
   later_->parts.emplace(border, std::move(upper));
 }
 
-std::uint64_t SlotDigests::sum(std::span<Slot> slots) {
+std::uint64_t SlotDigests::sum(std::span<Slot> slots, std::uint32_t rules) {
+  if (has(std::exchange(rules_, rules), feature::kTiering) != has(rules, feature::kTiering)) {
+    for (std::uint16_t number = 0; number < slots.size(); ++number) mark_changed(number);
+  }
   for (const std::uint16_t number : dirty_) {
     Slot& slot = slots[number];
     std::uint64_t digest = 0;
-    slot.entries.for_each([&](const Entry& entry) { digest += digest_of(entry); });
+    slot.entries.for_each([&](const Entry& entry) { digest += digest_of(entry, rules); });
     add(slot, digest - slot.digest);
   }
   dirty_.clear();

@@ -101,15 +101,25 @@ class SlotDigests {
     is_dirty_.set(slot);
     dirty_.push_back(slot);
   }
-  // Counts a new entry at once, instead of marking its slot.
+  // Counts a new entry at once, instead of marking its slot. REQUIRES: the earlier calls had the
+  // same rules.
+  void add(Slot& slot, const Entry& entry, std::uint32_t rules) {
+    rules_ = rules;
+    // The digest of older rules would have to read a cold string now.
+    if (entry.is_cold() && !has(rules, feature::kTiering))
+      return mark_changed(key_slot(entry.key()));
+    add(slot, digest_of(entry, rules));
+  }
+  std::uint64_t sum(std::span<Slot> slots, std::uint32_t rules = kRules);
+
+ private:
   void add(Slot& slot, std::uint64_t digest) {
     slot.digest += digest;
     sum_ += digest;
   }
-  std::uint64_t sum(std::span<Slot> slots);
 
- private:
-  std::uint64_t sum_ = 0;  // of Slot::digest, which is out of date in the dirty slots
+  std::uint32_t rules_ = kFirstRules;  // by which the digests of the slots were computed
+  std::uint64_t sum_ = 0;              // of Slot::digest, which is out of date in the dirty slots
   std::vector<std::uint16_t> dirty_;
   std::bitset<kSlotCount> is_dirty_;
 };

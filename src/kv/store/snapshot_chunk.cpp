@@ -86,7 +86,7 @@ void put_chunk_kind(ChunkKind kind, Writer& out) {
 std::optional<ChunkKind> get_chunk_kind(Reader& in) {
   const auto version = in.u8();
   const auto kind = in.u8();
-  const bool is_known = version == kVersion && kind >= 1 && kind <= 5;
+  const bool is_known = version == kVersion && kind >= 1 && kind <= 6;
   if (!is_known) in.fail();
   return is_known ? std::optional(static_cast<ChunkKind>(kind)) : std::nullopt;
 }
@@ -142,9 +142,10 @@ void put_header(const StateHeader& header, Writer& out) {
     out.put_bytes(header.runaways);
   }
   if (has(header.rules, feature::kIndexes)) out.put_bytes(header.indexes);
-  if (!header.shards.empty()) out.put_bytes(header.shards);
-  // New fields go here, and need `shards` before them even if it is empty, because older backup
-  // tools read up to there. See "Newer clusters" in docs/internals/snapshot-format.md.
+  // Further fields need `shards` before them even if it is empty, because older backup tools read
+  // up to there. See "Newer clusters" in docs/internals/snapshot-format.md.
+  if (!header.shards.empty() || !header.tiering.empty()) out.put_bytes(header.shards);
+  if (!header.tiering.empty()) out.put_bytes(header.tiering);
 }
 
 StateHeader get_header(Reader& in) {
@@ -205,11 +206,14 @@ StateHeader get_header(Reader& in) {
     header.request_limits.guards_scripts = (switches & 1) != 0;
     header.request_limits.splits_commands = (switches & 2) != 0;
     header.request_limits.reads_locally = (switches & 4) != 0;
+    header.request_limits.tiers_data = (switches & 8) != 0 && has(header.rules, feature::kTiering);
     check_setting(header.request_limits.switches() == switches);
     header.runaways = in.bytes();
   }
   if (has(header.rules, feature::kIndexes)) header.indexes = in.bytes();
   if (!in.at_end()) header.shards = in.bytes();
+  const bool knows_rest = has(header.rules, feature::kTiering) && !are_newer(header.rules, kRules);
+  if (!in.at_end() && knows_rest) header.tiering = in.bytes();
   return header;
 }
 
@@ -263,6 +267,37 @@ Pair get_pair(Type type, Reader& in) {
   pair.piece = piece & ~kContinued;
   pair.is_complete = piece == pair.piece;
   return pair;
+}
+
+void put_stub(const ColdValue& value, Writer& out) {
+  out.put(value.place.file()->id());
+  out.put(value.place.offset());
+  out.put(value.place.length());
+  out.put(value.summary.weight);
+  out.put(std::uint32_t{value.summary.count});
+  out.put(value.summary.digest);
+}
+
+StoredStub get_stub(Type type, Reader& in) {
+  StoredStub stub{.file = in.u64(), .offset = in.u32(), .length = in.u32(), .summary = {}};
+  stub.summary.weight = in.u32();
+  const std::uint32_t count = in.u32();
+  if (count > ValueSummary::kCountMax) in.fail();
+  stub.summary.count = count & ValueSummary::kCountMax;
+  stub.summary.digest = in.u64();
+  stub.summary.type = type;
+  return stub;
+}
+
+std::string chunk_of_files(std::span<const ListedFile> files) {
+  std::string chunk;
+  Writer out(chunk);
+  put_chunk_kind(ChunkKind::kColdFiles, out);
+  for (const ListedFile& file : files) {
+    out.put(file.id);
+    out.put(file.bytes);
+  }
+  return chunk;
 }
 
 void put_script(const ScriptSource& script, Writer& out) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -78,7 +79,9 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               From version 7 on: bytes search indexes, empty if there are none: u32 their number,
 //                 and for each: u32 database, bytes arguments of FT.CREATE (see put_command). Then
 //                 for each alias: u32 database, bytes name, bytes name of its index
-//               only in a store with shards: bytes ShardState
+//               only in a store with shards or with tiering: bytes ShardState, which may be empty
+//               only with tiering: bytes Tiering: u32 number of members, and for each: u64 node,
+//                 u8 whether it has told its room, u64 room in memory, u64 room on disk
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -95,17 +98,22 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               the next pair continues it. That pair has the same key, expiry and revision. The
 //               other bits number the pairs with this key, from zero on
 //             The value is written by put_piece() of its class in src/collection.
+//             A run of cold values has the second highest bit of the number set instead, and u8
+//             type after the number. Each value is a stub: u64 id of a cold file, u32 offset and
+//               u32 length of the record, u32 weight, u32 count, u64 digest (see ValueSummary)
 //   keys of another database than 0
 //             u32 database, then as above
 //   scripts   until the end of the chunk, for each script and then for each library:
 //               u8 type (0: script, 1: library), u64 index of the last entry that has executed the
 //               script (0: kept by SCRIPT LOAD), bytes source
+//   cold files  the last chunk, only if there are stubs; for each file: u64 id, u64 size in bytes
 enum class ChunkKind : std::uint8_t {
   kHeader = 1,
   kSessions = 2,
   kKeys = 3,
   kOtherKeys = 4,
-  kScripts = 5
+  kScripts = 5,
+  kColdFiles = 6
 };
 
 // The position from which on a checkpoint reads keys; see State::history.
@@ -142,6 +150,7 @@ struct StateHeader {
   std::string shards = {};    // see ShardState::encoded()
   std::string runaways = {};  // see ScriptGuard::encoded()
   std::string indexes = {};   // see IndexDefinitions::encoded()
+  std::string tiering = {};   // see Tiering::encoded()
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer
@@ -161,6 +170,13 @@ Session get_session(Reader& in);
 
 // In the number of pairs of a run: their values are collections.
 inline constexpr std::uint32_t kCollections = 1u << 31;
+// In the number of pairs of a run: their values are stubs.
+inline constexpr std::uint32_t kStubs = 1u << 30;
+// Returns the flag in the number of pairs of such a run. If there is one, the type follows.
+constexpr std::uint32_t mark_of_run(Type type, bool is_cold) {
+  if (is_cold) return kStubs;
+  return type == Type::kString ? 0 : kCollections;
+}
 // In the number of a piece of a collection: another one follows.
 inline constexpr std::uint32_t kContinued = 1u << 31;
 
@@ -178,6 +194,25 @@ void put_pair(const Pair& pair, Writer& out);
 // The views in the result point into the reader's input.
 Pair get_pair(Type type, Reader& in);
 
+// A ColdValue as a snapshot stores it.
+struct StoredStub {
+  std::uint64_t file = 0;
+  std::uint32_t offset = 0;
+  std::uint32_t length = 0;
+  ValueSummary summary;
+};
+void put_stub(const ColdValue& value, Writer& out);
+StoredStub get_stub(Type type, Reader& in);
+
+// A cold file that a snapshot needs.
+struct ListedFile {
+  std::uint64_t id = 0;
+  std::uint64_t bytes = 0;
+
+  bool operator==(const ListedFile&) const = default;
+};
+std::string chunk_of_files(std::span<const ListedFile> files);
+
 // A script (see Scripts), or a library of functions.
 struct ScriptSource {
   bool is_library = false;
@@ -189,6 +224,7 @@ ScriptSource get_script(Reader& in);
 
 inline constexpr std::size_t kSessionBytes = 28;  // without replies
 inline constexpr std::size_t kPairBytes = 24;     // without the key and the value
-inline constexpr std::size_t kScriptBytes = 13;   // without the source
+inline constexpr std::size_t kStubBytes = 32;
+inline constexpr std::size_t kScriptBytes = 13;  // without the source
 
 }  // namespace holdfast::kv

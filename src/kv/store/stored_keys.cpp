@@ -2,12 +2,37 @@
 
 #include <algorithm>
 
+#include "kv/store/loaded_values.hpp"
+
 namespace holdfast::kv {
+
+template <class Change>
+void StoredKeys::relocate(const EntryHandle& entry, const Change& change) {
+  const std::uint16_t slot = key_slot(entry->key());
+  const CacheIndex::Member* member = cached_.member_of(*entry);
+  const std::uint64_t bytes_before = cached_bytes_of(*entry);
+  tables_.forget(slot, *entry);
+  change();
+  tables_.remember(slot, *entry);
+  if (member != nullptr) cached_.relocated(*member, *entry, bytes_before);
+}
+
+void StoredKeys::cool(const EntryHandle& entry, const ColdValue& value) {
+  relocate(entry, [&] { entry.cool(value); });
+}
+
+void StoredKeys::warm(const EntryHandle& entry, Content value) {
+  const ColdPlace& place = entry->cold().place;
+  place.file()->loaded_values().forget(place);
+  relocate(entry, [&] { entry.warm(std::move(value)); });
+}
 
 const EntryHandle& StoredKeys::attach(const Location& location, EntryHandle entry) {
   if (snapshot_ != nullptr && !tables_.slot(location.slot).has_room(location.position))
     snapshot_->forget_entry(location.slot);
   entry->done_snapshot = snapshots_begun_;
+  entry->set_used(true);
+  ++changes_;
   const EntryHandle& attached = tables_.insert(location, std::move(entry));
   cached_.add(*attached);
   if (is_searchable(*attached)) dirty_.note(attached->key());
@@ -17,6 +42,7 @@ const EntryHandle& StoredKeys::attach(const Location& location, EntryHandle entr
 void StoredKeys::detach(const Location& location, collection::Garbage& garbage) {
   if (is_searchable(***location.entry)) dirty_.note((**location.entry)->key());
   cached_.remove(***location.entry);
+  ++changes_;
   if (snapshot_ != nullptr) snapshot_->before_erase(location.slot, *location.entry);
   const bool has_moved = tables_.erase(location, garbage);
   if (has_moved && snapshot_ != nullptr) snapshot_->forget_entry(location.slot);
@@ -25,6 +51,8 @@ void StoredKeys::detach(const Location& location, collection::Garbage& garbage) 
 KeyTables StoredKeys::exchange_tables(KeyTables tables) {
   empty_cache_index();
   dirty_.note_all();
+  ++changes_;
+  tables.set_cold_rule(tables_.cold_rule());
   return std::exchange(tables_, std::move(tables));
 }
 
@@ -81,8 +109,8 @@ void StoredKeys::begin_snapshot(std::uint32_t database) {
   snapshot_ = std::make_unique<KeyspaceSnapshot>(++snapshots_begun_, database);
 }
 
-bool StoredKeys::put_snapshot(std::size_t bytes, std::string& chunk) {
-  const bool has_more = snapshot_->put_next(tables_.slots(), bytes, chunk, garbage_);
+bool StoredKeys::put_snapshot(std::size_t bytes, std::string& chunk, ColdFiles& files) {
+  const bool has_more = snapshot_->put_next(tables_.slots(), {chunk, bytes, files}, garbage_);
   if (!has_more) last_complete_snapshot_ = snapshots_begun_;
   return has_more;
 }
@@ -95,9 +123,9 @@ void StoredKeys::end_snapshot() {
   snapshot_ = nullptr;
 }
 
-bool StoredKeys::restore(std::uint16_t slot, EntryHandle entry) {
+bool StoredKeys::restore(std::uint16_t slot, EntryHandle entry, std::uint32_t rules) {
   CHECK(snapshot_ == nullptr);
-  return tables_.restore(slot, std::move(entry));
+  return tables_.restore(slot, std::move(entry), rules);
 }
 
 bool StoredKeys::compact(CompactionCursor& cursor, collection::Compaction& compaction) {
@@ -116,7 +144,7 @@ bool StoredKeys::compact(CompactionCursor& cursor, collection::Compaction& compa
     if (cursor.slot % kEmptySlotsPerBlock == 0) compaction.skip_block();
     part.compact(compaction);
     for_each_at(part, [&](Table::Iterator at) {
-      if (compaction.should_move(&**at)) move_entry(*at);
+      if (compaction.should_move(&**at)) relocate(*at, [&] { at->move_block(); });
       if (const std::uint64_t position = at->compact_value(compaction, 0)) {
         cursor.unfinished.emplace_back((*at)->key(), position);
       }
@@ -141,14 +169,6 @@ void StoredKeys::sweep(std::uint64_t count) {
     tables_.remember(*entry);
     cached_.add(*entry, usage);
   }
-}
-
-void StoredKeys::move_entry(const EntryHandle& entry) {
-  const CacheIndex::Member* member = cached_.member_of(*entry);
-  tables_.forget(*entry);
-  entry.move_block();
-  tables_.remember(*entry);
-  if (member != nullptr) member->entry = &*entry;
 }
 
 }  // namespace holdfast::kv

@@ -57,6 +57,8 @@ class StoredKeys {
     const Usage usage = cached_.remove(*entry);
     tables_.forget(slot, *entry);
     const bool has_changed = change();
+    entry->set_used(true);
+    ++changes_;
     tables_.remember(slot, *entry);
     cached_.add(*entry, usage);
     if (has_changed) {
@@ -65,6 +67,16 @@ class StoredKeys {
     }
     return has_changed;
   }
+  // Counts the calls of the three functions above, and of exchange_tables().
+  std::uint64_t changes() const { return changes_; }
+  // These two change where a value is, which no command can see. warm() does nothing unless the
+  // value is cold, and throws UnreadableValue.
+  void cool(const EntryHandle& entry, const ColdValue& value);
+  void warm(const EntryHandle& entry) {
+    if (entry->is_cold()) warm(entry, loaded_copy(*entry));
+  }
+  // REQUIRES: the entry is cold, and has this value.
+  void warm(const EntryHandle& entry, Content value);
   // Replaces all keys and returns the old tables. A snapshot in progress may still need the old
   // tables. In that case the caller must not destroy them, but put them back or pass them to
   // drop_tables().
@@ -93,9 +105,10 @@ class StoredKeys {
   const KeyspaceSnapshot* snapshot() const { return snapshot_.get(); }  // null if there is none
   // Appends about `bytes` of the snapshot's next key-value pairs to `chunk`. Appends nothing and
   // returns false if the snapshot is complete. REQUIRES: a snapshot is in progress.
-  bool put_snapshot(std::size_t bytes, std::string& chunk);
+  // The files of the stubs in the chunk are added to `files`.
+  bool put_snapshot(std::size_t bytes, std::string& chunk, ColdFiles& files);
   // Adds an entry of a snapshot that is being loaded. Returns false if the key is there already.
-  bool restore(std::uint16_t slot, EntryHandle entry);
+  bool restore(std::uint16_t slot, EntryHandle entry, std::uint32_t rules);
 
   // Defragments until the budget of `compaction` is spent; see node::Defragmenter. Returns true
   // when all keys are done. REQUIRES: no snapshot is in progress.
@@ -109,12 +122,15 @@ class StoredKeys {
     return dirty_.is_following() && (entry.type() == Type::kHash || entry.type() == Type::kJson);
   }
   void empty_cache_index();
-  void move_entry(const EntryHandle& entry);
+  // Calls change(), which may move the entry or its value, but must not change what it holds.
+  template <class Change>
+  void relocate(const EntryHandle& entry, const Change& change);
 
   // The numbers of the last snapshot that began, and of the last that was completed. Each
   // Entry::done_snapshot lies in the range between these two.
   std::uint16_t snapshots_begun_ = 0;
   std::uint16_t last_complete_snapshot_ = 0;
+  std::uint64_t changes_ = 0;
   std::unique_ptr<KeyspaceSnapshot> snapshot_;  // null: no snapshot is in progress
   KeyTables tables_;
   CacheIndex cached_;

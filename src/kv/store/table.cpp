@@ -88,6 +88,7 @@ void prefetch_value(const Entry& entry) {
     for (std::size_t line = 0; block != nullptr && line < 3; ++line)
       prefetch_line(static_cast<const char*>(block) + line * kCacheLineBytes);
   };
+  if (entry.is_cold()) return;
   const Content& content = entry.content();
   if (std::holds_alternative<ShortString>(content)) {
     prefetch_line(entry.view().end());

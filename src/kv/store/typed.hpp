@@ -17,9 +17,8 @@ template <class T>
 std::expected<const T*, Reply> find_typed(const Keyspace& keyspace, std::string_view key) {
   const Entry* entry = keyspace.find(key);
   if (entry == nullptr) return nullptr;
-  const T* value = find_in<T>(entry->content());
-  if (value == nullptr) return std::unexpected(wrong_type());
-  return value;
+  if (entry->type() != kTypeOf<T>) return std::unexpected(wrong_type());
+  return find_in<T>(entry->content());
 }
 
 // The same for a string.

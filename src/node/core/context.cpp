@@ -32,6 +32,7 @@ replica::Config make_config(const Options& options, std::uint64_t seed,
   config.raft.spare_interval = std::chrono::milliseconds(3);
   // The operator expects other members; see Peers::has_forgotten_sender().
   if (!options.join.empty()) config.raft.only_voter_wait = kTimeForMembersToConnect;
+  if (options.cools_at_once) config.tiering.eagerness = replica::TieringConfig::Eagerness::kAtOnce;
   config.value_bytes_max = static_cast<std::uint32_t>(options.value_bytes_max);
   config.command_bytes_max = transaction_bytes_max(options);
   return config;

@@ -32,6 +32,8 @@ std::optional<std::string> obstacle(const Context& node, std::string_view settin
     return "Until all nodes are upgraded, no start turns eviction on. Finish the upgrade, or use "
            "CONFIG SET.";
   }
+  if (setting == kv::kTieringSetting && value == "no")
+    return "Only CONFIG SET turns it off, because it checks that the data fits into memory.";
   const kv::Declarations& declared = node.replica.machine().declarations();
   std::vector<NodeId> objecting;
   for (const auto& [id, other] : declared.values_of(setting)) {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replica/cooling.hpp"
+#include "storage/cold/cold_format.hpp"
 #include "storage/commit_file.hpp"
 #include "storage/lost_files.hpp"
 
@@ -34,6 +36,16 @@ void note_possible_loss(replica::PersistentState& stored) {
       last.value(), restored.committed.index.value())};
 }
 
+// On a full disk, a node with cold values frees space by copying a file's values and then making a
+// snapshot. That may need as much as its memory.
+std::uint64_t reserve_bytes_of(storage::Disk& disk, const Options& options) {
+  const bool is_tiered =
+      options.data_tiering == "yes" || disk.list(storage::cold_dir(options.data)).has_value();
+  if (!is_tiered || options.disk_reserve_bytes == 0) return options.disk_reserve_bytes;
+  return options.disk_reserve_bytes + options.replica.tiering.file_bytes +
+         std::min<std::uint64_t>(options.maxmemory, UINT64_MAX / 4);
+}
+
 Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
                    const storage::legacy::Report& report = {}) {
   const auto released = storage::release_if_unused(disk, options.data, options.id);
@@ -49,12 +61,18 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
   const bool needs_log = known.stored && known.stored > check_folder().value_or(Index());
   const storage::WalOptions log{.identity = folder->identity(),
                                 .segment_bytes = options.segment_bytes,
-                                .reserve_bytes = options.disk_reserve_bytes,
+                                .reserve_bytes = reserve_bytes_of(disk, options),
                                 .memory_bytes = options.replica.raft.log_memory_bytes,
                                 .reuses_segments = true,
                                 .reaches = needs_log ? known.stored : Index(),
                                 .check_folder = check_folder};
-  auto stored = replica::open_persistent_state(disk, options.data, log, options.replica.limits);
+  const replica::ColdOptions cold{
+      .file_bytes = options.replica.tiering.file_bytes,
+      .seed = new_directory,
+      .memory_bytes_max = replica::Cooling::loading_bytes_max(options.maxmemory),
+      .cools_without_tiering = options.data_tiering == "yes"};
+  auto stored =
+      replica::open_persistent_state(disk, options.data, log, options.replica.limits, cold);
   if (!stored) return refuse(stored.error());
   stored->restored.committed = known.committed;
   if (!known.stored) note_possible_loss(*stored);

@@ -122,7 +122,7 @@ void KeySurvey::visit(Database& database, const kv::Entry& entry) {
   const bool is_list = entry.type() == kv::Type::kList;
   if (!is_list && entry.type() != kv::Type::kStream) return;
   Ranking& longest = is_list ? lists_ : streams_;
-  const std::uint64_t length = kv::count_in(entry.content());
+  const std::uint64_t length = entry.count();
   if (longest.admits(length) && may_run(user_, {is_list ? "llen" : "xlen", key})) {
     longest.add(length, database.number, key);
   }
@@ -208,8 +208,8 @@ std::vector<KeyReport::Key> KeySurvey::look_up(const kv::StateMachine& machine,
                        bytes_with_name(*entry)};
     if (!type.empty()) {
       if (key.type != type) continue;
-      key.length = kv::count_in(entry->content());
-      const auto* stream = kv::find_in<collection::Stream>(entry->content());
+      key.length = entry->count();
+      const auto* stream = entry->resident<collection::Stream>();
       if (stream != nullptr && may_run(user_, {"xinfo", "groups", place.key})) {
         key.group_count = stream->groups.size();
         key.groups = lagging_groups(*stream);

@@ -121,6 +121,7 @@ void Sensors::measure() {
   FolderSpace files;
   add_files_in(data_folder_ + "/log", files);
   add_files_in(data_folder_ + "/snapshot", files);
+  add_files_in(data_folder_ + "/cold", files);
   long pages = 0;
   long resident_pages = 0;
   std::ifstream("/proc/self/statm") >> pages >> resident_pages;

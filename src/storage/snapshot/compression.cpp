@@ -5,6 +5,7 @@
 #include <new>
 
 #include "base/check.hpp"
+#include "base/codec.hpp"
 
 namespace holdfast::storage {
 
@@ -44,6 +45,31 @@ void Compressor::append(std::string& out, std::string_view bytes) {
   CHECK_MSG(!ZSTD_isError(result), ZSTD_getErrorName(result));
   const bool is_miss = bytes.size() >= kTellingBytes && result > bytes.size() - bytes.size() / 16;
   misses_ = is_miss ? misses_ + 1 : 0;
+}
+
+// zstd has no call that writes such a frame. Its format is in RFC 8878, sections 3.1.1.1
+// and 3.1.1.2.
+void append_uncompressed(std::string& out, std::string_view bytes) {
+  constexpr std::uint8_t kSingleSegmentWithLongSize = 0xA0;
+  Writer writer(out);
+  writer.reserve(uncompressed_frame_bytes(bytes.size()));
+  writer.put(std::uint32_t{ZSTD_MAGICNUMBER});
+  writer.put(kSingleSegmentWithLongSize);
+  writer.put(static_cast<std::uint32_t>(bytes.size()));
+  while (!bytes.empty()) {
+    const std::string_view block = bytes.substr(0, ZSTD_BLOCKSIZE_MAX);
+    bytes.remove_prefix(block.size());
+    const std::size_t head = (block.size() << 3) | (bytes.empty() ? 1 : 0);  // 1: the last block
+    writer.put(static_cast<std::uint16_t>(head));
+    writer.put(static_cast<std::uint8_t>(head >> 16));
+    writer.put_raw(block);
+  }
+}
+
+std::size_t uncompressed_frame_bytes(std::size_t bytes) {
+  constexpr std::size_t kFrameHeadBytes = 9, kRawBlockHeadBytes = 3;
+  const std::size_t blocks = (bytes + ZSTD_BLOCKSIZE_MAX - 1) / ZSTD_BLOCKSIZE_MAX;
+  return kFrameHeadBytes + blocks * kRawBlockHeadBytes + bytes;
 }
 
 std::optional<std::string> decompress(std::string_view compressed, std::size_t size) {

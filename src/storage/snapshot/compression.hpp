@@ -27,6 +27,11 @@ class Compressor {
   std::size_t misses_ = 0;  // pieces in a row that shrank by less than a sixteenth
 };
 
+// Appends a zstd frame that holds `bytes` as they are, so that its size is known in advance.
+// REQUIRES: there are between 1 and 2^32 - 1 bytes.
+void append_uncompressed(std::string& out, std::string_view bytes);
+std::size_t uncompressed_frame_bytes(std::size_t bytes);
+
 // Decompresses the output of a Compressor for `size` bytes. Returns nothing if `compressed` is
 // damaged or has another size. Allocates memory only if the size stored in `compressed` is `size`
 // too.

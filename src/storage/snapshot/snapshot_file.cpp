@@ -150,17 +150,37 @@ std::string SnapshotEncoder::block(std::string_view chunk) {
   CHECK(!chunk.empty() && chunk.size() <= kChunkBytesMax);
   std::string out(kBlockHeadBytes, '\0');
   compressor_.append(out, chunk);
-  const auto body = std::string_view(out).substr(kBlockHeadBytes);
-  const auto seed = seed_ + offset_;
+  put_head(out, chunk.size(), offset_);
+  count_block(std::string_view(out).substr(0, kBlockHeadBytes));
+  return out;
+}
+
+std::string SnapshotEncoder::uncompressed_block(std::string_view chunk,
+                                                std::uint64_t offset) const {
+  CHECK(!chunk.empty() && chunk.size() <= kChunkBytesMax);
+  std::string out(kBlockHeadBytes, '\0');
+  append_uncompressed(out, chunk);
+  put_head(out, chunk.size(), offset);
+  return out;
+}
+
+void SnapshotEncoder::put_head(std::string& block, std::size_t chunk_bytes,
+                               std::uint64_t offset) const {
+  const auto body = std::string_view(block).substr(kBlockHeadBytes);
+  const auto seed = seed_ + offset;
   const BlockHead head{.body_checksum = checksum(body, seed),
                        .stored_bytes = static_cast<std::uint32_t>(body.size()),
-                       .chunk_bytes = static_cast<std::uint32_t>(chunk.size())};
-  out.replace(0, kBlockHeadBytes, encode_head(head, seed));
-  chain_ = chained(chain_, head.body_checksum);
-  offset_ += out.size();
+                       .chunk_bytes = static_cast<std::uint32_t>(chunk_bytes)};
+  block.replace(0, kBlockHeadBytes, encode_head(head, seed));
+}
+
+void SnapshotEncoder::count_block(std::string_view head) {
+  const auto block = decode_block_head(head, seed_, offset_);
+  CHECK(block.has_value());
+  chain_ = chained(chain_, block->body_checksum);
+  offset_ += kBlockHeadBytes + block->stored_bytes;
   ++blocks_;
-  bytes_ += chunk.size();
-  return out;
+  bytes_ += block->chunk_bytes;
 }
 
 IoResult<std::string> SnapshotEncoder::try_block(std::string_view chunk) {

@@ -59,7 +59,18 @@ class SnapshotEncoder {
   // The position in the file at which the next block must be written; its checksum depends on it.
   std::uint64_t offset() const { return offset_; }
 
+  // A file whose blocks are not compressed can be made in any order. uncompressed_block() returns
+  // the block for that offset. Before footer(), count_block() must get the first kBlockHeadBytes of
+  // each block, in their order.
+  static std::uint64_t uncompressed_block_bytes(std::size_t chunk_bytes) {
+    return kBlockHeadBytes + uncompressed_frame_bytes(chunk_bytes);
+  }
+  std::string uncompressed_block(std::string_view chunk, std::uint64_t offset) const;
+  void count_block(std::string_view head);
+
  private:
+  void put_head(std::string& block, std::size_t chunk_bytes, std::uint64_t offset) const;
+
   std::string header_;
   std::uint64_t seed_;
   std::uint64_t offset_;  // of the next block

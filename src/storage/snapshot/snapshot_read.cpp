@@ -38,6 +38,8 @@ class SnapshotReader {
 
   // REQUIRES: no earlier batch was the end.
   Batch next_batch();
+  // See read_snapshot_block().
+  std::expected<std::string, StorageError> chunk_at(std::uint64_t& offset);
 
  private:
   // Adds the next chunk to the batch. Returns the outcome of the whole reading if there is none.
@@ -62,6 +64,16 @@ Batch SnapshotReader::next_batch() {
   Batch batch;
   while (!batch.end && batch.bytes < kBatchBytes) batch.end = read_block(batch);
   return batch;
+}
+
+std::expected<std::string, StorageError> SnapshotReader::chunk_at(std::uint64_t& offset) {
+  if (offset + kFooterBytes == file_bytes_) return std::string();
+  offset_ = offset;
+  Batch batch;
+  if (const auto end = read_block(batch); end && !*end) return std::unexpected(end->error());
+  if (batch.chunks.empty()) return damaged("the footer is in the wrong place");
+  offset = offset_;
+  return std::move(batch.chunks.front().bytes);
 }
 
 std::optional<Outcome> SnapshotReader::read_block(Batch& batch) {
@@ -143,6 +155,14 @@ std::expected<DecodedSnapshotHeader, StorageError> read_snapshot_header(File& fi
   auto decoded = decode_snapshot_header(*front);
   if (!decoded) return std::unexpected(decoded.error().in(path));
   return std::move(*decoded);
+}
+
+std::expected<std::string, StorageError> read_snapshot_block(File& file, const std::string& path,
+                                                             const DecodedSnapshotHeader& header,
+                                                             std::uint64_t& offset) {
+  const auto size = file.size();
+  if (!size) return std::unexpected(size.error());
+  return SnapshotReader(file, path, *size, header).chunk_at(offset);
 }
 
 std::expected<SnapshotHeader, StorageError> read_snapshot(Disk& disk, const std::string& path,

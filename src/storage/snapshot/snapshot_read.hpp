@@ -28,6 +28,12 @@ using ChunkVisitor = std::function<bool(std::string_view chunk)>;
                                                                         const std::string& path,
                                                                         const ChunkVisitor& visit);
 
+// Reads and verifies the block at `offset`. Returns its chunk, and sets `offset` to the next block.
+// The chunk is empty if the block is the footer.
+[[nodiscard]] std::expected<std::string, StorageError> read_snapshot_block(
+    File& file, const std::string& path, const DecodedSnapshotHeader& header,
+    std::uint64_t& offset);
+
 // Reads only the header.
 [[nodiscard]] std::expected<DecodedSnapshotHeader, StorageError> read_snapshot_header(
     File& file, const std::string& path);

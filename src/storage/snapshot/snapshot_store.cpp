@@ -247,7 +247,7 @@ void SnapshotStore::prune(std::size_t kept_max, const SnapshotId& spared) {
   if (snapshots_.empty()) return;
   // On a nearly full disk, the log and the next snapshot need the space of an older snapshot.
   const bool is_full = disk_->space(dir_).free < snapshots_.front().id.bytes;
-  const std::size_t kept = is_full ? 1 : kept_max;
+  const std::size_t kept = is_full || keeps_only_newest_ ? 1 : kept_max;
   auto excess = snapshots_.size() - std::min(snapshots_.size(), kept);
   const SnapshotId newest = snapshots_.back().id;
   for (auto it = snapshots_.begin(); excess > 0 && it != snapshots_.end();) {
@@ -273,6 +273,11 @@ void SnapshotStore::drop(const SnapshotId& id) {
 void SnapshotStore::pin(std::vector<SnapshotId> ids) {
   pinned_ = std::move(ids);
   prune(making_ || receiving_ ? 1 : kSnapshotsKept);
+}
+
+void SnapshotStore::keep_only_newest() {
+  keeps_only_newest_ = true;
+  prune(1);
 }
 
 bool SnapshotStore::is_pinned(const SnapshotId& id) const {

@@ -73,6 +73,9 @@ class SnapshotStore {
   // Keeps these snapshots, which are being sent, until the next call of pin(). Replaces earlier
   // pins.
   void pin(std::vector<SnapshotId> ids);
+  // From now on, keeps no older snapshot unless it is pinned. With data tiering, an older one would
+  // keep its cold files, too.
+  void keep_only_newest();
   // Removes a snapshot that can't be read any more, unless it is the only one.
   void drop(const SnapshotId& id);
 
@@ -122,6 +125,7 @@ class SnapshotStore {
   std::string dir_;  // DIR/snapshot
   std::vector<Snapshot> snapshots_;
   std::vector<SnapshotId> pinned_;
+  bool keeps_only_newest_ = false;
   std::optional<Making> making_;
   std::optional<Receiving> receiving_;
 };

@@ -75,6 +75,13 @@ BackupSummary read_backup_head(storage::File& file, const std::string& path, New
           or_throw(file.size()), is_newer};
 }
 
+StorageError is_no_backup(const std::string& path) {
+  return {StorageError::Kind::kForeign,
+          path +
+              " is the snapshot of a node with data-tiering, and lacks the values that are in "
+              "that node's cold files. Make a backup of its folder with `holdfast backup --data`."};
+}
+
 std::expected<BackupSummary, StorageError> visit_backup(storage::File& file,
                                                         const std::string& path,
                                                         const BackupVisitor& visitor) {
@@ -100,7 +107,8 @@ std::expected<BackupSummary, StorageError> visit_backup(storage::File& file,
       [&](const std::vector<kv::Session>& sessions) {
         if (visitor.session) std::ranges::for_each(sessions, visitor.session);
       },
-      [&](const std::vector<kv::Run>& runs) { std::ranges::for_each(runs, take_run); }};
+      [&](const std::vector<kv::Run>& runs) { std::ranges::for_each(runs, take_run); },
+      [](const std::vector<kv::ListedFile>& /*only_after_stubs*/) {}};
   auto header = storage::read_snapshot(file, path, [&](std::string_view chunk) {
     if (!outline && kv::is_from_newer_version(chunk))
       outline = reader.header().applied_index ? reader.header() : outline_of_state(chunk);
@@ -114,6 +122,7 @@ std::expected<BackupSummary, StorageError> visit_backup(storage::File& file,
                                         path + " was written by a newer version of Holdfast, which "
                                                "is needed to read it."));
   }
+  if (reader.has_stubs()) return std::unexpected(is_no_backup(path));
   if (!header) return std::unexpected(header.error());
   const auto size = file.size();
   if (!size) return std::unexpected(size.error());

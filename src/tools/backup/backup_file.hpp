@@ -70,4 +70,7 @@ std::expected<BackupSummary, storage::StorageError> visit_backup(storage::File& 
 BackupSummary read_backup_head(storage::File& file, const std::string& path,
                                NewerState newer = NewerState::kRefused);
 
+// The error for a snapshot that has stubs in place of cold values.
+storage::StorageError is_no_backup(const std::string& path);
+
 }  // namespace holdfast::tools

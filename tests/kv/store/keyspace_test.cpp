@@ -256,7 +256,8 @@ TEST(Keyspace, SoManySnapshotsAbandonedThatTheirNumbersRepeat_NextOneHasAllKeys)
     keys.set("the key", "v");
     for (int i = 0; i <= abandoned; ++i) keys.stored().begin_snapshot();
     std::string chunk;
-    keys.stored().put_snapshot(1000, chunk);
+    ColdFiles files;
+    keys.stored().put_snapshot(1000, chunk, files);
     EXPECT_TRUE(chunk.contains("the key")) << abandoned;
   }
 }

@@ -1,0 +1,168 @@
+// The state machine's functions that read the keys outside the log. None of them lets an
+// UnreadableValue out.
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.hpp"
+#include "kv/cold/needed_values.hpp"
+#include "kv/commands/estimates.hpp"
+#include "kv/compat/executors.hpp"
+#include "kv/index/index_reads.hpp"
+#include "kv/machine/state.hpp"
+#include "kv/request/slot_guard.hpp"
+#include "kv/request/transaction.hpp"
+#include "kv/shard_commands/restore_commands.hpp"
+#include "kv/store/load_limit.hpp"
+
+namespace holdfast::kv {
+
+Reply State::read(const Call& call, const ReadContext& context, std::uint64_t work_max,
+                  DetachedRead& detached) {
+  CHECK(!call.once);
+  const Args args = call.args;
+  const Command* command = call.row;
+  if (command == nullptr) return unknown_command(args);
+  if (!call.is_valid()) return wrong_arity(command->name);
+  if (import.is_restoring() && is_refused_by_restore(call)) return restore_refusal();
+  if (command->keys.may_store && !command->writes(args)) {
+    const std::string read_only = std::string(command->name) + "_ro";
+    command = parse_call(std::array<std::string_view, 1>{read_only}).row;
+  }
+  std::optional<SlotGuard> guard;
+  if (shards.is_sharded()) guard.emplace(shards).take_scope(call, rules);
+  if (guard && !guard->admits(call)) return *guard->refusal();
+  // A node catches up by a DBSIZE, and the tool that watches a move by a SCRIPT EXISTS.
+  if (guard && command->has(flag::kReadonly | flag::kTransaction) && args.size() > 1 &&
+      command->name != "script|exists")
+    ++client_requests;
+  const ReplyLimit reply_limit(context.memory);
+  const Reading reading{.executor = executor_for(rules),
+                        .databases = databases,
+                        .scripts = scripts,
+                        .libraries = libraries,
+                        .users = users,
+                        .subscribers = subscribers,
+                        .request_limits = request_limits,
+                        .import = import,
+                        .guard = script_guard,
+                        .rules = rules,
+                        .database = call.database,
+                        .limits = call.limits,
+                        .context = context,
+                        .slots = guard ? &*guard : nullptr,
+                        .sender = sender_name(call)};
+  const Activity::Request shown(reading.guard.activity(), command);
+  if (const Keyspace& keyspace = reading.databases[call.database]; keyspace.is_tiered())
+    load_needed_values(*command, keyspace, args);
+  if (reads_indexes(*command)) return read_indexes(indexer, call, reading, work_max, detached);
+  if (command->has(flag::kTransaction)) return read_transaction(call, reading);
+  if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
+  if (detached && context.counts_as_use(command->flags)) {
+    reading.databases[call.database].note_use(*command, args, true);
+  }
+  if (detached) return Reply::null();
+  if (!guard) return reading.executor.read(*command, reading, args);  // saves a move
+  Reply reply = reading.executor.read(*command, reading, args);
+  if (guard->refusal()) reply = *guard->refusal();
+  return reply;
+}
+
+Reply StateMachine::read(Args words, const ReadContext& context) const {
+  DetachedRead never;
+  return read(parse_logged_call(words), context, UINT64_MAX, never);
+}
+
+Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint64_t work_max,
+                         DetachedRead& detached) const {
+  try {
+    if (!tiering().is_on) return state_->read(call, context, work_max, detached);
+    const LoadLimit limit(context.memory.request_bytes_max);
+    return state_->read(call, context, work_max, detached);
+  } catch (const UnreadableValue&) {
+    return unreadable_value();
+  } catch (const LoadLimitReached&) {
+    return loads_too_much(context.memory.request_bytes_max);
+  }
+}
+
+// A script is assumed to read all keys that it declares.
+bool StateMachine::can_read_values_of(const Call& call, std::uint64_t bytes_max) const {
+  const auto load = [&](const Call& one) {
+    if (!one.is_valid()) return;
+    Command row{.flags = one.row->flags & ~flag::kRunsScript, .keys = one.row->keys};
+    load_needed_values(row, keyspace(one.database), one.args);
+  };
+  try {
+    const LoadLimit limit(bytes_max);
+    load(call);
+    if (!call.has(flag::kTransaction)) return true;
+    const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
+    for (const Args words : transaction.commands) load(parse_logged_call(words));
+    return true;
+  } catch (const UnreadableValue&) {
+    return false;
+  } catch (const LoadLimitReached&) {
+    return true;  // the request will be refused before it gets further
+  }
+}
+
+// If a stream can't be read, the client does not wait, and its command then meets the damage.
+std::optional<Waiting> StateMachine::waiting_of(const Call& call,
+                                                std::span<std::string> words) const {
+  try {
+    return kv::waiting_of(state_->databases, call, words);
+  } catch (const UnreadableValue&) {
+    return std::nullopt;
+  }
+}
+
+std::uint64_t StateMachine::available(const Awaited& awaited) const {
+  try {
+    return kv::available(state_->databases, awaited);
+  } catch (const UnreadableValue&) {
+    return UINT64_MAX;
+  }
+}
+
+std::uint64_t StateMachine::estimate_work(const Call& call) const {
+  if (!call.is_valid() || !call.row->work.may_be_long()) return 0;
+  try {
+    return work_with_reply(*call.row, keyspace(call.database), call.args);
+  } catch (const UnreadableValue&) {
+    return 0;
+  }
+}
+
+bool StateMachine::may_see_due_key(const Call& call, std::uint64_t time_ms) const {
+  if (call.has(flag::kTransaction)) {
+    if (next_expiry_ms().value_or(UINT64_MAX) > time_ms) return false;
+    const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
+    const auto is_watch_due = [&](const Transaction::Watch& watch) {
+      const std::array<std::string_view, 2> words{kVersions, watch.key};
+      Call versions = parse_logged_call(words);
+      versions.database = watch.database;
+      return may_see_due_key(versions, time_ms);
+    };
+    return std::ranges::any_of(transaction.watches, is_watch_due) ||
+           std::ranges::any_of(transaction.commands, [&](Args words) {
+             return words[0] != kLocalReply && may_see_due_key(parse_logged_call(words), time_ms);
+           });
+  }
+  const Keyspace& keyspace = std::as_const(state_->databases)[call.database];
+  const bool is_any_due = keyspace.next_expiry_ms().value_or(UINT64_MAX) <= time_ms;
+  if (!is_any_due || time_ms <= cluster_time_ms() || !call.is_valid()) return false;
+  bool has_keys = false, is_due = false;
+  for_each_key(call.row->keys, call.args, [&](std::size_t at) {
+    has_keys = true;
+    const Entry* entry = keyspace.find(call.args[at]);
+    if (entry == nullptr) return;
+    const auto* hash = entry->resident<collection::Hash>();
+    is_due =
+        is_due || has_expired(*entry, time_ms) || (hash != nullptr && hash->expired(time_ms) > 0);
+  });
+  return is_due || !has_keys || call.has(flag::kKeyPatterns);
+}
+
+}  // namespace holdfast::kv

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "kv/store/entry.hpp"
+
+namespace holdfast::kv {
+
+// A smaller value is not worth a stub and a read of the disk.
+inline constexpr std::uint64_t kColdBytesMin = 128;
+// A larger collection stays in memory, because each command would have to read all of it.
+inline constexpr std::uint64_t kColdCollectionBytesMax = 1 << 20;
+
+// Decides which values of one database may be cold. All replicas have the same rule, so they agree
+// on how much data must stay in memory, whatever each of them has really cooled.
+struct ColdRule {
+  // Whether the value may be cold, however small it is. Hashes with expiring fields and keys that a
+  // search index covers must stay in memory.
+  bool allows(const Entry& entry) const {
+    return is_on && fits_into_record(entry) && (indexed_prefixes.empty() || !is_indexed(entry));
+  }
+  // Whether the value counts as one that needs no memory.
+  bool covers(const Entry& entry) const {
+    return is_on && entry.value_weight() >= kColdBytesMin && allows(entry);
+  }
+  bool operator==(const ColdRule&) const = default;
+
+  bool is_on = false;
+  // The mapped values mean nothing; for_each_prefix_of() needs a map.
+  std::map<std::string, bool, std::less<>> indexed_prefixes = {};
+
+ private:
+  static bool fits_into_record(const Entry& entry);
+  bool is_indexed(const Entry& entry) const;
+};
+
+// The footprint that fits into a member's memory, and the weight that fits on its disk. Zero means
+// that there is no limit.
+struct MemberRoom {
+  std::uint64_t memory_bytes = 0;
+  std::uint64_t disk_bytes = 0;
+
+  bool operator==(const MemberRoom&) const = default;
+};
+
+// The replicated state of data tiering. The members write their room to the log, so that the limits
+// also hold for a member that is down.
+struct Tiering {
+  // Returns the smallest limit of a member's disk, or zero if there is none.
+  std::uint64_t disk_bytes_max() const;
+  // Returns a member that has no memory for this footprint, or has not told its room yet.
+  std::optional<NodeId> find_member_without(std::uint64_t footprint) const;
+
+  // For snapshots and digests. The bytes are empty while tiering is off.
+  std::string encoded() const;
+  bool restore(std::string_view encoded);  // returns false if the bytes are malformed
+
+  // Follows the setting data-tiering, but stays true until all data fits into memory.
+  bool is_on = false;
+  std::map<NodeId, std::optional<MemberRoom>> members = {};  // empty until one has told its room
+};
+
+}  // namespace holdfast::kv

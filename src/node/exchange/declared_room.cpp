@@ -1,0 +1,49 @@
+#include "node/exchange/declared_room.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "kv/request/transaction.hpp"
+
+namespace holdfast::node {
+namespace {
+
+// The free space of a disk changes all the time, so a small difference is not worth a log entry.
+bool is_about(std::uint64_t declared, std::uint64_t present) {
+  return std::max(declared, present) - std::min(declared, present) <= present / 32;
+}
+
+}  // namespace
+
+DeclaredRoom::DeclaredRoom(Context& node)
+    : node_(node),
+      topic_(node.own_writes.add(
+          {.needs = kv::feature::kTiering, .write_missing = [this] { write_missing(); }})) {}
+
+void DeclaredRoom::write_missing() {
+  const kv::Tiering& tiering = node_.replica.machine().tiering();
+  if (!tiering.is_on || !node_.raft().membership().contains(node_.options.id)) return;
+  const auto& members = node_.raft().membership().members;
+  const auto is_listed = [&](const raft::Member& one) { return tiering.members.contains(one.id); };
+  const bool leads = node_.raft().is_leader();
+  const bool are_members_right =
+      tiering.members.size() == members.size() && std::ranges::all_of(members, is_listed);
+  const kv::MemberRoom room = node_.replica.own_room();
+  const auto own = tiering.members.find(node_.options.id);
+  const bool is_room_right = own != tiering.members.end() && own->second &&
+                             is_about(own->second->memory_bytes, room.memory_bytes) &&
+                             is_about(own->second->disk_bytes, room.disk_bytes);
+  if (is_room_right && (are_members_right || !leads)) return;
+  std::vector<std::uint64_t> ids;
+  ids.reserve(members.size());
+  for (const raft::Member& member : members) ids.push_back(member.id.value());
+  node_.own_writes.submit(topic_,
+                          {std::string(kv::kSetRoom), std::to_string(node_.options.id.value()),
+                           std::to_string(room.memory_bytes), std::to_string(room.disk_bytes),
+                           leads ? "1" : "0", fmt::format("{}", fmt::join(ids, ","))});
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,20 @@
+#pragma once
+
+#include "node/core/context.hpp"
+
+namespace holdfast::node {
+
+// While data tiering is on, writes this node's room in memory and on disk to the log; see
+// kv::Tiering. The leader also keeps the list of the members there up to date.
+class DeclaredRoom {
+ public:
+  explicit DeclaredRoom(Context& node);
+
+ private:
+  void write_missing();
+
+  Context& node_;
+  const OwnWrites::TopicId topic_;
+};
+
+}  // namespace holdfast::node

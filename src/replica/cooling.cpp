@@ -1,0 +1,187 @@
+#include "replica/cooling.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::replica {
+namespace {
+
+constexpr std::size_t kBatchesUnderWayMax = 4;
+constexpr Duration kPauseAfterCoolingPass = std::chrono::milliseconds(10);
+constexpr Duration kPauseAfterMovingStep = std::chrono::milliseconds(1);
+
+}  // namespace
+
+Cooling::Cooling(const Config& config, std::uint64_t nonce, kv::StateMachine& machine,
+                 Output& output, std::shared_ptr<kv::LoadedValues> loaded, std::size_t files)
+    : config_(config),
+      sparing_seed_(nonce | 1),
+      machine_(machine),
+      output_(output),
+      loaded_(std::move(loaded)),
+      tidied_{.files = files} {}
+
+bool Cooling::is_active() const {
+  return loaded_ != nullptr &&
+         (machine_.tiering().is_on || tidied_.files > 0 || machine_.cold_totals().keys > 0);
+}
+
+bool Cooling::is_eager() const {
+  return config_.tiering.eagerness != TieringConfig::Eagerness::kUnderPressure;
+}
+
+void Cooling::set_memory(std::uint64_t maxmemory,
+                         const std::function<std::uint64_t()>& heap_bytes) {
+  maxmemory_ = maxmemory;
+  if (maxmemory != 0 && is_active())
+    heap_bytes_ = std::max(heap_bytes(), machine_.memory() + buffer_bytes());
+}
+
+std::uint64_t Cooling::buffer_bytes() const {
+  if (loaded_ == nullptr) return 0;
+  return loaded_->bytes() + cooling_.batch.bytes + cooling_.bytes_under_way +
+         moving_.bytes_under_way;
+}
+
+std::uint64_t Cooling::batch_bytes() const {
+  constexpr std::uint64_t kBatchBytesMin = 16 << 10;
+  if (maxmemory_ == 0) return config_.tiering.batch_bytes;
+  return std::min(config_.tiering.batch_bytes, std::max(maxmemory_ / 64, kBatchBytesMin));
+}
+
+// A batch under way counts twice, because it frees both its records and their values.
+bool Cooling::wants_cooling() const {
+  const bool is_short =
+      maxmemory_ != 0 && heap_bytes_ > target_bytes() + 2 * cooling_.bytes_under_way;
+  return !cooling_.batch.items.empty() ||
+         ((is_short || is_eager()) && machine_.cooler().has_candidates());
+}
+
+bool Cooling::may_warm() const {
+  return machine_.cold_totals().misplaced_memory > 0 &&
+         (maxmemory_ == 0 || heap_bytes_ < maxmemory_);
+}
+
+// A new pass waits for the batches of the last one, because it would collect their values again.
+bool Cooling::may_step(const Pass& pass) {
+  return pass.batches_under_way < (pass.is_running ? kBatchesUnderWayMax : 1);
+}
+
+void Cooling::step(Instant now, const Situation& situation) {
+  holds_entries_ = false;
+  situation_ = situation;
+  if (!is_active()) return;
+  limit_loaded_values();
+  if (situation.are_files_lost) return;
+  if (now >= tidy_at_) {
+    tidy_at_ = Instant::max();
+    output_.snapshot_jobs.emplace_back(job::TidyColdFiles{
+        config_.tiering.scanned_bytes, situation.is_disk_full, !situation.may_need_snapshot});
+  }
+  if (!situation.has_keys) return;
+  cool(now);
+  move_misplaced(now);
+  // A node that can't cool must go on, or it would never reach the deletions that help.
+  if (!can_cool() || !(cooling_.batches_under_way > 0 || wants_cooling())) return;
+  holds_entries_ = is_at_once() || (maxmemory_ != 0 && heap_bytes_ > maxmemory_ &&
+                                    machine_.cold_totals().coolable_memory > maxmemory_ / 32);
+}
+
+// The loaded copies get half of the memory for values, or all that the other values leave.
+void Cooling::limit_loaded_values() {
+  constexpr std::uint64_t kWithoutLimitBytes = 64 << 20;
+  const std::uint64_t hot = machine_.cold_totals().coolable_memory;
+  const std::uint64_t all = target_bytes() + hot + loaded_->bytes();
+  const std::uint64_t room = all - std::min(all, heap_bytes_);
+  const std::uint64_t share = std::max(room - std::min(room / 2, hot), maxmemory_ / 64);
+  loaded_->set_limit(is_eager() ? 0 : maxmemory_ == 0 ? kWithoutLimitBytes : share);
+  loaded_->trim();
+}
+
+void Cooling::cool(Instant now) {
+  if (now < cooling_.next_step || !may_step(cooling_) || !wants_cooling()) return;
+  const kv::CoolingChoice eager{
+      .weight_min = 0, .spares_used = false, .sparing_seed = sparing_seed_};
+  const bool has_ended = machine_.cooler().collect_unused(is_eager() ? eager : kv::CoolingChoice(),
+                                                          batch_bytes(), cooling_.batch);
+  cooling_.is_running = !has_ended;
+  if (has_ended && !is_at_once()) cooling_.next_step = now + kPauseAfterCoolingPass;
+  if (has_ended || cooling_.batch.bytes >= batch_bytes()) send(cooling_, false);
+}
+
+// A damaged value stays in its file, so a pass may achieve nothing. The pause after it keeps such
+// passes from taking much of the node's time.
+void Cooling::move_misplaced(Instant now) {
+  if (now < moving_.next_step || !may_step(moving_)) return;
+  if (!moving_.is_running) {
+    if (!std::exchange(tidied_.has_files_to_empty, false) && !may_warm()) return;
+    moving_.began = now;
+  }
+  const bool has_ended =
+      machine_.cooler().collect_misplaced(may_warm(), batch_bytes(), moving_.batch);
+  moving_.is_running = !has_ended;
+  const Duration pause = std::min<Duration>(now - moving_.began, config_.tiering.tidy_interval);
+  moving_.next_step = now + (has_ended ? pause + kPauseAfterCoolingPass : kPauseAfterMovingStep);
+  if (has_ended || moving_.batch.bytes >= batch_bytes()) send(moving_, true);
+}
+
+void Cooling::send(Pass& pass, bool empties_files) {
+  if (pass.batch.items.empty()) return;
+  ++pass.batches_under_way;
+  pass.bytes_under_way += pass.batch.bytes;
+  output_.snapshot_jobs.emplace_back(
+      job::WriteColdValues{std::exchange(pass.batch, {}), empties_files});
+}
+
+void Cooling::on(Instant now, result::ColdValuesWritten& written) {
+  Pass& pass = written.job.empties_files ? moving_ : cooling_;
+  --pass.batches_under_way;
+  pass.bytes_under_way -= written.job.batch.bytes;
+  tidied_.files = std::max<std::size_t>(tidied_.files, 1);
+  if (!written.failure) {
+    if (!written.job.empties_files) failure_.clear();
+    return machine_.cooler().finish(written.job.batch);
+  }
+  pass.next_step = now + config_.tiering.tidy_interval;
+  if (written.job.empties_files || !std::exchange(failure_, *written.failure).empty()) return;
+  output_.errors.push_back("values can't be moved to the disk (" + failure_ +
+                           "), so writes get OOM when the memory is full. Check the disk");
+}
+
+// A snapshot is worth its cost if it frees more than it writes.
+void Cooling::on(Instant now, result::ColdFilesTidied& tidied) {
+  std::ranges::move(tidied.warnings, std::back_inserter(output_.warnings));
+  tidied_ = std::move(tidied);
+  tidy_at_ = std::min(tidy_at_, now + config_.tiering.tidy_interval);
+  const std::uint64_t kept = tidied_.bytes_kept_by_snapshot;
+  const bool is_last = kept > 0 && machine_.cold_totals().keys == 0;
+  const std::uint64_t kept_max =
+      situation_.is_disk_full || is_last
+          ? 0
+          : std::max<std::uint64_t>(machine_.state_bytes(), config_.tiering.file_bytes / 8);
+  wishes_snapshot_ = kept > kept_max || tidied_.snapshot_lists_suspect_file;
+}
+
+Instant Cooling::next_deadline() const {
+  if (!is_active() || situation_.are_files_lost) return Instant::max();
+  Instant next = tidy_at_;
+  if (!situation_.has_keys) return next;
+  if (may_step(cooling_) && wants_cooling()) next = std::min(next, cooling_.next_step);
+  const bool wants_moving = moving_.is_running || tidied_.has_files_to_empty || may_warm();
+  if (may_step(moving_) && wants_moving) next = std::min(next, moving_.next_step);
+  return next;
+}
+
+void Cooling::describe(TieringStatus& status) const {
+  const kv::ColdTotals totals = machine_.cold_totals();
+  status.is_on = machine_.tiering().is_on;
+  status.keys = totals.keys;
+  status.bytes = totals.saved_memory;
+  status.files = tidied_.files;
+  status.file_bytes = tidied_.bytes;
+  status.reads = loaded_ == nullptr ? 0 : loaded_->disk_reads();
+  status.data_bytes = machine_.footprint_on_disk();
+  status.data_bytes_max = machine_.tiering().disk_bytes_max();
+}
+
+}  // namespace holdfast::replica

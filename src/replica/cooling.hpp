@@ -1,0 +1,98 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "replica/output.hpp"
+
+namespace holdfast::replica {
+
+// Decides when this node moves values to its cold files, and hands that work to the SnapshotWorker.
+// It also has the emptiest files rewritten, and warms the cold values that must be in memory.
+//
+// Values are cooled while the heap is above 7/8 of maxmemory. If writes come faster, the node stops
+// applying entries at maxmemory, so that they are slowed and not refused.
+class Cooling {
+ public:
+  // The facts about the node that a step needs.
+  struct Situation {
+    bool has_keys = true;  // see Snapshots::has_keys()
+    bool is_disk_full = false;
+    bool are_files_lost = false;     // the folder may belong to another node, so nothing is written
+    bool may_need_snapshot = false;  // from another node
+  };
+
+  // `config`, `machine` and `output` must outlive this object. Without `loaded`, it does nothing.
+  Cooling(const Config& config, std::uint64_t nonce, kv::StateMachine& machine, Output& output,
+          std::shared_ptr<kv::LoadedValues> loaded, std::size_t files);
+
+  // Returns the memory that the keys may take while a snapshot is loaded.
+  static std::uint64_t loading_bytes_max(std::uint64_t maxmemory) {
+    return maxmemory == 0 ? UINT64_MAX : maxmemory - maxmemory / 4;
+  }
+
+  // `heap_bytes` is called only if there is tiering. To be called in each turn, before step().
+  void set_memory(std::uint64_t maxmemory, const std::function<std::uint64_t()>& heap_bytes);
+  void step(Instant now, const Situation& situation);
+  void on(Instant now, result::ColdValuesWritten& written);
+  void on(Instant now, result::ColdFilesTidied& tidied);
+  // A snapshot was made or installed, so files may be unused now.
+  void snapshot_changed() { tidy_at_ = Instant(); }
+  Instant next_deadline() const;
+
+  // Whether no entry may be applied until more values are cold. It changes only in step().
+  bool holds_entries() const { return holds_entries_; }
+  bool holds_reads() const { return holds_entries_ && is_at_once(); }
+  bool can_cool() const { return failure_.empty(); }
+  // Returns true, once, if a new snapshot would let files go.
+  bool take_wish_for_snapshot() { return std::exchange(wishes_snapshot_, false); }
+  // The memory of loaded copies and of batches, which can be freed at any time.
+  std::uint64_t buffer_bytes() const;
+  std::uint64_t file_bytes() const { return tidied_.bytes; }
+  std::uint64_t maxmemory() const { return maxmemory_; }
+  void describe(TieringStatus& status) const;
+
+ private:
+  // A pass of the Cooler over the keys, and its batches.
+  struct Pass {
+    kv::CoolingBatch batch = {};
+    std::size_t batches_under_way = 0;
+    std::uint64_t bytes_under_way = 0;
+    bool is_running = false;
+    Instant began = {};
+    Instant next_step = {};
+  };
+
+  bool is_active() const;
+  bool is_eager() const;
+  bool is_at_once() const { return config_.tiering.eagerness == TieringConfig::Eagerness::kAtOnce; }
+  std::uint64_t target_bytes() const { return maxmemory_ - maxmemory_ / 8; }
+  std::uint64_t batch_bytes() const;
+  bool wants_cooling() const;
+  bool may_warm() const;
+  static bool may_step(const Pass& pass);
+  void limit_loaded_values();
+  void cool(Instant now);
+  void move_misplaced(Instant now);
+  void send(Pass& pass, bool empties_files);
+
+  const Config& config_;
+  const std::uint64_t sparing_seed_;
+  kv::StateMachine& machine_;
+  Output& output_;
+  std::shared_ptr<kv::LoadedValues> loaded_;
+  std::uint64_t maxmemory_ = 0;
+  std::uint64_t heap_bytes_ = 0;
+  Situation situation_;
+  Pass cooling_;
+  Pass moving_;  // for Cooler::collect_misplaced()
+  result::ColdFilesTidied tidied_;
+  Instant tidy_at_;      // Instant::max() while that job is under way
+  std::string failure_;  // of the last batch that was to free memory
+  bool holds_entries_ = false;
+  bool wishes_snapshot_ = false;
+};
+
+}  // namespace holdfast::replica
