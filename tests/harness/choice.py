@@ -8,6 +8,7 @@ from .shapes import NAMES
 
 # The relative weights with which in_one_shape() picks one of the shapes that a test supports.
 SHARES = {"single": 25, "follower": 30, "sharded": 45}
+COLD_SHARE = 0.1  # of the tests that support this shape
 
 
 def shape_of(test: Any) -> str | None:
@@ -32,5 +33,10 @@ def in_one_shape(tests: list[Any]) -> list[Any]:
     for name, all_shapes in variants.items():
         resting = [test for test in all_shapes if shape_of(test) != "moving"] or all_shapes
         working = [test for test in resting if not test.get_closest_marker("xfail")] or resting
-        chosen.add(random.Random(name).choices(working, [SHARES.get(shape_of(test), 1) for test in working])[0])
+        cold = [test for test in working if shape_of(test) == "cold"]
+        warm = [test for test in working if test not in cold] or cold
+        if cold and random.Random(f"cold {name}").random() < COLD_SHARE:
+            chosen.add(cold[0])
+        else:
+            chosen.add(random.Random(name).choices(warm, [SHARES.get(shape_of(test), 1) for test in warm])[0])
     return [test for test in tests if test in chosen]

@@ -13,7 +13,7 @@ import pytest
 
 from . import admission, choice, crashes, process, weights
 from .program import ROOT, Program
-from .shapes import NAMES, Shape
+from .shapes import COLD_TOPOLOGIES, NAMES, Shape
 
 LOG_LINES = 25
 PATIENCE_FACTOR = 5  # multiplies the fixed timeouts of servers and tools; see src/base/patience.hpp
@@ -59,15 +59,24 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return None
 
 
+def shapes_of(test: pytest.Item) -> list[str]:
+    return [name for name in NAMES if not any(name in mark.args for mark in test.iter_markers("not_in"))]
+
+
+def topology_of(test: pytest.Item, shape_name: str) -> str:
+    return next(name for name in COLD_TOPOLOGIES if name in shapes_of(test)) if shape_name == "cold" else shape_name
+
+
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     if "shape_name" not in metafunc.fixturenames:
         return
     test = metafunc.definition
-    names = [name for name in NAMES if not any(name in mark.args for mark in test.iter_markers("not_in"))]
-    assert names != ["moving"], "CI does not run the shape `moving`, so each test needs another one"
+    names = shapes_of(test)
+    assert set(names) & set(COLD_TOPOLOGIES), "CI does not run the shape `moving`, so each test needs another one"
     metafunc.parametrize("shape_name", [
         pytest.param(name, marks=[pytest.mark.xfail(strict=True, **mark.kwargs)
-                                  for mark in test.iter_markers("fails_in") if name in mark.args])
+                                  for mark in test.iter_markers("fails_in")
+                                  if {name, topology_of(test, name)} & set(mark.args)])
         for name in names])
 
 
@@ -150,7 +159,8 @@ def new_shape(request: pytest.FixtureRequest, shape_name: str, holdfast: Program
     def make(*options: str, **setup: Any) -> Shape:
         for mark in request.node.iter_markers("started_with"):
             options, setup = (*mark.args, *options), {**mark.kwargs, **setup}
-        made = Shape(shape_name, setup.pop("program", holdfast), options, **setup)
+        made = Shape(topology_of(request.node, shape_name), setup.pop("program", holdfast), options,
+                     is_cold=shape_name == "cold", **setup)
         cleanup.push(made)
         return made
 

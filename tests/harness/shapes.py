@@ -6,6 +6,9 @@
 | follower | three nodes                       | a follower | all three                                   |
 | sharded  | shards with 1, 1 and 3 nodes      | shard 2    | shard 3                                     |
 | moving   | the same                          | shard 2    | shard 3, but all slots migrate continuously |
+
+In the shape `cold`, the nodes have data tiering, and move three quarters of all values to their disks before the next
+request. Each node spares other keys. Its topology is the first of COLD_TOPOLOGIES in which the test may run.
 """
 
 import contextlib
@@ -23,7 +26,10 @@ from .waiting import repeating, wait_until
 
 PLAIN = ("follower", "single")
 WITH_SHARDS = ("sharded", "moving")
-NAMES = (*PLAIN, *WITH_SHARDS)
+TOPOLOGIES = (*PLAIN, *WITH_SHARDS)
+COLD_TOPOLOGIES = ("follower", "sharded", "single")
+COLD_OPTIONS = ("--data-tiering=yes", "--cool-at-once=yes")
+NAMES = (*TOPOLOGIES, "cold")
 OWNER = 3
 
 
@@ -32,11 +38,14 @@ class Shape(Servers):
     move_options: tuple[str, ...] = ("--allow-eviction",)  # flags for the background runs of `holdfast shard move`
 
     def __init__(self, name: str, program: Program, options: Iterable[str] = (), *, sizes: Iterable[int] = (1, 1, 3),
-                 **setup: Any) -> None:
+                 is_cold: bool = False, **setup: Any) -> None:
         """`sizes` has the node count of each of the three shards, if there are shards. `setup` goes to Cluster."""
         super().__init__()
-        assert name in NAMES, f"there is no shape '{name}'"
+        assert name in TOPOLOGIES, f"there is no topology '{name}'"
         self.name = name
+        self.is_cold = is_cold
+        if is_cold:
+            options = (*COLD_OPTIONS, *options)
         self.has_shards = name in WITH_SHARDS
         # The number of a database in which one request may use keys of different slots. With shards, database 0 is
         # split by slot, so this is database 1, which is entirely on shard 1.
@@ -77,6 +86,8 @@ class Shape(Servers):
         self.entry = (self.store[2] if self.has_shards else self.cluster).leader_first()[-1]
         for node in self.nodes:
             node.await_answer("EXISTS", "k")
+        if self.is_cold:
+            wait_until("data tiering", lambda: all(node.info("memory")["data_tiering"] == "1" for node in self.nodes))
         if self.name == "moving":
             self._mover = Mover(self.store, self.move_options)
             self.await_move()
