@@ -38,7 +38,9 @@ std::string list_of_planted_bugs() {
 }
 
 sim::Plan plan_of(const SimSettings& settings, std::uint64_t seed) {
-  sim::Plan plan = sim::plan_of_seed(seed, settings.workload, settings.shards);
+  const auto tiering =
+      settings.tiering.empty() ? std::nullopt : std::optional(settings.tiering == "yes");
+  sim::Plan plan = sim::plan_of_seed(seed, settings.workload, settings.shards, tiering);
   if (settings.read_mode == "local") plan.use_local_reads();
   if (settings.read_mode == "read-index") plan.use_no_leases();
   if (settings.nodes) plan.nodes = *settings.nodes;
@@ -203,6 +205,11 @@ void add_sim_command(CLI::App& app, int& exit_code) {
                    "The read mode, instead of the seed's choice")
       ->type_name("MODE")
       ->check(CLI::IsMember({"read-index", "local"}));
+  command
+      ->add_option("--tiering", settings->tiering,
+                   "Whether data tiering is on, instead of the seed's choice")
+      ->type_name("yes|no")
+      ->check(CLI::IsMember({"yes", "no"}));
   command->add_option("--show-shard", settings->shown_shard, "The shard whose nodes --html shows")
       ->type_name("N")
       ->check(CLI::PositiveNumber)

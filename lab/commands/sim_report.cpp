@@ -55,6 +55,7 @@ std::string grouped(std::uint64_t number) {
 std::string command_of(const SimSettings& settings, std::uint64_t seed) {
   std::string command = fmt::format("holdfast-lab sim --seed {}", seed);
   if (!settings.workload.empty()) command += " --workload " + settings.workload;
+  if (!settings.tiering.empty()) command += " --tiering " + settings.tiering;
   if (!settings.read_mode.empty()) command += " --read-mode " + settings.read_mode;
   if (settings.shards) command += fmt::format(" --shards {}", *settings.shards);
   if (settings.nodes) command += fmt::format(" --nodes {}", *settings.nodes);

@@ -18,6 +18,7 @@ struct SimSettings {
   std::size_t shown_shard = 1;
   std::string workload;   // empty: the seed's choice
   std::string read_mode;  // the same
+  std::string tiering;    // the same
   std::optional<double> duration_ms;
   std::optional<std::vector<std::size_t>> keep;  // numbers of the faults to inject
   std::string scenario;                          // empty: the seed makes the plan

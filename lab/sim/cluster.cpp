@@ -319,6 +319,11 @@ void Cluster::logged(Process& process, node::LogLevel level, const std::string& 
     counters_.add_line("log: " + line);
   }
   if (options_.observer != nullptr) options_.observer->trace(now(), process.id(), line);
+  // The peers would repair such damage, and so hide a missing sync or an early deletion.
+  const bool is_damage = level != node::LogLevel::kDebug && line.contains(".cold") &&
+                         (line.contains("is damaged") || line.contains("is missing"));
+  if (is_damage && options_.has_sound_cold_files)
+    throw Monitor::Violation("a cold value was lost without a fault of its file: " + line);
 }
 
 void Cluster::turn_ended(Process& process) {

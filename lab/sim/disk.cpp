@@ -77,7 +77,9 @@ class VirtualDisk::OpenFile final : public File {
     if (auto ok = disk_.step("read", path_); !ok) return std::unexpected(ok.error());
     if (offset >= inode_->bytes.size()) return std::string();
     std::string bytes = inode_->bytes.substr(offset, size);
-    if (!disk_.are_snapshots_unreadable_ || !path_.contains("/snap") || bytes.empty()) return bytes;
+    const bool is_unreliable = (disk_.are_snapshots_unreadable_ && path_.contains("/snap")) ||
+                               (disk_.are_cold_files_unreadable_ && path_.contains(".cold"));
+    if (!is_unreliable || bytes.empty()) return bytes;
     Prng prng(disk_.operations_);
     const std::uint64_t outcome = prng.below(10);
     if (outcome == 0) return disk_.error(IoError::Kind::kIo, "read", path_);
@@ -195,7 +197,7 @@ void VirtualDisk::clear_faults() {
   off_at_ = UINT64_MAX;
   fail_at_.reset();
   fail_next_.clear();
-  are_snapshots_unreadable_ = false;
+  are_snapshots_unreadable_ = are_cold_files_unreadable_ = false;
 }
 
 std::string VirtualDisk::contents(const std::string& path) const {

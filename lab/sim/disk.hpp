@@ -38,6 +38,10 @@ class VirtualDisk final : public storage::Disk {
   void power_off_at(std::uint64_t n);
   // From now on, some reads of snapshot files fail, and others return a wrong bit.
   void set_snapshots_unreadable(bool are_unreadable) { are_snapshots_unreadable_ = are_unreadable; }
+  // The same for cold files.
+  void set_cold_files_unreadable(bool are_unreadable) {
+    are_cold_files_unreadable_ = are_unreadable;
+  }
   // Cancels all faults that are still to happen.
   void clear_faults();
   // The size of the disk in bytes. allocate() fails if all files together would need more.
@@ -110,6 +114,7 @@ class VirtualDisk final : public storage::Disk {
   std::uint64_t off_at_ = UINT64_MAX;
   std::uint64_t space_ = UINT64_MAX;
   bool are_snapshots_unreadable_ = false;
+  bool are_cold_files_unreadable_ = false;
 };
 
 }  // namespace holdfast::sim

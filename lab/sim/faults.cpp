@@ -183,6 +183,10 @@ void Faults::begin(const Fault& fault) {
       return spoil_snapshot_reads(node, rng);
     case FaultKind::kFilesDeleted:
       return cluster_.delete_files(node, rng);
+    case FaultKind::kColdReadsFail:
+      return cluster_.process(node).disk().set_cold_files_unreadable(true);
+    case FaultKind::kColdFilesRot:
+      return rot_cold_files(rng);
     case FaultKind::kStateDiffers:
       return dispute_state(node, fault.draw);
     case FaultKind::kLeadershipTransfer:
@@ -292,6 +296,10 @@ void Faults::end(const Fault& fault) {
     case FaultKind::kReadModeChanged:
       members_.set_read_mode(node, "local");
       break;
+    case FaultKind::kColdReadsFail:
+      cluster_.process(node).disk().set_cold_files_unreadable(false);
+      break;
+    case FaultKind::kColdFilesRot:
     case FaultKind::kClockJump:
     case FaultKind::kLinkReset:
     case FaultKind::kStreamBreak:
@@ -462,6 +470,29 @@ void Faults::rot(NodeId node, Rng& rng) {
   const bool is_damaged = cluster_.process(node).health() == Health::kRefused;
   if (is_refused && is_damaged && rng.chance(0.7)) return cluster_.repair(node);
   cluster_.lose_data(node);
+}
+
+// All such faults of a run hit the same node, so that a majority has a sound copy of each value. A
+// running node keeps a deleted file open, and misses it only after a restart.
+void Faults::rot_cold_files(Rng& rng) {
+  const NodeId node = cluster_.nodes()[plan_.seed % plan_.nodes];
+  VirtualDisk& disk = cluster_.process(node).disk();
+  const double share = rng.pick(std::vector{0.2, 1.0});
+  for (const std::string& path : disk.paths()) {
+    const std::size_t bytes = path.ends_with(".cold") ? disk.contents(path).size() : 0;
+    if (bytes == 0 || !rng.chance(share)) continue;
+    if (rng.chance(0.25)) {
+      disk.erase(path);
+      counters_.add("cold files: deleted");
+      continue;
+    }
+    for (std::uint64_t left = rng.between(1, 20); left > 0; --left)
+      disk.flip_bit(path, rng.below(8 * bytes));
+    counters_.add("cold files: flipped bits");
+  }
+  if (!cluster_.process(node).is_running() || !rng.chance(0.3)) return;
+  cluster_.crash(node, rng.chance(0.5));
+  cluster_.start(node);
 }
 
 // The node loses its data, and then needs a snapshot. Sometimes a third node restarts

@@ -41,6 +41,7 @@ class Faults {
   void bridge(Rng& rng);
   void cut_clients(NodeId node);
   void rot(NodeId node, Rng& rng);
+  void rot_cold_files(Rng& rng);
   void spoil_snapshot_reads(NodeId node, Rng& rng);
   void crash_leader_when_vote_is_lost(NodeId node);
   void dispute_state(NodeId node, std::uint64_t digest);

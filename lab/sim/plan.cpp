@@ -329,6 +329,10 @@ std::string_view to_string(FaultKind kind) {
       return "files deleted";
     case FaultKind::kReadModeChanged:
       return "read mode changed";
+    case FaultKind::kColdReadsFail:
+      return "reads of cold files fail";
+    case FaultKind::kColdFilesRot:
+      return "cold files rot";
     case FaultKind::kRollingUpgrade:
       return "rolling upgrade";
     case FaultKind::kShardsCut:
@@ -425,6 +429,36 @@ void Plan::use_no_leases() {
   remove_faults(FaultKind::kReadModeChanged);
 }
 
+// A value that rots must have a sound copy. So such plans have three nodes or more, which keep
+// their data; see Faults::rot_cold_files().
+void Plan::use_tiering() {
+  if (std::exchange(has_tiering, true)) return;
+  Rng rng(seed ^ 0x436f6c64);
+  replica.tiering = {
+      .eagerness = replica::TieringConfig::Eagerness::kAlways,
+      .file_bytes = rng.between(500, 30'000),
+      .batch_bytes = rng.between(200, 8'000),
+      .tidy_interval = rng.between(std::chrono::milliseconds(50), std::chrono::seconds(1)),
+      .scanned_bytes = rng.between(100, 50'000)};
+  if (faults.empty()) return;
+  if (rng.chance(0.4)) add_faults(FaultKind::kColdReadsFail, 3, seconds(4), rng);
+  if (nodes < 3 || !workloads.empty() || !rng.chance(0.4)) return;
+  for (const FaultKind kind :
+       {FaultKind::kWrongDisk, FaultKind::kBitRot, FaultKind::kMemberReplaced,
+        FaultKind::kMemberRemoved, FaultKind::kLeaderRemoved, FaultKind::kStateDiffers,
+        FaultKind::kDataLost, FaultKind::kVolumeSnapshot, FaultKind::kOldNodeLosesData,
+        FaultKind::kUnreadableSnapshots, FaultKind::kFilesDeleted, FaultKind::kFullDisk})
+    remove_faults(kind);
+  add_faults(FaultKind::kColdFilesRot, 6, seconds(1), rng);
+}
+
+// A full disk makes a follower delete its old cold files, and workloads inject their own faults.
+bool Plan::has_sound_cold_files() const {
+  return workloads.empty() && !has_fault(FaultKind::kColdReadsFail) &&
+         !has_fault(FaultKind::kColdFilesRot) && !has_fault(FaultKind::kFilesDeleted) &&
+         !has_fault(FaultKind::kFullDisk);
+}
+
 void Plan::require_right_clocks() {
   skew_ppm_max = 0;
   remove_faults(FaultKind::kWallClock);
@@ -445,6 +479,7 @@ std::string Plan::text() const {
                                 : fmt::format("{} clerks, {} pipelines, ", clerks, pipeliners);
   }
   if (reads_locally) clients += "local reads, ";
+  if (has_tiering) clients += "data tiering, ";
   if (begins_old) clients += fmt::format("rules {} at first, ", old_rules);
   return fmt::format(
       "{}{} nodes{} and {} spare, {}{} faults in {} ms, delays {} to {} us, loss {:.2f}",

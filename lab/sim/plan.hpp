@@ -68,7 +68,11 @@ enum class FaultKind : std::uint8_t {
   // Files or the whole folder of a running node are deleted. It gets an empty disk afterwards.
   kFilesDeleted,
   kReadModeChanged,  // `read-mode local` is turned off, and on again at the end of the fault
-  kRollingUpgrade,   // all nodes get the new version, one after the other
+  // With data tiering: some reads of a node's cold files fail, and others return a wrong bit.
+  kColdReadsFail,
+  // With data tiering: bits of a node's cold files flip, or such files are deleted.
+  kColdFilesRot,
+  kRollingUpgrade,  // all nodes get the new version, one after the other
   // The world and its workloads inject the following ones.
   kShardsCut,  // a shard, or one of its nodes, loses the way to other shards
   kToolKilled,
@@ -121,8 +125,9 @@ struct Plan {
 
   replica::Config replica;  // its ids and seeds are filled in by the node
   bool reads_locally = false;
-  Configure configure;      // changes the options of a node at each start; may be empty
-  bool begins_old = false;  // all nodes begin with an older version of Holdfast
+  bool has_tiering = false;  // see use_tiering()
+  Configure configure;       // changes the options of a node at each start; may be empty
+  bool begins_old = false;   // all nodes begin with an older version of Holdfast
   std::uint32_t old_rules = kv::feature::kShards.since;  // those of that version
 
   std::vector<Workload> workloads;
@@ -159,6 +164,11 @@ struct Plan {
   // Sets the read mode, and removes the faults of clocks that it does not survive.
   void use_local_reads();
   void use_no_leases();
+  // Turns data tiering on, with tiny files and eager cooling, and adds the faults of cold files.
+  // To be called after the workloads are added.
+  void use_tiering();
+  // Whether no fault can make a cold value unreadable.
+  bool has_sound_cold_files() const;
   // Makes all clocks right.
   void require_right_clocks();
   bool has_right_clocks() const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "storage/cold/cold_format.hpp"
 
 #include "base/check.hpp"
 #include "kv/state/script_guard.hpp"
@@ -102,7 +103,9 @@ void Process::delete_files(Rng& rng, bool takes_whole_folder) {
   has_deleted_files_ = true;
   const std::uint64_t choice = takes_whole_folder ? 0 : rng.below(4);
   if (choice == 0) {
-    for (const std::string& dir : {log, snapshots, std::string(kFolder)}) disk_.erase_dir(dir);
+    for (const std::string& dir :
+         {log, snapshots, storage::cold_dir(kFolder), std::string(kFolder)})
+      disk_.erase_dir(dir);
   } else if (choice < 3) {
     disk_.erase_dir(choice == 1 ? log : snapshots);
   } else if (!segments.empty()) {

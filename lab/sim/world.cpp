@@ -25,6 +25,7 @@ ClusterOptions cluster_options(const Plan& plan, Place place, Observer* observer
     options.replica = plan.replica;
     if (plan.replica.raft.lease_reads) options.read_mode = "lease";
     if (plan.reads_locally) options.read_mode = "local";
+    if (plan.has_tiering) options.data_tiering = "yes";
     options.id_is_given = true;
     if (plan.shards > 1 || place.shard != kHomeShard) {
       options.shard = place.shard.value();
@@ -46,6 +47,7 @@ ClusterOptions cluster_options(const Plan& plan, Place place, Observer* observer
           .turn_time = plan.turn_time,
           .skew_ppm_max = plan.skew_ppm_max,
           .pending_bytes_max = plan.replica.pending_bytes_max + kPendingSlack,
+          .has_sound_cold_files = plan.has_sound_cold_files(),
           .observer = observer,
           .log = plan.log,
           .place = place};

@@ -63,14 +63,14 @@ void add_workload(Plan& plan, const Workload& workload) {
   if (workload.prepare != nullptr) workload.prepare(plan, rng);
 }
 
-Plan plan_of_seed(std::uint64_t seed, std::string_view workload,
-                  std::optional<std::size_t> shards) {
+Plan plan_of_seed(std::uint64_t seed, std::string_view workload, std::optional<std::size_t> shards,
+                  std::optional<bool> has_tiering) {
   const std::size_t count = shards.value_or(shards_of_seed(seed));
   const Workload* chosen =
       workload.empty() ? workload_of_seed(seed, count) : find_workload(workload);
-  if (chosen == nullptr) return Plan::draw(seed, count);
-  Plan plan = Plan::draw(seed, std::max(count, chosen->shards_min));
-  add_workload(plan, *chosen);
+  Plan plan = Plan::draw(seed, chosen == nullptr ? count : std::max(count, chosen->shards_min));
+  if (chosen != nullptr) add_workload(plan, *chosen);
+  if (has_tiering.value_or(Rng(seed ^ 0x54696572).chance(0.3))) plan.use_tiering();
   return plan;
 }
 

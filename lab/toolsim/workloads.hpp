@@ -30,9 +30,9 @@ inline constexpr std::string_view kNoWorkload = "none";
 // - Even seeds have shards.
 // - Seeds that end in 2, 3, 8 or 9 rotate through the ordinary workloads.
 // - Some other seeds run `search` (a tenth of all seeds), `reads` or `bucket`.
-// The plan gets at least Workload::shards_min shards.
+// The plan gets at least Workload::shards_min shards. Three tenths of the seeds have data tiering.
 Plan plan_of_seed(std::uint64_t seed, std::string_view workload = {},
-                  std::optional<std::size_t> shards = {});
+                  std::optional<std::size_t> shards = {}, std::optional<bool> has_tiering = {});
 
 // Adapts a plan for testing a tool: removes the clients, doubles the duration, and adds faults such
 // as killing the tool.
