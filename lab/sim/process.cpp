@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <utility>
-#include "storage/cold/cold_format.hpp"
 
 #include "base/check.hpp"
 #include "kv/state/script_guard.hpp"
 #include "replica/local_reads.hpp"
 #include "sim/monitor.hpp"
+#include "storage/cold/cold_format.hpp"
 
 namespace holdfast::sim {
 

@@ -174,6 +174,19 @@ enum class Bug : std::uint8_t {
 
   // busy indexes
   kEditCountsOnlyItsBytes,
+
+  // data tiering
+  kColdBatchNotSynced,
+  kColdSyncFailureIgnored,
+  kColdNameNotSynced,
+  kColdFolderNotSynced,
+  kFoundColdFileNotSynced,
+  kReceivedColdFileNotSynced,
+  kSnapshotBeforeColdFiles,
+  kListedColdFileDeleted,
+  kUsedColdFileDeleted,
+  kExpectedColdFileDeleted,
+  kColdChecksumSkipped,
 };
 
 struct PlantedBug {

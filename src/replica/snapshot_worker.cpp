@@ -261,6 +261,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(job::WriteColdValues& write) {
 }
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::TidyColdFiles& tidy) {
+  if (tidy.drops_spare_files) inbox_.end();
   const auto newest = tiered_.find(store_.newest().value_or(storage::Snapshot()).id.number);
   if (newest == tiered_.end()) return upkeep_.run(cold_, tidy, {});
   return upkeep_.run(cold_, tidy, newest->second.files);

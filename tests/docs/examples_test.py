@@ -11,6 +11,7 @@ from docs.page import AT_REST, commands_of, difference, reasons
 from docs.shell import FAILED, Shell, ports_of_the_pages
 from harness import ROOT, STEADY
 from harness.marks import WITH_SHARDS, not_in, shapeless
+from harness.shapes import COLD_OPTIONS
 
 # These generated pages are not tested, because the only shell commands in them run benchmarks.
 GENERATED = ("benchmarks.md", "commands.md", "settings.md")
@@ -52,16 +53,16 @@ def report(shell, problems):
         pytest.fail("\n\n".join(problems), pytrace=False)
 
 
-def with_steady_leaders(line):
+def with_steady_leaders(line, options=()):
     """Adds long timeouts to any `holdfast local` in `line`, so that delays on a busy machine cause no election."""
-    return re.sub(r"\bholdfast local [^>]*", rf"\g<0>-- {' '.join(STEADY)} ", line)
+    return re.sub(r"\bholdfast local [^>]*", rf"\g<0>-- {' '.join([*STEADY, *options])} ", line)
 
 
 def problems_of(shell, block, shape_name=None):
     """Runs a code block of a page. Returns [] if it succeeds with the expected output, and otherwise [message]."""
     if shape_name in WITH_SHARDS:
         block = block.with_shards()
-    lines = [with_steady_leaders(line) for line in block.commands()]
+    lines = [with_steady_leaders(line, COLD_OPTIONS if shape_name == "cold" else ()) for line in block.commands()]
     if shape_name == "single":  # the ports of nodes 2 and 3 become those of node 1
         lines = [re.sub(r"\b(7[0-4]0)[23]\b", r"\g<1>1", line) for line in lines]
     print(block.place, end=" ")
@@ -88,11 +89,11 @@ def test_PageWithoutQuickStart_PrintsWhatItShows(page, shell):
 
 def test_Page_PrintsWhatItShows(page, shape_name, shell):
     start, *blocks = commands_of(page)
-    is_staged = shape_name != "follower"
+    is_staged = shape_name not in ("follower", "cold")
     if is_staged:
         prepare(shell, f"coproc STAGE {{ PYTHONPATH=tests python3 -m docs.stage {shape_name}; }}")
     else:
-        report(shell, problems_of(shell, start))
+        report(shell, problems_of(shell, start, shape_name))
         prepare(shell, "until build/demo/holdfast transfer 2 --endpoints 127.0.0.1:7001; do sleep 1; done &>lead.log")
     problems, defects = [], []
     for block in blocks:

@@ -28,7 +28,7 @@ def test_NoShapeIsNamed_EachTestRunsOnceAndNoneInMoving():
     names = [f"test_{number}" for number in range(100)]
     chosen = choice.in_one_shape([Collected(name, shape) for name in names for shape in NAMES])
     assert [test.nodeid.partition("[")[0] for test in chosen] == names
-    assert {choice.shape_of(test) for test in chosen} == {"single", "follower", "sharded"}
+    assert {choice.shape_of(test) for test in chosen} == {"single", "follower", "sharded", "cold"}
 
 
 def test_KeyIsWritten_OnlyTheClusterOfTheShapeHasIt(shape):

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -117,6 +118,10 @@ class Machine {
     entry.commands(1, 1, seq_, commands, value_bytes_max, memory);
     seq_ += commands.size();
     machine_.apply(next_index(), entry.bytes(), events);
+    while (machine_.halt() == Halt::kBeforeRequest && when_halted) {
+      when_halted();
+      machine_.apply(Index(index_), entry.bytes(), events);
+    }
     EXPECT_EQ(events.replies.size(), commands.size());
     return std::move(events.replies);
   }
@@ -139,6 +144,7 @@ class Machine {
   std::uint64_t leaderless_ms = 0;
   std::uint32_t value_bytes_max = 1 << 20;
   std::optional<MemoryBudget> memory;
+  std::function<void()> when_halted;  // is called before a halted entry is tried again
 
  private:
   Index next_index() { return Index(++index_); }

@@ -50,15 +50,15 @@ class PlantedInSwarm : public testing::TestWithParam<Hunt> {
     if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
   }
   void TearDown() override { plant(Bug::kNone); }
-  static void expect_found(bool needs_local_reads);
+  static void expect_found(void (Plan::*adapt)() = nullptr);
 };
 
-void PlantedInSwarm::expect_found(bool needs_local_reads) {
+void PlantedInSwarm::expect_found(void (Plan::*adapt)()) {
   plant(GetParam().bug);
   SwarmOptions options = first_seeds(GetParam().seeds);
-  options.plan_of = [needs_local_reads](std::uint64_t seed) {
-    Plan plan = plan_of_seed(seed, GetParam().workload, GetParam().shards);
-    if (needs_local_reads) plan.use_local_reads();
+  options.plan_of = [adapt](std::uint64_t seed) {
+    Plan plan = plan_of_seed(seed, GetParam().workload, GetParam().shards, false);
+    if (adapt != nullptr) (plan.*adapt)();
     return plan;
   };
   // The seed that found the bug in the last run has the same faults now, so it is tried first.
@@ -75,7 +75,7 @@ void PlantedInSwarm::expect_found(bool needs_local_reads) {
 }
 
 TEST_P(PlantedInSwarm, Bug_IsFound) {
-  expect_found(false);
+  expect_found();
 }
 
 constexpr auto kHunts = std::to_array<Hunt>({
@@ -175,7 +175,7 @@ INSTANTIATE_TEST_SUITE_P(OfTools, PlantedInSwarm, testing::ValuesIn(kHuntsInTool
 class PlantedInLocalReads : public PlantedInSwarm {};
 
 TEST_P(PlantedInLocalReads, Bug_IsFound) {
-  expect_found(true);
+  expect_found(&Plan::use_local_reads);
 }
 
 constexpr auto kHuntsInLocalReads = std::to_array<Hunt>({
@@ -189,6 +189,26 @@ constexpr auto kHuntsInLocalReads = std::to_array<Hunt>({
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInLocalReads, testing::ValuesIn(kHuntsInLocalReads),
+                         [](const auto& hunt) { return name_of(hunt.param.bug); });
+
+class PlantedInTiering : public PlantedInSwarm {};
+
+TEST_P(PlantedInTiering, Bug_IsFound) {
+  expect_found(&Plan::use_tiering);
+}
+
+constexpr auto kHuntsInTiering = std::to_array<Hunt>({
+    {Bug::kColdBatchNotSynced, 100},
+    {Bug::kColdNameNotSynced, 100},
+    {Bug::kReceivedColdFileNotSynced, 200},
+    {Bug::kSnapshotBeforeColdFiles, 100},
+    {Bug::kListedColdFileDeleted, 100},
+    {Bug::kUsedColdFileDeleted, 100},
+    {Bug::kExpectedColdFileDeleted, 500},
+    {Bug::kColdChecksumSkipped, 100},
+});
+
+INSTANTIATE_TEST_SUITE_P(Of, PlantedInTiering, testing::ValuesIn(kHuntsInTiering),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
 INSTANTIATE_TEST_SUITE_P(WithoutFolders, PlantedInSwarm,

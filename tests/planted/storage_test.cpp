@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "base/planted.hpp"
+#include "node/cold_trials.hpp"
 #include "storage/log/reusing_log.hpp"
 
 namespace holdfast::storage {
@@ -13,6 +14,20 @@ TEST(PlantedInLog, BugsOfReusedFiles_AreFoundByPowerCuts) {
   for (const Bug bug : {Bug::kOldRecordsAccepted, Bug::kReusedHeaderNotSynced}) {
     plant(bug);
     EXPECT_FALSE(reuse_survives_power_cuts());
+  }
+  plant(Bug::kNone);
+}
+
+TEST(PlantedInColdFiles, MissingSyncs_AreFoundByPowerCuts) {
+  if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
+  for (const Bug bug : {Bug::kColdBatchNotSynced, Bug::kColdSyncFailureIgnored,
+                        Bug::kColdNameNotSynced, Bug::kColdFolderNotSynced}) {
+    plant(bug);
+    EXPECT_FALSE(replica::appended_values_survive()) << static_cast<int>(bug);
+  }
+  for (const Bug bug : {Bug::kReceivedColdFileNotSynced, Bug::kFoundColdFileNotSynced}) {
+    plant(bug);
+    EXPECT_FALSE(replica::received_files_survive()) << static_cast<int>(bug);
   }
   plant(Bug::kNone);
 }

@@ -35,7 +35,7 @@ TEST(SnapshotLeases, EndOfTheFileOrFullDisk_EndsTheLease) {
   SnapshotLeases leases;
   for (const std::uint64_t client : {7U, 8U})
     leases.renew(client, ten_bytes_of(1), leased_snapshot(1));
-  leases.renew(7, ten_bytes_of(1, 90), leased_snapshot(1));
+  leases.end(7);
   EXPECT_EQ(leases.step(Instant(), false).size(), 1U);
   EXPECT_EQ(leases.step(Instant(), true), LeasedIds{});
 }

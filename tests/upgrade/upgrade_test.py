@@ -12,7 +12,7 @@ from upgrade.load import Load
 from upgrade.versions import (OTHER_PROTOCOL, STATE_DIFFERS, await_newest_rules, change_version, may_build, program_of,
                               restart, rules, skip_unless_shards_can_mix)
 
-pytestmark = may_build
+pytestmark = [may_build, not_in("cold", reason="the releases have no data tiering")]
 
 NEWER_FORMAT = "A newer version of Holdfast wrote it"
 

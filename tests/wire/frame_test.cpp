@@ -63,6 +63,11 @@ std::vector<PeerMessage> one_of_each() {
       Report{.snapshot_place = 0, .cluster_ms = 7, .can_serve = false},
       Question{5, Payload("words")},
       Answer{5, Payload("reply")},
+      ColdFileRequest{1, 2, 3},
+      ColdFileChunk{1, 2, Payload("records")},
+      ValueRequest{Payload("key"), 1, 2, 3, 4},
+      ValueCopy{Payload("key"), Payload("record")},
+      Report{.halted_at = 9},
   };
 }
 

@@ -21,12 +21,12 @@ namespace holdfast::kv {
 Reply State::read(const Call& call, const ReadContext& context, std::uint64_t work_max,
                   DetachedRead& detached) {
   CHECK(!call.once);
-  const Args args = call.args;
+  const Args words = call.args;
   const Command* command = call.row;
-  if (command == nullptr) return unknown_command(args);
+  if (command == nullptr) return unknown_command(words);
   if (!call.is_valid()) return wrong_arity(command->name);
   if (import.is_restoring() && is_refused_by_restore(call)) return restore_refusal();
-  if (command->keys.may_store && !command->writes(args)) {
+  if (command->keys.may_store && !command->writes(words)) {
     const std::string read_only = std::string(command->name) + "_ro";
     command = parse_call(std::array<std::string_view, 1>{read_only}).row;
   }
@@ -34,7 +34,7 @@ Reply State::read(const Call& call, const ReadContext& context, std::uint64_t wo
   if (shards.is_sharded()) guard.emplace(shards).take_scope(call, rules);
   if (guard && !guard->admits(call)) return *guard->refusal();
   // A node catches up by a DBSIZE, and the tool that watches a move by a SCRIPT EXISTS.
-  if (guard && command->has(flag::kReadonly | flag::kTransaction) && args.size() > 1 &&
+  if (guard && command->has(flag::kReadonly | flag::kTransaction) && words.size() > 1 &&
       command->name != "script|exists")
     ++client_requests;
   const ReplyLimit reply_limit(context.memory);
@@ -55,16 +55,16 @@ Reply State::read(const Call& call, const ReadContext& context, std::uint64_t wo
                         .sender = sender_name(call)};
   const Activity::Request shown(reading.guard.activity(), command);
   if (const Keyspace& keyspace = reading.databases[call.database]; keyspace.is_tiered())
-    load_needed_values(*command, keyspace, args);
+    load_needed_values(*command, keyspace, words);
   if (reads_indexes(*command)) return read_indexes(indexer, call, reading, work_max, detached);
   if (command->has(flag::kTransaction)) return read_transaction(call, reading);
-  if (command->work.may_be_long()) detached = try_detach(*command, reading, args, work_max);
+  if (command->work.may_be_long()) detached = try_detach(*command, reading, words, work_max);
   if (detached && context.counts_as_use(command->flags)) {
-    reading.databases[call.database].note_use(*command, args, true);
+    reading.databases[call.database].note_use(*command, words, true);
   }
   if (detached) return Reply::null();
-  if (!guard) return reading.executor.read(*command, reading, args);  // saves a move
-  Reply reply = reading.executor.read(*command, reading, args);
+  if (!guard) return reading.executor.read(*command, reading, words);  // saves a move
+  Reply reply = reading.executor.read(*command, reading, words);
   if (guard->refusal()) reply = *guard->refusal();
   return reply;
 }
@@ -91,7 +91,8 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
 bool StateMachine::can_read_values_of(const Call& call, std::uint64_t bytes_max) const {
   const auto load = [&](const Call& one) {
     if (!one.is_valid()) return;
-    Command row{.flags = one.row->flags & ~flag::kRunsScript, .keys = one.row->keys};
+    Command row = *one.row;
+    row.flags &= ~flag::kRunsScript;
     load_needed_values(row, keyspace(one.database), one.args);
   };
   try {

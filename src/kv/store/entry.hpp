@@ -70,7 +70,10 @@ class [[gnu::packed]] Entry {
   std::string_view view() const {
     return is_short_ ? std::string_view(value_begin(), short_bytes_) : long_string()->view();
   }
-  Value value() const { return is_short_ ? Value(std::string(view())) : Value(long_string()); }
+  // A cold string is copied, because a shared value counts as memory that the keys pay for.
+  Value value() const {
+    return is_short_ || is_cold_ ? Value(std::string(view())) : Value(long_string());
+  }
   // The length of a string, or the memory that a collection takes. That of a cold collection is an
   // estimate.
   std::size_t value_bytes() const {

@@ -14,6 +14,8 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 // Files that are not clients: the log, snapshots, connections to peers and the standard streams,
 // with a margin.
 constexpr rlim_t kOtherFiles = 512;
+// Cold files stay open. This many hold 4 TB.
+constexpr rlim_t kColdFiles = 65'536;
 
 std::unexpected<std::string> listening_failed(const Address& address, const std::string& flag,
                                               const std::string& why) {
@@ -108,7 +110,7 @@ void Listener::stop() {
 std::size_t make_room_for_clients(std::size_t clients_max) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return clients_max;
-  const rlim_t wanted = std::min<rlim_t>(clients_max + kOtherFiles, limit.rlim_max);
+  const rlim_t wanted = std::min<rlim_t>(clients_max + kOtherFiles + kColdFiles, limit.rlim_max);
   if (limit.rlim_cur < wanted) {
     rlimit raised = limit;
     raised.rlim_cur = wanted;

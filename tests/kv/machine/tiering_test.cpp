@@ -1,0 +1,200 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "kv/cold/cooler.hpp"
+#include "kv/machine/inline_chunk.hpp"
+#include "kv/random_changes.hpp"
+#include "kv/snapshots.hpp"
+#include "kv/steps.hpp"
+
+// Compares a state machine whose values are cold with one that has them in memory.
+
+namespace holdfast::kv {
+namespace {
+
+using testing::HasSubstr;
+using testing::StartsWith;
+
+// One cold file in memory, whose reads can be made to fail.
+class MemoryStorage final : public ColdStorage {
+ public:
+  struct File final : ColdFile {
+    File() : ColdFile(1, std::make_shared<LoadedValues>()) {}
+    std::expected<std::string, std::string> read(std::uint32_t offset, std::uint32_t) override {
+      if (++reads == failing_read) return std::unexpected("the read has failed");
+      return records.at(offset);
+    }
+
+    std::vector<std::string> records;
+    std::uint64_t reads = 0;
+    std::uint64_t failing_read = 0;
+  };
+
+  ColdFileRef file(std::uint64_t) override { return only; }
+  std::expected<std::vector<ColdPlace>, std::string> append(
+      std::span<const std::string_view> records) override {
+    std::vector<ColdPlace> places;
+    for (const std::string_view record : records) {
+      places.emplace_back(only, static_cast<std::uint32_t>(only->records.size()),
+                          static_cast<std::uint32_t>(record.size()));
+      only->records.emplace_back(record);
+    }
+    return places;
+  }
+
+  boost::intrusive_ptr<File> only{new File};
+};
+
+class TieredMachine : public Machine {
+ public:
+  TieredMachine() {
+    raise_rules();
+    EXPECT_EQ(run({std::string(kConfigure), std::string(kTieringSetting), "yes"}), kOk);
+  }
+
+  // Returns all values that may be cold, in a batch that is written.
+  CoolingBatch write_all() {
+    const CoolingChoice all{.weight_min = 0, .spares_used = false};
+    CoolingBatch batch;
+    while (!state().cooler().collect_unused(all, UINT64_MAX, batch)) continue;
+    EXPECT_TRUE(batch.write(storage));
+    return batch;
+  }
+  void cool() {
+    state().cooler().finish(write_all());
+    file().loaded_values().trim();
+  }
+  MemoryStorage::File& file() const { return *storage.only; }
+
+  MemoryStorage storage;
+};
+
+Words as_script(const std::vector<Words>& commands) {
+  Words words{"EVAL",
+              "local replies, at = {}, 1 while ARGV[at] do local last = at + ARGV[at] "
+              "table.insert(replies, redis.pcall(unpack(ARGV, at + 1, last))) at = last + 1 end "
+              "return replies",
+              "0"};
+  for (const Words& command : commands) {
+    words.push_back(std::to_string(command.size()));
+    words.insert(words.end(), command.begin(), command.end());
+  }
+  return words;
+}
+
+// Returns single commands, a transaction or a script.
+std::vector<Words> requests_of(RandomChanges& random) {
+  std::vector<Words> commands = random.next(6);
+  if (random.one_in(3)) return {transaction_of(commands)};
+  return random.one_in(3) ? std::vector{as_script(commands)} : commands;
+}
+
+void expect_equal_keys(TieredMachine& cold, TieredMachine& hot) {
+  for (const char type : std::string_view("slhtzxjb")) {
+    const std::string key = type + std::to_string(cold.now_ms % 3);
+    for (const Words& words : {Words{"DUMP", key}, {"TYPE", key}, {"OBJECT", "ENCODING", key}})
+      EXPECT_EQ(cold.read(words), hot.read(words)) << words[0] << " " << key;
+  }
+}
+
+TEST(Tiering, RandomChanges_HaveTheSameResultsOnColdValuesAlsoIfReadsFail) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    RandomChanges random(seed);
+    TieredMachine cold, hot;
+    int halts = 0;
+    cold.when_halted = [&] { ++halts; };
+    for (Machine* machine : {&cold, &hot}) {
+      if (seed % 2 == 0) machine->run({"FEED", "CREATE", "feed", "", "VALUES", "1000"});
+    }
+    for (int round = 0; round < 300; ++round) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", round " + std::to_string(round));
+      hot.now_ms = ++cold.now_ms;
+      // The values of this batch may change before its stubs arrive.
+      const CoolingBatch late = random.one_in(4) ? cold.write_all() : CoolingBatch();
+      const std::vector<Words> requests = requests_of(random);
+      cold.file().failing_read = cold.file().reads + static_cast<std::uint64_t>(round % 4);
+      ASSERT_EQ(cold.run_all(requests), hot.run_all(requests));
+      cold.file().failing_read = 0;
+      cold.state().cooler().finish(late);
+      if (!random.one_in(4)) cold.cool();
+      const std::uint64_t reads = cold.file().reads;
+      ASSERT_EQ(cold.state().digest(), hot.state().digest());
+      ASSERT_EQ(cold.file().reads, reads);
+      ASSERT_EQ(cold.state().work_of_last_entry(), hot.state().work_of_last_entry());
+      ASSERT_EQ(cold.state().footprint(), hot.state().footprint());
+      ASSERT_EQ(cold.state().footprint_on_disk(), hot.state().footprint_on_disk());
+      expect_equal_keys(cold, hot);
+      cold.file().loaded_values().trim();
+    }
+    EXPECT_GT(halts, 10);
+  }
+}
+
+TEST(Tiering, Snapshot_ReadsNoValueAndBecomesABackupWithAll) {
+  RandomChanges random(1);
+  TieredMachine machine;
+  for (int round = 0; round < 40; ++round) {
+    machine.run_all(random.next(20));
+    machine.cool();
+    const std::uint64_t reads = machine.file().reads;
+    Chunks chunks = snapshot_of(machine.state(), 300);
+    if (machine.state().take_snapshot_files().empty()) continue;
+    chunks.push_back(chunk_of_files(std::vector<ListedFile>{{1, 1 << 30}}));
+
+    StateBuilder builder({}, {.storage = &machine.storage});
+    for (const std::string& chunk : chunks) ASSERT_TRUE(builder.add(chunk));
+    EXPECT_EQ(builder.finish().value().digest(), machine.state().digest());
+    EXPECT_EQ(machine.file().reads, reads);
+    EXPECT_FALSE(state_from(chunks)) << "stubs without their files";
+
+    Chunks backup;
+    for (const std::string& chunk : chunks) {
+      const InlineChunk source = InlineChunk::of(chunk).value();
+      for (std::size_t part = 0; part < source.count(); ++part) {
+        backup.push_back(source.make(part, machine.storage).value());
+        EXPECT_EQ(backup.back().size(), source.bytes_of(part));
+      }
+    }
+    EXPECT_EQ(digest_of(backup), machine.state().digest());
+  }
+  EXPECT_GT(machine.file().reads, 100U);
+}
+
+TEST(Tiering, UnreadableValue_IsAnErrorUntilAPeersCopyArrives) {
+  TieredMachine machine, peer;
+  for (TieredMachine* one : {&machine, &peer}) one->run({"HSET", "key", "field", "value"});
+  machine.cool();
+  machine.file().records.at(0) = "another value";
+  EXPECT_THAT(error_of(machine.read({"HGET", "key", "field"})), StartsWith("TRYAGAIN"));
+  EXPECT_EQ(machine.read({"EXISTS", "key"}), n(1));
+
+  const DamagedValue damaged = machine.file().loaded_values().take_damage().at(0);
+  Cooler& cooler = machine.state().cooler();
+  EXPECT_FALSE(cooler.repair("key", damaged.summary, "another value"));
+  const auto record = peer.state().cooler().find_record("key", damaged.summary);
+  EXPECT_TRUE(cooler.repair("key", damaged.summary, record.value()));
+  EXPECT_EQ(machine.read({"HGET", "key", "field"}), b("value"));
+
+  peer.run({"HSET", "key", "field", "changed"});
+  EXPECT_FALSE(peer.state().cooler().find_record("key", damaged.summary));
+}
+
+TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
+  TieredMachine cold, hot;
+  for (TieredMachine* machine : {&cold, &hot}) {
+    for (const char* key : {"a", "b", "c"}) machine->run({"SET", key, std::string(40'000, 'x')});
+    if (machine == &cold) machine->cool();
+    machine->memory = MemoryBudget::of(1 << 30, 0, 0);
+    machine->memory->request_bytes_max = 100'000;
+    const std::uint64_t before = machine->state().digest_of_data();
+    const Words all = as_script({{"APPEND", "a", "y"}, {"APPEND", "b", "y"}, {"STRLEN", "c"}});
+    EXPECT_THAT(error_of(machine->run(all)), HasSubstr("data-tiering"));
+    EXPECT_EQ(machine->state().digest_of_data(), before);
+    EXPECT_EQ(machine->run({"APPEND", "a", "y"}), n(40'001));
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::kv

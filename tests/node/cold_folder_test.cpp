@@ -1,0 +1,52 @@
+#include <gtest/gtest.h>
+
+#include "node/cold_trials.hpp"
+#include "replica/cold_upkeep.hpp"
+
+namespace holdfast::replica {
+namespace {
+
+TEST(ColdFolder, PowerCutOrErrorAtAnyStep_LosesNoAppendedValue) {
+  EXPECT_TRUE(appended_values_survive());
+}
+
+TEST(ColdInbox, KillAtAnyStepAndPowerCut_LoseNoReceivedFile) {
+  EXPECT_TRUE(received_files_survive());
+}
+
+TEST(ColdFolder, AnyFlippedBit_IsFoundByTheScanAndGivesNoWrongValue) {
+  const std::string value = "twenty bytes of text";
+  const std::size_t bytes = storage::kColdHeaderBytes + storage::kColdRecordHeadBytes + 20;
+  for (std::size_t bit = 0; bit < 8 * bytes; ++bit) {
+    ColdDisk cold;
+    const kv::ColdPlace place = cold.append(value).value();
+    ColdUpkeep().run(*cold.folder, {.scanned_bytes = 1000}, {});
+    ASSERT_FALSE(place.file()->is_suspect());
+    cold.disk.flip_bit(cold.folder->path_of(place.file()->id()), bit);
+    const auto read = place.file()->read(place.offset(), place.length());
+    EXPECT_EQ(read.has_value(), bit < 8 * storage::kColdHeaderBytes);
+    EXPECT_EQ(read.value_or(value), value);
+    ColdUpkeep().run(*cold.folder, {.scanned_bytes = 1000}, {});
+    EXPECT_TRUE(place.file()->is_suspect()) << bit;
+  }
+}
+
+TEST(ColdFolder, File_StaysWhileAStubOrASnapshotRefersToIt) {
+  ColdDisk cold;
+  std::optional<kv::ColdPlace> place = cold.append(std::string(3000, 'x'));
+  const std::uint64_t id = place.value().file()->id();
+  kv::ColdFiles listed;
+  const auto stays = [&] {
+    ColdUpkeep().run(*cold.folder, {}, listed);
+    return cold.disk.exists(cold.folder->path_of(id));
+  };
+  EXPECT_TRUE(stays());
+  listed[id] = cold.folder->file(id);
+  place.reset();
+  EXPECT_TRUE(stays());
+  listed.clear();
+  EXPECT_FALSE(stays());
+}
+
+}  // namespace
+}  // namespace holdfast::replica
