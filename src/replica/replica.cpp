@@ -254,6 +254,14 @@ kv::MemberRoom Replica::own_room() const {
   return state_->evictor.limit().room(state_->disk_bytes, state_->config.snapshot_log_bytes);
 }
 
+std::uint64_t Replica::pinned_bytes() const {
+  return state_->evictor.limit().pinned_bytes();
+}
+
+std::uint64_t Replica::cooling_buffer_bytes() const {
+  return state_->cooling.buffer_bytes();
+}
+
 bool Replica::transfer_leadership(Instant now, NodeId target) {
   state_->now = now;
   return can_elect() && state_->core.transfer(now, target);

@@ -130,6 +130,9 @@ class Replica {
   void set_disk_bytes(std::uint64_t bytes);
   // The room that this node must report to the cluster while data tiering is on.
   kv::MemberRoom own_room() const;
+  // These return DataLimit::pinned_bytes() and Cooling::buffer_bytes().
+  std::uint64_t pinned_bytes() const;
+  std::uint64_t cooling_buffer_bytes() const;
   // Starts to transfer leadership to `target`, or to the follower with the longest log if `target`
   // is zero. False if this node is not the leader, the target can't become one, or can_elect() is
   // false. The transfer succeeds or is given up within an election timeout.

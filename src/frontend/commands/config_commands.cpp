@@ -7,6 +7,7 @@
 #include "frontend/core/text.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/request/transaction.hpp"
+#include "kv/shards/shard_state.hpp"
 #include "kv/state/cluster_settings.hpp"
 
 namespace holdfast::frontend {
@@ -117,6 +118,21 @@ std::optional<std::string> add_setting(const config::Setting& row, std::string_v
   return std::nullopt;
 }
 
+// The home shard checks its own data when it applies the change. For the other shards, only their
+// last reports can tell.
+std::optional<Reply> refuse_end_of_tiering(const LocalCall& call) {
+  for (const auto& [shard, group] : call.services.machine.shards().groups) {
+    if (shard == kHomeShard) continue;
+    const auto tiered = call.services.cluster.shard_status(shard).moves.tiered;
+    if (!tiered || !tiered->needs_tiering) continue;
+    return Reply::error("ERR data-tiering stays on, because the data of shard " +
+                        std::to_string(shard.value()) +
+                        " does not fit into the memory of all its nodes. Delete keys, or give the "
+                        "nodes more memory");
+  }
+  return std::nullopt;
+}
+
 std::expected<ConfigChange, Reply> parse_change(const LocalCall& call, bool may_use_log) {
   const kv::Args args = call.args;
   if (args.size() % 2 != 0) return std::unexpected(kv::wrong_arity("config|set"));
@@ -136,6 +152,8 @@ std::expected<ConfigChange, Reply> parse_change(const LocalCall& call, bool may_
     if (const auto reason = add_setting(*row, args[at + 1], situation_of(call, status), change)) {
       return std::unexpected(refuse_setting(args[at], *reason));
     }
+    if (row->name != kv::kTieringSetting || row->text(change.wanted) != "no") continue;
+    if (auto refusal = refuse_end_of_tiering(call)) return std::unexpected(std::move(*refusal));
   }
   return change;
 }

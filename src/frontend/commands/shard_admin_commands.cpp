@@ -40,6 +40,7 @@ Reply describe_shard(const LocalCall& call, ShardId shard) {
   fields.add("keys", status.keys);
   fields.add("used_memory", status.memory_bytes);
   fields.add("data_bytes", status.moves.data_bytes);
+  if (status.moves.tiered) fields.add("data_tiering", 1);
   fields.add("nodes", Reply::array(std::move(nodes)));
   fields.add("stopped", std::string(kv::name_of(status.stop)));
   fields.add("lost_slots", status.moves.lost_slots);

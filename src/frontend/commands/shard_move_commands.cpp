@@ -18,6 +18,11 @@ void add_rooms(const kv::MoveStatus& moves, Fields& fields) {
   fields.add("room_limit", moves.room.limit_text());
   fields.add("evicting_room_bytes", shown(moves.room_by_eviction));
   fields.add("evicting_room_limit", moves.room_by_eviction.limit_text());
+  if (!moves.tiered) return;
+  fields.add("disk_room_bytes", shown(moves.tiered->disk_room));
+  fields.add("disk_room_limit", moves.tiered->disk_room.limit_text());
+  fields.add("evicting_disk_room_bytes", shown(moves.tiered->disk_room_by_eviction));
+  fields.add("evicting_disk_room_limit", moves.tiered->disk_room_by_eviction.limit_text());
 }
 
 Reply describe_moves(const LocalCall& call, ShardId shard) {
@@ -58,13 +63,19 @@ Reply do_shard_moves(LocalCall& call) {
 }
 
 // SHARD SIZES. Its field "slot_bytes" is a flat list of (slot, bytes) pairs for non-empty slots.
+// With data tiering, the fields that begin with "pinned_" have the parts that must stay in memory.
 Reply do_shard_sizes(LocalCall& call) {
   const kv::StateMachine& machine = call.services.machine;
   const kv::Keyspace& keyspace = machine.keyspace(0);
-  Reply::Array slots;
+  Reply::Array slots, pinned_slots;
+  std::uint64_t pinned_hidden = 0;
   for (std::uint16_t slot = 0; slot < kSlotCount && keyspace.size() > 0; ++slot) {
     const std::uint64_t bytes = kv::memory_of_slot(keyspace, slot);
+    const std::uint64_t pinned = kv::pinned_memory_of_slot(keyspace, slot);
+    if (keyspace.is_hidden(slot)) pinned_hidden += pinned;
     if (bytes == 0 || keyspace.is_hidden(slot)) continue;
+    pinned_slots.push_back(Reply::integer(slot));
+    pinned_slots.push_back(Reply::integer(static_cast<std::int64_t>(pinned)));
     slots.push_back(Reply::integer(slot));
     slots.push_back(Reply::integer(static_cast<std::int64_t>(bytes)));
   }
@@ -77,6 +88,10 @@ Reply do_shard_sizes(LocalCall& call) {
   fields.add("other_databases_bytes", others);
   fields.add("hidden_bytes", kv::hidden_memory(keyspace));
   fields.add("evictable_bytes", evictable);
+  if (machine.tiering().is_on) {
+    fields.add("pinned_slot_bytes", Reply::array(std::move(pinned_slots)));
+    fields.add("pinned_hidden_bytes", pinned_hidden);
+  }
   add_rooms(call.services.cluster.shard_status(own_shard(call.services, call.settings)).moves,
             fields);
   return fields.take();

@@ -210,12 +210,12 @@ void CollectionSender::Update::put_next(ChunkWriter& chunk) {
   if (edit.range.empty()) edits_.pop_front();
 }
 
-CollectionSender::CollectionSender(const Entry& entry) : version_(entry.key(), entry) {}
+CollectionSender::CollectionSender(const Entry& entry) : version_(resident_copy(entry)) {}
 CollectionSender::~CollectionSender() = default;
 
 void CollectionSender::update(const Entry& entry) {
   if (update_ || !held_) return;
-  EntryHandle before = std::exchange(version_, EntryHandle(entry.key(), entry));
+  EntryHandle before = std::exchange(version_, resident_copy(entry));
   update_ = std::make_unique<Update>(std::move(before), *held_, *version_);
 }
 
@@ -267,6 +267,7 @@ bool CollectionSender::put_rest(ChunkWriter& chunk) {
 }
 
 std::uint64_t CollectionSender::backlog(const Entry& entry, std::uint64_t& effort_left) const {
+  if (entry.is_cold()) effort_left -= std::min(effort_left, entry.value_weight());  // for the load
   if (update_ || !held_ || effort_left == 0) return weight_of(entry);
   if (is_structure(entry.type()))
     return backlog_of_patches({version_->content(), *held_, entry.content()}, entry, effort_left);

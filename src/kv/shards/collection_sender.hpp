@@ -17,6 +17,9 @@ namespace holdfast::kv {
 // 2. Take the new metadata (VersionPair::head).
 // 3. Insert elements.
 // This order keeps the collection valid throughout, so the target can write a snapshot at any time.
+//
+// The kept version is never cold. If the key was cooled since, the two share no nodes, so comparing
+// them takes longer.
 class CollectionSender {
  public:
   explicit CollectionSender(const Entry& entry);

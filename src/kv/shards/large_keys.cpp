@@ -4,11 +4,22 @@
 #include <utility>
 
 namespace holdfast::kv {
+namespace {
 
-bool LargeKeys::is_large(const Entry* entry) {
-  if (entry == nullptr) return false;
-  const bool is_string = entry->type() == Type::kString;
-  return (is_string ? entry->view().size() : weight_of(entry->content())) >= Value::kSharedFrom;
+bool is_large(const Entry* entry) {
+  return entry != nullptr && entry->value_weight() >= Value::kSharedFrom;
+}
+
+}  // namespace
+
+bool LargeKeys::wants(const Keyspace& keyspace, const Entry& entry) const {
+  constexpr std::uint64_t kWholeStringBytesMax = 16 << 10;  // only a sender can split a string
+  if (!is_large(&entry)) return false;
+  if (!keyspace.tables().cold_rule().covers(entry) || strings_.contains(entry.key())) return true;
+  if (entry.type() == Type::kString)
+    return !is_first_round_ || entry.value_weight() > kWholeStringBytesMax;
+  return collections_.contains(entry.key()) ||
+         (!is_first_round_ && entry.value_weight() <= kept_bytes_left_);
 }
 
 void LargeKeys::note_change(std::string_view key, ChangedBytes bytes) {
@@ -29,7 +40,10 @@ void LargeKeys::send(const Keyspace& keyspace, const Entry& entry) {
     strings_[key].begin_pass(entry);
   } else {
     stale_.erase(key);
-    collections_.try_emplace(key, entry).first->second.update(entry);
+    const auto [sender, is_new] = collections_.try_emplace(key, entry);
+    sender->second.update(entry);
+    if (is_new && keyspace.tables().cold_rule().covers(entry))
+      kept_bytes_left_ -= entry.value_weight();
   }
 }
 
@@ -63,17 +77,18 @@ void LargeKeys::put_next(const Keyspace& keyspace, ChunkWriter& chunk) {
     if (collections_.at(*refreshed_).put_changes(chunk, keyspace.stored().garbage()))
       refreshed_.reset();
   } else if (!refreshing_.empty()) {
-    refresh_next(keyspace);
+    refresh_next(keyspace, chunk);
     chunk.add_effort(kRefreshEffort);
   } else if (current_ && put_current(keyspace, *current_, chunk)) {
     current_.reset();
   }
 }
 
-void LargeKeys::refresh_next(const Keyspace& keyspace) {
+void LargeKeys::refresh_next(const Keyspace& keyspace, ChunkWriter& chunk) {
   std::string key = std::move(refreshing_.extract(refreshing_.begin()).value());
   const Entry* entry = keyspace.tables().find(key);
   if (!is_large(entry) || entry->type() == Type::kString) return forget(keyspace, key);
+  chunk.count_load(*entry);
   collections_.at(key).update(*entry);
   refreshed_ = std::move(key);
 }

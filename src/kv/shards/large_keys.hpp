@@ -19,13 +19,20 @@ namespace holdfast::kv {
 //
 // To prevent that, senders are "refreshed" between chunks: they send the changes so far, and
 // release the old version. SlotCopier still visits a refreshed key in the next round.
+//
+// With data tiering, a kept version stays in memory even if its key is cooled. So a value that may
+// be cold usually gets a sender only when it must be sent for the second time.
 class LargeKeys {
  public:
-  static bool is_large(const Entry* entry);  // `entry` is null for a missing key
+  // The collections that may be cold get senders up to a total weight of `kept_bytes_max`.
+  explicit LargeKeys(std::uint64_t kept_bytes_max) : kept_bytes_left_(kept_bytes_max) {}
+
+  // Whether the key must go to send(). Otherwise, the caller sends it whole.
+  bool wants(const Keyspace& keyspace, const Entry& entry) const;
 
   void note_change(std::string_view key, ChangedBytes bytes);
 
-  // Begins to send the present state of a key. REQUIRES: is_large(), and !is_sending().
+  // Begins to send the present state of a key. REQUIRES: wants(), and !is_sending().
   void send(const Keyspace& keyspace, const Entry& entry);
   // Drops the key's CollectionSender. Must be called if the key is sent in any other way, because
   // the sender then no longer knows what the target has.
@@ -40,7 +47,10 @@ class LargeKeys {
   void maybe_refresh(std::size_t chunk_bytes);
   // Called when SlotCopier starts a new round. The round sends all changed keys anyway, so they
   // need no refresh.
-  void begin_round() { stale_.clear(); }
+  void begin_round() {
+    stale_.clear();
+    is_first_round_ = false;
+  }
 
   // Estimates the bytes that must still be sent for the key. For a collection, this compares the
   // sent version with the current one, within the budget `effort_left`. If the budget runs out,
@@ -50,7 +60,7 @@ class LargeKeys {
 
  private:
   bool put_current(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk);
-  void refresh_next(const Keyspace& keyspace);
+  void refresh_next(const Keyspace& keyspace, ChunkWriter& chunk);
 
   std::map<std::string, CollectionSender, std::less<>> collections_;
   std::map<std::string, StringSender, std::less<>> strings_;
@@ -59,6 +69,8 @@ class LargeKeys {
   KeyNames refreshing_;                   // collections queued for the current refresh
   std::optional<std::string> refreshed_;  // the collection being refreshed now
   std::size_t owed_bytes_ = 0;            // bytes of normal chunks due before the next refresh
+  std::uint64_t kept_bytes_left_;
+  bool is_first_round_ = true;
 };
 
 }  // namespace holdfast::kv

@@ -62,6 +62,8 @@ class ChunkWriter {
   // Counts the time spent on finding what has changed in a value. The unit is one cell comparison,
   // as in TreeDifference::step().
   void add_effort(std::uint64_t effort) { effort_ += effort; }
+  // Counts the wait for the disk if the value is cold.
+  void count_load(const Entry& entry) { add_effort(entry.is_cold() ? kLoadEffort : 0); }
 
   // Returns the records. A chunk that reached its limit without any record gets a padding record,
   // because callers take an empty chunk to mean that nothing is left to send.
@@ -69,6 +71,7 @@ class ChunkWriter {
 
  private:
   static constexpr std::uint64_t kEffortMax = 400'000;
+  static constexpr std::uint64_t kLoadEffort = kEffortMax / 100;
 
   std::string records_;
   std::size_t bytes_max_;

@@ -177,6 +177,16 @@ Sending Sending::decode(Reader& in) {
   return {in.u64(), std::string(in.bytes()), in.u64(), in.u64(), in.u8() != 0, in.u64(), in.u64()};
 }
 
+void TieredStatus::encode(Writer& out) const {
+  disk_room.encode(out);
+  disk_room_by_eviction.encode(out);
+  out.put(std::uint8_t{needs_tiering});
+}
+
+TieredStatus TieredStatus::decode(Reader& in) {
+  return {Room::decode(in), Room::decode(in), in.u8() != 0};
+}
+
 void MoveStatus::encode(Writer& out) const {
   out.put(outgoing_step);
   out.put(std::uint8_t{is_receiving});

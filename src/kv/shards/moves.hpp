@@ -122,6 +122,17 @@ struct Sending {
   static Sending decode(Reader& in);
 };
 
+// The part of a MoveStatus that exists only while a shard has data tiering. MoveStatus::room then
+// limits only the memory that tiering can't free, and the rooms here limit all data.
+struct TieredStatus {
+  Room disk_room = {};
+  Room disk_room_by_eviction = {};
+  bool needs_tiering = false;  // the data does not fit into the memory of all members
+
+  void encode(Writer& out) const;
+  static TieredStatus decode(Reader& in);
+};
+
 // What a node tells other shards and the operator about the moves of its shard.
 struct MoveStatus {
   Index outgoing_step;  // zero if the shard is not sending slots
@@ -135,9 +146,14 @@ struct MoveStatus {
   Room room_by_eviction = room;
   bool is_sweeping = false;   // the shard is deleting keys of slots that it does not serve
   bool decides_room = false;  // `room_by_eviction` applies, because feature::kMoveRoom is in force
+  std::optional<TieredStatus> tiered = {};  // it comes last in a node's report
 
   const Room& room_for(const MovePlan& plan) const {
     return plan.may_evict ? room_by_eviction : room;
+  }
+  Room disk_room_for(const MovePlan& plan) const {
+    if (!tiered) return {};
+    return plan.may_evict ? tiered->disk_room_by_eviction : tiered->disk_room;
   }
   // encode() writes the fields that release 0.4.0 knows. encode_details() writes the newer fields,
   // which come later in a node's report.

@@ -62,14 +62,16 @@ bool SlotCopier::find_more_keys(const Keyspace& keyspace) {
 void SlotCopier::put_key(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk) {
   changed_.erase(key);
   const Entry* entry = keyspace.tables().find(key);
-  if (sends_changes_ && LargeKeys::is_large(entry)) return large_.send(keyspace, *entry);
+  if (entry != nullptr) chunk.count_load(*entry);
+  if (sends_changes_ && entry != nullptr && large_.wants(keyspace, *entry))
+    return large_.send(keyspace, *entry);
   large_.forget(keyspace, key);
   if (entry == nullptr) {
     chunk.put({MoveRecord::Kind::kRemoval, {key, {}}});
   } else if (entry->type() == Type::kString) {
     chunk.put_value(*entry, entry->view());
   } else {
-    unfinished_ = {EntryHandle(key, *entry)};
+    unfinished_ = {resident_copy(*entry)};
   }
 }
 

@@ -14,11 +14,17 @@ namespace holdfast::kv {
 // works in rounds. The first round sends all keys, and each later round sends the keys that changed
 // during the previous one. A small key is sent whole each time. For a large key, later rounds send
 // only the changes; see LargeKeys.
+//
+// next_chunk() and backlog() load cold values, and may throw UnreadableValue. Records are then
+// lost, so the caller must discard() the copier and abort the step.
 class SlotCopier {
  public:
-  // `rules` must be in force at the target.
-  SlotCopier(SlotSpan span, std::uint32_t rules)
-      : span_(span), sends_changes_(has(rules, feature::kMovedChanges)), next_slot_(span.first) {}
+  // `rules` must be in force at the target. LargeKeys explains `kept_bytes_max`.
+  SlotCopier(SlotSpan span, std::uint32_t rules, std::uint64_t kept_bytes_max = UINT64_MAX)
+      : span_(span),
+        sends_changes_(has(rules, feature::kMovedChanges)),
+        next_slot_(span.first),
+        large_(kept_bytes_max) {}
 
   // Records that `key` has changed, so that the next round sends it again. nullopt means that the
   // database was flushed. To be called by the watcher given to Keyspace::watch().
@@ -47,7 +53,7 @@ class SlotCopier {
 
  private:
   struct Unfinished {
-    EntryHandle entry;  // a copy, which shares its memory with the key
+    EntryHandle entry;  // a resident copy, which may share its memory with the key
     std::uint32_t piece = 0;
     std::uint64_t next = 0;
   };

@@ -52,6 +52,7 @@ bool change_page(const EntryHandle& entry, std::uint64_t end, Reader& in) {
 }  // namespace
 
 void StringSender::note_change(ByteRange bytes) {
+  loaded_.reset();
   if (bytes.offset < held_)
     mark(bytes.offset, bytes.offset + std::min(bytes.length, held_ - bytes.offset));
 }
@@ -69,7 +70,13 @@ void StringSender::mark(std::size_t begin, std::size_t end) {
 
 void StringSender::begin_pass(const Entry& entry) {
   next_page_ = 0;
-  pass_end_ = entry.view().size();
+  pass_end_ = entry.value_weight();
+}
+
+const LongString& StringSender::string_of(const Entry& entry) {
+  if (!entry.is_cold()) return *std::get<Value::Shared>(entry.content());
+  if (!loaded_) loaded_ = std::get<Value::Shared>(entry.content());
+  return *loaded_;
 }
 
 bool StringSender::put(const Entry& entry, ChunkWriter& chunk) {
@@ -80,9 +87,10 @@ bool StringSender::put(const Entry& entry, ChunkWriter& chunk) {
     if (chunk.is_full()) return false;
     put_page(entry, next == changed_.end() ? held_ / kStringPageBytes : next->first, chunk);
   }
+  loaded_.reset();
   // Have the target check the string's length. If the string has grown during this pass, the target
   // may lack the new bytes, so the check is left to the next pass.
-  if (entry.view().size() == pass_end_)
+  if (entry.value_weight() == pass_end_)
     chunk.put_change(entry, string_change(StringChange::kCheck, pass_end_));
   return true;
 }
@@ -91,7 +99,7 @@ bool StringSender::put(const Entry& entry, ChunkWriter& chunk) {
 // capacity has grown before and may grow again. For such a string, the target reserves up to 25%
 // extra.
 void StringSender::put_start(const Entry& entry, ChunkWriter& chunk) {
-  const LongString& string = *std::get<Value::Shared>(entry.content());
+  const LongString& string = string_of(entry);
   held_ = std::min(string.size(), kStringPageBytes);
   chunk.put_value(entry, string.view().substr(0, held_));
   const std::size_t capacity = std::min(string.capacity(), string.size() + string.size() / 4);
@@ -100,7 +108,8 @@ void StringSender::put_start(const Entry& entry, ChunkWriter& chunk) {
 }
 
 void StringSender::put_page(const Entry& entry, std::size_t page, ChunkWriter& chunk) {
-  const std::string_view bytes = entry.view().substr(page * kStringPageBytes, kStringPageBytes);
+  const std::string_view bytes =
+      string_of(entry).view().substr(page * kStringPageBytes, kStringPageBytes);
   const std::size_t end = page * kStringPageBytes + bytes.size();
   mark(held_, end);
   held_ = std::max(held_, end);
@@ -121,7 +130,7 @@ void StringSender::put_page(const Entry& entry, std::size_t page, ChunkWriter& c
 std::uint64_t StringSender::backlog(const Entry& entry) const {
   constexpr std::uint64_t kRecordBytes = 50;
   std::uint64_t bytes =
-      entry.view().size() - held_ + (changed_.size() + 1) * (kRecordBytes + entry.key().size());
+      entry.value_weight() - held_ + (changed_.size() + 1) * (kRecordBytes + entry.key().size());
   for (const auto& [page, bits] : changed_)
     bytes += kStringBlockBytes * static_cast<std::uint64_t>(std::popcount(bits));
   return bytes;

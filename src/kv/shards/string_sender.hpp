@@ -26,6 +26,7 @@ class StringSender {
   std::uint64_t backlog(const Entry& entry) const;  // estimated bytes of the next pass
 
  private:
+  const LongString& string_of(const Entry& entry);
   void put_start(const Entry& entry, ChunkWriter& chunk);
   void put_page(const Entry& entry, std::size_t page, ChunkWriter& chunk);
   void mark(std::size_t begin, std::size_t end);
@@ -34,6 +35,8 @@ class StringSender {
   std::map<std::size_t, std::uint64_t> changed_;  // page number to bitmask of changed blocks
   std::size_t next_page_ = 0;
   std::size_t pass_end_ = 0;  // the string's length when the current pass began
+  // The value of a cold string is kept until the pass ends, so that it is loaded only once.
+  Value::Shared loaded_;
 };
 
 // Runs at the target shard, and applies a change that a StringSender has sent. Returns false if the

@@ -1,5 +1,10 @@
 #include "kv/store/moving_keys.hpp"
 
+#include <utility>
+
+#include "base/work_meter.hpp"
+#include "kv/store/databases.hpp"
+#include "kv/store/feeds.hpp"
 #include "kv/store/key_scan.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
@@ -24,6 +29,20 @@ std::size_t size_of_slots(const Keyspace& keyspace, const SlotSet& slots) {
   std::size_t sum = 0;
   for (const SlotSpan span : slots.spans()) sum += keyspace.tables().size_of(span);
   return sum;
+}
+
+void warm_staged_key(Databases& databases, std::uint32_t database, std::string_view key) {
+  const WorkMeter hidden;
+  const Entry* entry = std::as_const(databases)[database].tables().find(key);
+  if (entry == nullptr || !entry->is_cold()) return;
+  StoredKeys& stored = databases[database].stored();
+  stored.warm(**stored.tables().locate(key).entry);
+}
+
+void warm_staged_streams(Databases& databases, std::string_view encoded_feeds) {
+  Feeds feeds;
+  if (!feeds.restore(encoded_feeds)) return;
+  for (const Feed& feed : feeds) warm_staged_key(databases, feed.database, feed.stream);
 }
 
 // A large collection arrives in several pieces, one per call. It is a valid collection after each

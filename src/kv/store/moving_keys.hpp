@@ -13,6 +13,7 @@
 
 namespace holdfast::kv {
 
+class Databases;
 struct Pair;
 
 // These return the share of Keyspace::size() or memory() that belongs to the given slots. The
@@ -21,6 +22,10 @@ struct Pair;
 std::size_t size_of_slots(const Keyspace& keyspace, const SlotSet& slots);
 std::uint64_t memory_of_slot(const Keyspace& keyspace, std::uint16_t slot);
 std::uint64_t memory_of_slots(const Keyspace& keyspace, const SlotSet& slots);
+// Returns the part of memory_of_slot() that data tiering can't free.
+inline std::uint64_t pinned_memory_of_slot(const Keyspace& keyspace, std::uint16_t slot) {
+  return memory_of_slot(keyspace, slot) - keyspace.tables().tiered_memory_of_slot(slot);
+}
 
 inline std::uint64_t hidden_memory(const Keyspace& keyspace) {
   return memory_of_slots(keyspace, keyspace.moving().hidden);
@@ -33,6 +38,13 @@ inline std::size_t count_leftovers(const Keyspace& keyspace) {
 }
 // Returns a checksum that changes whenever a key of these slots is added or removed.
 std::uint64_t mark_of_slots(const Keyspace& keyspace, SlotSpan span);
+
+// Brings the key's value into memory if it is cold. A command that stages keys must do so for all
+// values that it needs before its first change, because it can't be undone if one is unreadable.
+// Throws UnreadableValue.
+void warm_staged_key(Databases& databases, std::uint32_t database, std::string_view key);
+// Does the same for the streams of arriving feeds, because a feed's stream must never be cold.
+void warm_staged_streams(Databases& databases, std::string_view encoded_feeds);
 
 // Stores an arriving key with its revision, or appends the next part of a large collection. Returns
 // false if the pair is malformed.

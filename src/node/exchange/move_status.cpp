@@ -31,6 +31,12 @@ struct MemberRoom {
       peer.room.bytes = bytes_beyond(peer.room.bytes + peer.data_bytes, data_bytes);
     room.narrow_to(peer.room);
   }
+
+  void encode(Writer& out) const {
+    room.encode(out);
+    out.put(data_bytes);
+  }
+  static MemberRoom decode(Reader& in) { return {kv::Room::decode(in), in.u64()}; }
 };
 
 // Returns how many more bytes of data the disk can take. `space` includes what the node's own files
@@ -46,37 +52,78 @@ std::uint64_t room_on_disk(const Context& node) {
                   bytes_beyond(host.disk.free_bytes, spare));
 }
 
-// Returns the memory that maxmemory-policy could free. Hidden keys don't count, because they are
-// never evicted. A key is hidden if its slot is still moving to this shard, or has moved away.
+// Returns the memory of the data, with cold values counted as if they were in memory.
+std::uint64_t whole_memory(const kv::StateMachine& machine) {
+  return machine.memory() + machine.cold_totals().saved_memory;
+}
+
+// Returns the part of whole_memory() that maxmemory-policy could free. Hidden keys don't count,
+// because they are never evicted. A key is hidden if its slot is still moving to this shard, or has
+// moved away.
 std::uint64_t evictable_memory(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   if (node.options.maxmemory == 0 || !machine.eviction().settings().has_policy()) return 0;
   return std::min(machine.eviction().caches().back().bytes,
-                  bytes_beyond(machine.memory(), kv::hidden_memory(machine.keyspace(0))));
+                  bytes_beyond(whole_memory(machine), kv::hidden_memory(machine.keyspace(0))));
+}
+
+// Estimates the part of `bytes`, another measure of the data, that maxmemory-policy could free.
+std::uint64_t evictable_part_of(std::uint64_t bytes, const Context& node) {
+  const std::uint64_t whole = std::max<std::uint64_t>(whole_memory(node.replica.machine()), 1);
+  __extension__ using Wide = unsigned __int128;
+  return static_cast<std::uint64_t>(Wide{bytes} * evictable_memory(node) / whole);
 }
 
 // Returns this node's free capacity twice: first without eviction, then with all evictable keys
 // counted as free. A tenth of each memory limit is reserved for clients' writes. With an eviction
 // policy, `maxmemory` limits the size of the data instead of the heap, as in replica::DataLimit.
+// With data tiering, only the memory that cooling can't free counts.
 std::array<MemberRoom, 2> own_rooms(const Context& node) {
   using Limit = kv::Room::Limit;
   const kv::StateMachine& machine = node.replica.machine();
-  const replica::MemoryLimits limits = config::memory_limits(node.options);
-  const std::uint64_t data = machine.memory();
-  const std::uint64_t heap = std::max<std::uint64_t>(node.environment.allocated_bytes(), data);
-  const bool has_policy = machine.eviction().settings().has_policy();
-  const kv::Room disk{room_on_disk(node), node.options.id, Limit::kDisk};
+  const bool is_tiered = machine.tiering().is_on;
+  replica::MemoryLimits limits = config::memory_limits(node.options);
+  std::uint64_t data = machine.memory();
+  std::uint64_t heap = std::max<std::uint64_t>(node.environment.allocated_bytes(), data);
+  if (is_tiered) {
+    limits.maxmemory -= limits.maxmemory / 8;
+    const std::uint64_t buffers = bytes_beyond(heap, data + node.replica.cooling_buffer_bytes());
+    data = node.replica.pinned_bytes();
+    heap = data + buffers;
+  }
+  const bool limits_data = is_tiered || machine.eviction().settings().has_policy();
+  const kv::Room disk =
+      is_tiered ? kv::Room() : kv::Room{room_on_disk(node), node.options.id, Limit::kDisk};
   const auto without = [&](std::uint64_t evicted) {
     kv::Room room = disk;
     const auto keep_below = [&](Limit limit, std::uint64_t bytes, std::uint64_t used) {
       if (bytes == 0) return;
       room.narrow_to({bytes_beyond(bytes - bytes / 10, used - evicted), node.options.id, limit});
     };
-    keep_below(Limit::kMaxmemory, limits.maxmemory, has_policy ? data : heap);
+    keep_below(Limit::kMaxmemory, limits.maxmemory, limits_data ? data : heap);
     keep_below(Limit::kMemoryLimit, limits.heap_bytes_max, heap);
     return MemberRoom{room, data - evicted};
   };
-  return {without(0), without(evictable_memory(node))};
+  return {without(0), without(evictable_part_of(data, node))};
+}
+
+// Returns the same two capacities for the disk of a node with data tiering. A move stops below the
+// size at which eviction begins. A node without a memory limit cools nothing, so its snapshots hold
+// all data.
+std::array<MemberRoom, 2> own_disk_rooms(const Context& node) {
+  const std::uint64_t limit = node.replica.own_room().disk_bytes;
+  const std::uint64_t data = node.replica.machine().footprint_on_disk();
+  const auto with = [&](std::uint64_t used) {
+    const std::uint64_t bytes =
+        limit == 0 ? room_on_disk(node) : bytes_beyond(limit - limit / 6, used);
+    return MemberRoom{{bytes, node.options.id, kv::Room::Limit::kDisk}, used};
+  };
+  return {with(data), with(data - evictable_part_of(data, node))};
+}
+
+bool needs_tiering(const kv::StateMachine& machine) {
+  const std::uint64_t covered = machine.cold_totals().covered_weight;
+  return covered > 0 && machine.tiering().find_member_without(machine.footprint() + covered);
 }
 
 }  // namespace
@@ -84,29 +131,37 @@ std::array<MemberRoom, 2> own_rooms(const Context& node) {
 Payload own_move_report(const Context& node) {
   std::string bytes;
   Writer out(bytes);
-  for (const MemberRoom& own : own_rooms(node)) {
-    own.room.encode(out);
-    out.put(own.data_bytes);
-  }
+  for (const MemberRoom& own : own_rooms(node)) own.encode(out);
   node.sending.encode(out);
+  if (node.replica.machine().tiering().is_on) {
+    for (const MemberRoom& own : own_disk_rooms(node)) own.encode(out);
+  }
   return Payload(std::move(bytes));
 }
 
 kv::MoveStatus move_status(const Context& node) {
+  const kv::StateMachine& machine = node.replica.machine();
+  const bool is_tiered = machine.tiering().is_on;
   auto [room, by_eviction] = own_rooms(node);
+  auto [disk, disk_by_eviction] = is_tiered ? own_disk_rooms(node) : std::array<MemberRoom, 2>();
   kv::Sending sending = node.sending;
   for (const auto& [peer, report] : node.reports) {
     Reader in(report.moves.view());
-    const MemberRoom told{kv::Room::decode(in), in.u64()};
-    const MemberRoom told_by_eviction{kv::Room::decode(in), in.u64()};
+    const MemberRoom told = MemberRoom::decode(in);
+    const MemberRoom told_by_eviction = MemberRoom::decode(in);
     kv::Sending told_sending = kv::Sending::decode(in);
     if (!in.ok() || !node.raft().membership().contains(peer)) continue;
     room.narrow_to(told);
     by_eviction.narrow_to(told_by_eviction);
     if (peer == node.raft().leader()) sending = std::move(told_sending);
+    if (in.at_end()) continue;
+    disk.narrow_to(MemberRoom::decode(in));
+    disk_by_eviction.narrow_to(MemberRoom::decode(in));
   }
-  const kv::Moves& moves = node.replica.machine().shards().moves;
-  const kv::Keyspace& keyspace = node.replica.machine().keyspace(0);
+  std::optional<kv::TieredStatus> tiered;
+  if (is_tiered) tiered = {disk.room, disk_by_eviction.room, needs_tiering(machine)};
+  const kv::Moves& moves = machine.shards().moves;
+  const kv::Keyspace& keyspace = machine.keyspace(0);
   return {.outgoing_step = moves.outgoing ? moves.outgoing->step : Index(),
           .is_receiving = moves.incoming.has_value(),
           .lost_slots = moves.lost.size(),
@@ -116,7 +171,8 @@ kv::MoveStatus move_status(const Context& node) {
           .sending = std::move(sending),
           .room_by_eviction = by_eviction.room,
           .is_sweeping = kv::count_leftovers(keyspace) > 0,
-          .decides_room = kv::has(node.rules(), kv::feature::kMoveRoom)};
+          .decides_room = kv::has(node.rules(), kv::feature::kMoveRoom),
+          .tiered = tiered};
 }
 
 }  // namespace holdfast::node

@@ -81,7 +81,9 @@ std::optional<std::string> MoveGate::limit_passed_by(std::string_view records,
     return fmt::format("the budget of its cache '{}' (see --allow-eviction)",
                        full->rule.scope_text());
   if (bytes == 0) return std::nullopt;
-  const kv::Room room = move_status(node_).room_for(plan);
+  const kv::MoveStatus status = move_status(node_);
+  kv::Room room = status.room_for(plan);  // the chunk must fit into memory until it is cooled
+  room.narrow_to(status.disk_room_for(plan));
   return bytes + doubt > room.bytes ? std::optional(room.limit_text()) : std::nullopt;
 }
 

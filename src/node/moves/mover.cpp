@@ -52,10 +52,18 @@ void Mover::end_turn(Instant now) {
   if (!step_ || step_->copier.was_flushed() || !moves().plan.gives(outgoing->span, outgoing->to))
     return abort(*outgoing, {});
   if (!step_->stream.failure().empty()) return abort(*outgoing, step_->stream.failure());
-  if (outgoing->phase == StepPhase::kCopying) {
-    copy(now, *outgoing);
-  } else {
-    hand_over(now, *outgoing);
+  try {
+    if (outgoing->phase == StepPhase::kCopying) {
+      copy(now, *outgoing);
+    } else {
+      hand_over(now, *outgoing);
+    }
+  } catch (const kv::UnreadableValue&) {
+    // The node now asks the other members for the value, so a later attempt finds it repaired.
+    paused_until_ = now + 5 * kMoverPause;
+    meter_.note_trouble(fmt::format("node {} can't read a cold value in the slots {}; see its log",
+                                    node_.options.id.value(), outgoing->span.text()));
+    abort(*outgoing, {});
   }
   if (step_) step_->stream.end_turn(node_.now());
 }
@@ -95,7 +103,7 @@ void Mover::maybe_start(Instant now) {
 
 void Mover::begin_copy(Term term, Index id, SlotSpan span, ShardId to) {
   step_.emplace(
-      term, id, kv::SlotCopier(span, node_.rules()),
+      term, id, kv::SlotCopier(span, node_.rules(), chooser_.step_bytes_max()),
       ChunkStream(node_, links_, calls_, to, id, std::bind_front(&Mover::chunk_staged, this)));
   machine().keyspace(0).watch(
       [this](auto key, auto bytes) { step_->copier.note_change(key, bytes); });

@@ -59,14 +59,16 @@ std::expected<SlotSpan, StepChooser::Obstacle> StepChooser::choose(Instant now, 
   const kv::MoveStatus& status = report->moves;
   if (status.is_receiving || report->standing.catalog_version < plan.id)
     return std::unexpected(Obstacle{""});
-  const kv::Room& room = status.room_for(plan);
-  const std::uint64_t bytes = kv::memory_of_slot(node_.replica.machine().keyspace(0), wanted.first);
+  const Size size = size_at(status, wanted.first);
+  const bool fits_memory = size.memory <= status.room_for(plan).bytes;
+  const kv::Room room = fits_memory ? status.disk_room_for(plan) : status.room_for(plan);
+  const std::uint64_t bytes = fits_memory ? size.whole : size.memory;
   if (bytes <= room.bytes) {
     if (target.refusals > 1 && now < target.refused_at + kRefusedStepPause &&
         target.tried_catalog == report->standing.catalog_version)
       return std::unexpected(Obstacle{target.refusal, true});
     target.tried_catalog = report->standing.catalog_version;
-    return first_part(wanted, std::min(room.bytes - room.bytes / 4, kStepBytesMax));
+    return first_part(wanted, status);
   }
   if (status.is_sweeping || status.outgoing_step) return std::unexpected(Obstacle{""});
   target.full_since = full_since;
@@ -81,16 +83,30 @@ std::expected<SlotSpan, StepChooser::Obstacle> StepChooser::choose(Instant now, 
                is_lasting});
 }
 
-SlotSpan StepChooser::first_part(SlotSpan wanted, std::uint64_t bytes_max) const {
+std::uint64_t StepChooser::step_bytes_max() const {
+  const std::uint64_t maxmemory = node_.options.maxmemory;
+  if (!node_.replica.machine().tiering().is_on || maxmemory == 0) return kStepBytesMax;
+  return std::min(kStepBytesMax, maxmemory / 8);
+}
+
+StepChooser::Size StepChooser::size_at(const kv::MoveStatus& target, std::uint16_t slot) const {
   const kv::Keyspace& keyspace = node_.replica.machine().keyspace(0);
+  const std::uint64_t whole = kv::memory_of_slot(keyspace, slot);
+  return {target.tiered ? kv::pinned_memory_of_slot(keyspace, slot) : whole, whole};
+}
+
+SlotSpan StepChooser::first_part(SlotSpan wanted, const kv::MoveStatus& target) const {
+  const auto most_of = [](const kv::Room& room) { return room.bytes - room.bytes / 4; };
+  const kv::MovePlan& plan = shards().moves.plan;
+  const Size size_max{most_of(target.room_for(plan)),
+                      std::min(most_of(target.disk_room_for(plan)), step_bytes_max())};
   SlotSpan span{wanted.first, wanted.first};
-  std::uint64_t bytes = kv::memory_of_slot(keyspace, span.first);
+  Size size = size_at(target, span.first);
   for (std::size_t filled = 1; span.last < wanted.last && filled < slots_max_; ++span.last) {
-    const std::uint64_t more =
-        kv::memory_of_slot(keyspace, static_cast<std::uint16_t>(span.last + 1));
-    if (more == 0) continue;
-    bytes += more;
-    if (bytes > bytes_max) break;
+    const Size more = size_at(target, static_cast<std::uint16_t>(span.last + 1));
+    if (more.whole == 0) continue;
+    size = {size.memory + more.memory, size.whole + more.whole};
+    if (size.memory > size_max.memory || size.whole > size_max.whole) break;
     ++filled;
   }
   return span;

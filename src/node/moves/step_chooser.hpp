@@ -21,6 +21,9 @@ class StepChooser {
   std::optional<Choice> next(Instant now);
   bool is_plan_done() const { return done_with_ == shards().slots; }
 
+  // With data tiering, the size of a step also bounds the copies that kv::LargeKeys keeps.
+  std::uint64_t step_bytes_max() const;
+
   void step_moved(ShardId to) { targets_.erase(to); }
   // Notes that the target shard has refused a chunk for lack of space. From the second refusal on,
   // the next attempt waits for kRefusedStepPause. A new catalog version at the target ends the
@@ -37,6 +40,10 @@ class StepChooser {
     std::string text;  // empty if the target is merely busy, which is not reported
     bool is_lasting = false;
   };
+  struct Size {
+    std::uint64_t memory = 0;  // the part that must stay in the target's memory
+    std::uint64_t whole = 0;
+  };
   struct Target {
     std::optional<Instant> full_since = {};
     std::size_t refusals = 0;
@@ -46,7 +53,8 @@ class StepChooser {
   };
 
   std::expected<SlotSpan, Obstacle> choose(Instant now, SlotSpan wanted, ShardId to);
-  SlotSpan first_part(SlotSpan wanted, std::uint64_t bytes_max) const;
+  Size size_at(const kv::MoveStatus& target, std::uint16_t slot) const;
+  SlotSpan first_part(SlotSpan wanted, const kv::MoveStatus& target) const;
   const kv::ShardState& shards() const { return node_.replica.machine().shards(); }
 
   const Context& node_;

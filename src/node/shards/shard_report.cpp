@@ -42,6 +42,7 @@ std::string ShardReport::encoded() const {
   out.put(settings);
   out.put_bytes(health);
   out.put(standing.rules_known);
+  if (moves.tiered) moves.tiered->encode(out);
   return bytes;
 }
 
@@ -77,6 +78,7 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
   report.settings = in.u64();
   report.health = in.bytes();
   if (!in.at_end()) report.standing.rules_known = in.u32();
+  if (!in.at_end()) report.moves.tiered = kv::TieredStatus::decode(in);
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }
 

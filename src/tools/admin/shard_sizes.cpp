@@ -11,6 +11,21 @@
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
+namespace {
+
+void take_slot_bytes(const Fields& told, const std::string& field, StoreBytes& bytes) {
+  const auto& pairs = client::items_in(told.fields.at(field));
+  for (std::size_t at = 0; at + 1 < pairs.size(); at += 2) {
+    const std::uint64_t slot = client::number_in(pairs[at]).value_or(kSlotCount);
+    if (slot < kSlotCount) bytes.of_slot[slot] = client::number_in(pairs[at + 1]).value_or(0);
+  }
+}
+
+bool has_tiering(const Fields& told) {
+  return told.fields.contains("disk_room_bytes");
+}
+
+}  // namespace
 
 ShardSizes::ShardSizes(Environment& environment, Cluster& entry, client::ShardMap map,
                        const std::vector<Fields>& moves)
@@ -45,11 +60,9 @@ void ShardSizes::add_newcomer(ShardId shard, Cluster& cluster) {
 void ShardSizes::take_slots(const client::ShardMap::Shard& shard, const Fields& told) {
   if (shard.id == kHomeShard) bytes_.whole_databases = told.number("other_databases_bytes");
   if (told.fields.contains("slot_bytes")) {
-    const auto& pairs = client::items_in(told.fields.at("slot_bytes"));
-    for (std::size_t at = 0; at + 1 < pairs.size(); at += 2) {
-      const std::uint64_t slot = client::number_in(pairs[at]).value_or(kSlotCount);
-      if (slot < kSlotCount) bytes_.of_slot[slot] = client::number_in(pairs[at + 1]).value_or(0);
-    }
+    take_slot_bytes(told, "slot_bytes", bytes_);
+    const bool tells_pinned = told.fields.contains("pinned_slot_bytes");
+    take_slot_bytes(told, tells_pinned ? "pinned_slot_bytes" : "slot_bytes", pinned_);
   } else if (shard.fields.number("keys") > 0) {
     for (const SlotSpan span : shard.slots.spans()) {
       std::fill_n(bytes_.of_slot.begin() + span.first, span.size(),
@@ -70,41 +83,52 @@ SlotSet ShardSizes::slots_after(ShardId shard, const Shares& shares) const {
   return slots;
 }
 
-// Returns the free memory that shard `to` needs to receive its new slots. With `may_evict`,
-// evictable keys don't count, because the shard can evict earlier slots' keys to make space for
-// later slots. Even then, the largest slot must fit as a whole.
-std::uint64_t ShardSizes::room_needed(ShardId to, const Shares& shares, bool may_evict) const {
+// Returns the room that shard `to` needs to receive its new slots. With `may_evict`, evictable keys
+// don't count, because the shard can evict earlier slots' keys to make space for later slots. Even
+// then, the largest slot must fit as a whole.
+std::uint64_t ShardSizes::room_needed(ShardId to, const Shares& shares, bool may_evict,
+                                      bool only_pinned) const {
+  const StoreBytes& bytes = only_pinned ? pinned_ : bytes_;
   std::uint64_t lasting = 0, largest = 0;
   for (const auto& [from, told] : told_) {
     if (from == to) continue;
     const SlotSet slots = common_slots(slots_before(from), shares.at(to));
     const std::uint64_t all = bytes_.of(slots);
     const std::uint64_t evictable = told.maybe_number("evictable_bytes").value_or(all);
-    lasting += all - (may_evict ? std::min(all, evictable) : 0);
+    lasting += std::min(bytes.of(slots), all - (may_evict ? std::min(all, evictable) : 0));
     for (const SlotSpan span : slots.spans()) {
       largest = std::max(
-          largest, std::ranges::max(std::span(bytes_.of_slot).subspan(span.first, span.size())));
+          largest, std::ranges::max(std::span(bytes.of_slot).subspan(span.first, span.size())));
     }
   }
   SlotSet leaving = slots_before(to);
   leaving.remove(slots_after(to, shares));
-  const std::uint64_t freed = bytes_.of(leaving) + told_.at(to).number("hidden_bytes");
+  const std::uint64_t freed =
+      bytes.of(leaving) + told_.at(to).number(only_pinned ? "pinned_hidden_bytes" : "hidden_bytes");
   return std::max({lasting, largest, freed}) - freed;
 }
 
 std::string ShardSizes::lack_of_room(const Shares& shares, bool may_evict) const {
+  const bool home_has_tiering = told_.contains(kHomeShard) && has_tiering(told_.at(kHomeShard));
   for (const auto& [to, told] : told_) {
     if (!shares.contains(to)) continue;
-    const std::string room = may_evict ? "evicting_room" : "room";
-    const std::uint64_t needed = room_needed(to, shares, may_evict);
-    if (needed <= told.maybe_number(room + "_bytes").value_or(UINT64_MAX)) continue;
-    const std::string limit = told.text(room + "_limit");
-    const bool eviction_helps = told.text("evicting_room_limit").contains("memory") &&
-                                room_needed(to, shares, true) <= told.number("evicting_room_bytes");
-    return fmt::format("shard {} has no room for {} more: {} leaves {}. Give it more room{}",
-                       to.value(), bytes_text(needed), limit.empty() ? "its maxmemory" : limit,
-                       bytes_text(told.number(room + "_bytes")),
-                       eviction_helps ? ", or let it evict keys with --allow-eviction" : "");
+    // A newcomer gets the setting when it joins, and only then tells the room on its disks.
+    const bool is_tiered = map_.find(to) == nullptr ? home_has_tiering : has_tiering(told);
+    for (const std::string kind : {"room", "disk_room"}) {
+      const bool only_pinned = is_tiered && kind == "room";
+      const std::string evicting = "evicting_" + kind;
+      const std::string room = may_evict ? evicting : kind;
+      const std::uint64_t needed = room_needed(to, shares, may_evict, only_pinned);
+      if (needed <= told.maybe_number(room + "_bytes").value_or(UINT64_MAX)) continue;
+      const std::string limit = told.text(room + "_limit");
+      const bool eviction_helps =
+          (is_tiered || told.text(evicting + "_limit").contains("memory")) &&
+          room_needed(to, shares, true, only_pinned) <= told.number(evicting + "_bytes");
+      return fmt::format("shard {} has no room for {} more: {} leaves {}. Give it more room{}",
+                         to.value(), bytes_text(needed), limit.empty() ? "its maxmemory" : limit,
+                         bytes_text(told.number(room + "_bytes")),
+                         eviction_helps ? ", or let it evict keys with --allow-eviction" : "");
+    }
   }
   return {};
 }

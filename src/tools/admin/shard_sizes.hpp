@@ -20,7 +20,8 @@ class ShardSizes {
   // Says which shard has not told its sizes, and why. Empty if all have.
   const std::string& doubt() const { return doubt_; }
 
-  // Says which shard lacks the memory for its slots, and what to do. Empty if everything fits.
+  // Says which shard lacks the memory or the disk for its slots, and what to do. Empty if
+  // everything fits.
   std::string lack_of_room(const Shares& shares, bool may_evict) const;
   // Returns text that lists the planned moves, with a table of the shards before and after them.
   std::string describe(const Shares& shares) const;
@@ -29,10 +30,12 @@ class ShardSizes {
   void take_slots(const client::ShardMap::Shard& shard, const Fields& told);
   SlotSet slots_before(ShardId shard) const;
   SlotSet slots_after(ShardId shard, const Shares& shares) const;
-  std::uint64_t room_needed(ShardId to, const Shares& shares, bool may_evict) const;
+  std::uint64_t room_needed(ShardId to, const Shares& shares, bool may_evict,
+                            bool only_pinned) const;
 
   client::ShardMap map_;
   StoreBytes bytes_;
+  StoreBytes pinned_;               // the part of bytes_ that data tiering can't move to the disk
   std::map<ShardId, Fields> told_;  // the sizes reported by each shard that is up
   std::string doubt_;
 };

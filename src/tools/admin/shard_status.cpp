@@ -36,6 +36,7 @@ boost::json::object shard_as_json(const ListedShard& shard, MoveProgress& moves)
           {"leader", shard.fields.number("leader")},
           {"keys", shard.fields.number("keys")},
           {"used_memory", shard.fields.number("used_memory")},
+          {"data_bytes", shard.fields.number("data_bytes")},
           {"nodes", std::move(nodes)},
           {"stopped", shard.fields.text("stopped")},
           {"lost_slots", shard.fields.number("lost_slots")},
@@ -60,6 +61,12 @@ std::string shard_as_line(const ListedShard& shard) {
                      is_known ? shard.fields.text("keys") : "-",
                      is_known ? bytes_text(shard.fields.number("used_memory")) : "-",
                      shard.slots.text());
+}
+
+std::string tiered_data_of(const ListedShard& shard) {
+  if (shard.fields.number("data_tiering") == 0 || shard.fields.number("leader") == 0) return "";
+  return fmt::format("Shard {} has {} of data in memory and on disk.\n", shard.id.value(),
+                     bytes_text(shard.fields.number("data_bytes")));
 }
 
 std::string losses_of(const ListedShard& shard) {
@@ -107,6 +114,7 @@ int show_shards(Environment& environment, Cluster& store, bool json, Duration ti
     table += shard_as_line(shard);
     losses += losses_of(shard);
   }
+  for (const ListedShard& shard : map.shards) table += tiered_data_of(shard);
   if (losses.empty()) losses = refusal_of_entry(store, timeout);
   environment.print(json ? boost::json::serialize(array) + "\n" : table + losses + moving);
   return losses.empty() && std::ranges::all_of(map.shards, is_serving) ? 0 : 1;
