@@ -154,7 +154,7 @@ Reply do_import_append(Execution& execution, Args args) {
     with_collection((*part)->content(), [&]<class T>(const T& added) {
       edit_typed<T>(keyspace, key, [&](T& value) { return fits = add_value_part(added, value); });
     });
-  } else if (whole->view().size() + (*part)->view().size() > execution.value_bytes_max) {
+  } else if (whole->value_weight() + (*part)->view().size() > execution.value_bytes_max) {
     return unloadable(execution, key, DumpError::kSize);
   } else {
     keyspace.append(key, (*part)->view());
@@ -194,7 +194,7 @@ Reply do_import_release(Execution& execution, Args args) {
     const Entry* entry = keyspace.find(key);
     if (entry == nullptr) continue;
     const std::uint64_t expires_ms = entry->expires_ms();
-    const auto* hash = find_in<Hash>(entry->content());
+    const auto* hash = entry->resident<Hash>();  // a cold hash has no fields that expire
     if (hash != nullptr && count_held_fields(*hash) > 0) release_fields(execution, key, *hash);
     if (!kKeyShift.is_held(expires_ms)) continue;
     if (expires_ms - kKeyShift.added_ms <= keyspace.expired_until_ms()) {
@@ -285,7 +285,7 @@ constexpr Command kImportValueCommands[] = {
      .keys = {3, 3, 1, Use::kInsert}, .run = do_import_append, .work = {work_of_appended_value},
      .categories = kLikeRestore, .since = "0.3.0", .syntax = "rdb-version key value",
      .summary = "For `holdfast import`: adds a part of a large value to a key."},
-    {.name = "import|release", .arity = -3, .flags = kNoScript | kFrees,
+    {.name = "import|release", .arity = -3, .flags = kNoScript | kFrees | kNoValues,
      .keys = {2, -1, 1, Use::kUpdate}, .run = do_import_release, .categories = kLikeRestore,
      .since = "0.3.0", .syntax = "key [key ...]",
      .summary = "For `holdfast import`: lets the expiries take effect that it has held back."},

@@ -207,7 +207,17 @@ Reply take_chunk(Execution& execution, ChunkId id, MovedRevisions revisions, con
   return took_chunk(execution);
 }
 
+void warm_changed_keys(Databases& databases, std::string_view records) {
+  for (Reader in(records); !in.at_end();) {
+    const MoveRecord record = MoveRecord::decode(in);
+    const bool replaces_key = record.kind == MoveRecord::Kind::kPair && record.pair.piece == 0;
+    if (in.ok() && record.writes_key() && !replaces_key)
+      warm_staged_key(databases, 0, record.pair.key);
+  }
+}
+
 Reply apply_move(Execution& execution, const StageMove& stage) {
+  if (execution.databases.cold().keys > 0) warm_changed_keys(execution.databases, stage.records);
   execution.work_done += stage.records.size();
   return take_chunk(execution, stage.id, stage.revisions, [&](const Incoming& step) {
     for (Reader in(stage.records); !in.at_end();) {
@@ -330,9 +340,12 @@ Reply learn_slots(Execution& execution, const SlotMap& other) {
   if (is_soon || !gained.empty()) {
     if (auto wait = wait_until(execution, given_ms)) return *wait;
   }
+  const bool activates =
+      moves.incoming && moves.incoming->is_sealed && gained.covers(moves.incoming->span);
+  if (activates) warm_staged_streams(execution.databases, Reader(moves.incoming->metadata).bytes());
   shards.slots = merged;
   if (!gained.empty()) shards.forwarders.close_all();
-  if (moves.incoming && moves.incoming->is_sealed && gained.covers(moves.incoming->span)) {
+  if (activates) {
     gained.remove(moves.incoming->span);
     activate(execution, *std::exchange(moves.incoming, {}));
   }

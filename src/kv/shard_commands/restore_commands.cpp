@@ -218,6 +218,36 @@ bool load_restored_record(Execution& execution, Reader& in) {
   return false;
 }
 
+// Reads one record, and warms the cold values that load_restored_record() will need for it.
+void warm_restored_record(Databases& databases, Reader& in) {
+  switch (RestoreRecord{in.u8()}) {
+    case RestoreRecord::kPair: {
+      const std::uint32_t database = in.u32();
+      const std::uint8_t type = in.u8();
+      if (database >= kDatabasesMax || type >= kTypeCount) break;
+      const Pair pair = get_pair(Type{type}, in);
+      if (pair.piece > 0) warm_staged_key(databases, database, pair.key);
+      return;
+    }
+    case RestoreRecord::kScript:
+      get_script(in);
+      return;
+    case RestoreRecord::kSession:
+      get_session(in);
+      return;
+    case RestoreRecord::kFeeds:
+      return warm_staged_streams(databases, in.bytes());
+    case RestoreRecord::kSwap:
+      in.u32();
+      in.u64();
+      return;
+    case RestoreRecord::kNumbers:
+      RestoredNumbers::decode(in);
+      return;
+  }
+  in.fail();
+}
+
 // IMPORT LOAD attempt checksum-before checksum-after bytes …
 // Loads the next records of the backup. The tool's running checksum, before and after these
 // records, reveals a repeated or missing command.
@@ -235,6 +265,10 @@ Reply do_import_load(Execution& execution, Args args) {
   if (execution.memory.is_set() && fill_of(execution) > execution.memory.footprint_max)
     return out_of_room(execution);
   const std::string records = joined_arguments(args.subspan(5));
+  if (execution.databases.cold().keys > 0) {
+    for (Reader in(records); in.ok() && !in.at_end();)
+      warm_restored_record(execution.databases, in);
+  }
   execution.work_done += records.size();
   for (Reader in(records); !in.at_end(); ++state.writes) {
     execution.work_done += kRecordWork;
