@@ -79,8 +79,8 @@ def flip_bit_in(node, value):
 
 
 def damage_one(node, values):
-    """Damages the record of a string in the node's cold files, and returns its key."""
-    return next(key for key, value in values.items() if "string" in key and flip_bit_in(node, value))
+    """Damages the record of a string in the node's cold files, and returns its key, or None."""
+    return next((key for key, value in values.items() if "string" in key and flip_bit_in(node, value)), None)
 
 
 class Moves:
@@ -137,7 +137,7 @@ class Damage:
         store.join("--no-rebalance")
         leader = store[1].leader()
         values = fill(leader, 30, prefix="{a}")
-        damage_one(leader, values)
+        assert damage_one(leader, values)
         store.move(key_slot(b"a"), 2)
         assert number(leader, "cold_repaired_keys") == 1
         check(leader, values)
@@ -154,6 +154,21 @@ class Damage:
             assert source.ask("SET", key, "new") == "OK"
             assert command.wait() == 0
         check(source, values)
+
+    def test_FlippedBitInAStagedKeyThatChanges_CostsNoNode(self, new_store):
+        store = new_store(1, options=(TIERING, AT_ONCE))
+        store.new_shard(2, 3).start()
+        store.join("--no-rebalance")
+        source, follower = store[1][1], store[2].followers()[0]
+        values = fill(source, 90, 20_000, "{a}")
+        with store.tool.start("shard", "move", key_slot(b"a"), "--to=2", "--max-rate=500kb") as command:
+            key = wait_until("a staged key is damaged", lambda: damage_one(follower, values))
+            values[key] += "more"
+            assert source.ask("APPEND", key, "more") == len(values[key])
+            assert command.wait() == 0
+        follower.await_log("can't be read")
+        follower.await_answer("GET", key)
+        check(follower, values)
 
 
 class Room:
