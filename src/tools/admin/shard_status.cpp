@@ -30,19 +30,21 @@ boost::json::object shard_as_json(const ListedShard& shard, MoveProgress& moves)
                                            {"shard_address", node.text("shard_address")},
                                            {"connected", node.number("connected") != 0}});
   }
-  return {{"shard", shard.id.value()},
-          {"cluster", shard.fields.text("cluster")},
-          {"slots", slots_as_json(shard.slots)},
-          {"leader", shard.fields.number("leader")},
-          {"keys", shard.fields.number("keys")},
-          {"used_memory", shard.fields.number("used_memory")},
-          {"data_bytes", shard.fields.number("data_bytes")},
-          {"nodes", std::move(nodes)},
-          {"stopped", shard.fields.text("stopped")},
-          {"lost_slots", shard.fields.number("lost_slots")},
-          {"coming", slots_as_json(moves.coming[shard.id])},
-          {"left_bytes", moves.senders[shard.id].left_bytes},
-          {"left_seconds", (moves.senders[shard.id].left_ms + 999) / 1000}};
+  boost::json::object object{{"shard", shard.id.value()},
+                             {"cluster", shard.fields.text("cluster")},
+                             {"slots", slots_as_json(shard.slots)},
+                             {"leader", shard.fields.number("leader")},
+                             {"keys", shard.fields.number("keys")},
+                             {"used_memory", shard.fields.number("used_memory")},
+                             {"nodes", std::move(nodes)},
+                             {"stopped", shard.fields.text("stopped")},
+                             {"lost_slots", shard.fields.number("lost_slots")},
+                             {"coming", slots_as_json(moves.coming[shard.id])},
+                             {"left_bytes", moves.senders[shard.id].left_bytes},
+                             {"left_seconds", (moves.senders[shard.id].left_ms + 999) / 1000}};
+  if (shard.fields.number("data_tiering") != 0)
+    object["data_bytes"] = shard.fields.number("data_bytes");
+  return object;
 }
 
 constexpr std::string_view kShardColumns = "{:<7}{:<7}{:<10}{:<24}{:>12}{:>10}  {}\n";
