@@ -439,7 +439,8 @@ void Plan::use_tiering() {
       .file_bytes = rng.between(500, 30'000),
       .batch_bytes = rng.between(200, 8'000),
       .tidy_interval = rng.between(std::chrono::milliseconds(50), std::chrono::seconds(1)),
-      .scanned_bytes = rng.between(100, 50'000)};
+      .scanned_bytes = rng.between(100, 50'000),
+      .reserve_bytes_max = 64 << 10};
   if (faults.empty()) return;
   if (rng.chance(0.4)) add_faults(FaultKind::kColdReadsFail, 3, seconds(4), rng);
   if (nodes < 3 || !workloads.empty() || !rng.chance(0.4)) return;

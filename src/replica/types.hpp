@@ -34,6 +34,7 @@ struct TieringConfig {
   std::uint64_t batch_bytes = 1 << 20;  // are written and synced at once
   Duration tidy_interval = std::chrono::seconds(1);
   std::size_t scanned_bytes = 4 << 20;  // the scan for damage reads this much in each interval
+  std::uint64_t reserve_bytes_max = UINT64_MAX / 4;  // bounds the reserve for a snapshot
 };
 
 // A replica's settings.

@@ -22,6 +22,12 @@ void add_to_batch(CoolingBatch& batch, const Keyspace& keyspace, const Entry& en
   batch.items.push_back(std::move(item));
 }
 
+bool is_candidate(const Keyspace& keyspace, const Entry& entry, const CoolingChoice& choice) {
+  if (entry.is_cold() || entry.value_weight() < choice.weight_min) return false;
+  if (choice.sparing_seed != 0 && checksum(entry.key(), choice.sparing_seed) % 4 == 0) return false;
+  return keyspace.tables().cold_rule().allows(entry);
+}
+
 bool has_value(const Entry* entry, const ValueSummary& summary) {
   return entry != nullptr && entry->type() == summary.type &&
          entry->value_weight() == summary.weight && summary_of(*entry) == summary;
@@ -58,15 +64,6 @@ bool Cooler::has_candidates() const {
          std::ranges::any_of(std::as_const(databases_), [](const Keyspace& keyspace) {
            return keyspace.size() > 0 && keyspace.tables().warm_slots().any();
          });
-}
-
-// The stream of a feed stays in memory, because it is written after its request can be undone.
-bool Cooler::is_candidate(const Keyspace& keyspace, const Entry& entry,
-                          const CoolingChoice& choice) const {
-  if (entry.is_cold() || entry.value_weight() < choice.weight_min) return false;
-  if (choice.sparing_seed != 0 && checksum(entry.key(), choice.sparing_seed) % 4 == 0) return false;
-  return keyspace.tables().cold_rule().allows(entry) &&
-         (entry.type() != Type::kStream || !feeds_.is_stream(keyspace.database(), entry.key()));
 }
 
 bool Cooler::collect_unused(const CoolingChoice& choice, std::uint64_t bytes, CoolingBatch& batch) {

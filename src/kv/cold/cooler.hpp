@@ -48,7 +48,7 @@ struct CoolingChoice {
 // REQUIRES: no function is called during a request.
 class Cooler {
  public:
-  Cooler(Databases& databases, const Feeds& feeds) : databases_(databases), feeds_(feeds) {}
+  explicit Cooler(Databases& databases) : databases_(databases) {}
 
   // False if collect_unused() would find nothing, even in a second pass.
   bool has_candidates() const;
@@ -83,11 +83,8 @@ class Cooler {
 
   bool walk(Cursor& cursor, Slots slots, Visit visit);
   static bool walk_part(Keyspace& keyspace, Cursor& cursor, std::uint64_t& effort, Visit visit);
-  bool is_candidate(const Keyspace& keyspace, const Entry& entry,
-                    const CoolingChoice& choice) const;
 
   Databases& databases_;
-  const Feeds& feeds_;
   Cursor unused_;
   Cursor misplaced_;
 };

@@ -9,9 +9,11 @@
 namespace holdfast::kv {
 namespace {
 
-// A feed with VALUES copies a short string also if only its name or expiry changes.
+// A feed with VALUES copies a short string also if only its name or expiry changes. And a stream
+// may get the name of a feed's stream.
 bool may_go_to_feed(const Command& command, const Entry& entry, const Feeds* feeds) {
-  if (feeds == nullptr || !command.is_write() || entry.type() != Type::kString) return false;
+  if (feeds == nullptr || feeds->empty() || !command.is_write()) return false;
+  if (entry.type() != Type::kString) return entry.type() == Type::kStream;
   return std::ranges::any_of(
       *feeds, [&](const Feed& feed) { return entry.value_weight() <= feed.value_bytes; });
 }
@@ -47,7 +49,8 @@ void warm_needed_values(const Command& command, Keyspace& keyspace, const Feeds&
   StoredKeys& stored = keyspace.stored();
   for_each_needed(command, keyspace, &feeds, args, [&](const Entry& entry, Use use) {
     entry.content();
-    if (traits_of(use).writes && !command.has(flag::kIgnoresValues))
+    const bool changes = traits_of(use).writes && !command.has(flag::kIgnoresValues);
+    if (changes || (entry.type() == Type::kStream && may_go_to_feed(command, entry, &feeds)))
       stored.warm(**stored.tables().locate(entry.key()).entry);
   });
 }

@@ -80,7 +80,7 @@ struct State {
   FeedWriter feed_writer{feeds, databases};
   Eviction eviction{databases, feeds};
   Indexer indexer{databases};
-  Cooler cooler{databases, feeds};
+  Cooler cooler{databases};
   Sources sources;
   std::uint64_t renumbered_cluster = 0;  // of the last Renumber
   Journal journal{databases, scripts, libraries, notifier};

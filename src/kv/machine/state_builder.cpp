@@ -50,6 +50,7 @@ bool StateBuilder::load(StateHeader header) {
   state_->request_limits = header.request_limits;
   if (!state_->subscribers.restore(header.subscribers)) return false;
   if (!state_->feeds.restore(header.feeds)) return false;
+  state_->feeds.pin_streams(state_->databases);
   if (!state_->declarations.restore(header.declarations)) return false;
   if (!state_->shards.restore(header.shards)) return false;
   if (!state_->script_guard.restore(header.rules, header.runaways)) return false;

@@ -110,6 +110,7 @@ Reply State::execute(const Call& call, Execution& execution) {
 }
 
 void State::update_feeds() {
+  feeds.pin_streams(databases);
   if (std::exchange(notifier.feed_writer, nullptr) != nullptr) work_done += feed_writer.append();
   if (!feeds.empty()) notifier.feed_writer = &feed_writer;
 }

@@ -158,9 +158,15 @@ void Databases::set_tiering(Tiering tiering) {
   if (was_on != tiering_.is_on) follow_cold_rules();
 }
 
+void Databases::set_feed_streams(ColdRule::Names names) {
+  feed_streams_ = std::make_shared<ColdRule::Names>(std::move(names));
+  if (tiering_.is_on) follow_cold_rules();
+}
+
 ColdRule Databases::cold_rule_of(std::uint32_t number) const {
   ColdRule rule{.is_on = tiering_.is_on};
   if (!rule.is_on) return rule;
+  rule.feed_streams = feed_streams_;
   for (const auto& [name, defined] : indexes_.all()) {
     if (name.first != number) continue;
     for (const std::string& prefix : defined.definition->prefixes) rule.indexed_prefixes[prefix];

@@ -70,6 +70,7 @@ class Databases {
   // Visits all keys if that turns tiering on or off. With tiering, set_indexes() and swap() also
   // visit those of a database whose indexed prefixes change.
   void set_tiering(Tiering tiering);
+  void set_feed_streams(ColdRule::Names names);
   // Exchanges the contents of two databases, in constant time. This counts as a change of each of
   // their keys.
   void swap(std::uint32_t first, std::uint32_t second);
@@ -168,6 +169,7 @@ class Databases {
   IndexDefinitions indexes_;
   std::optional<IndexDefinitions> indexes_before_;  // their first change in the current step
   Tiering tiering_;
+  std::shared_ptr<const ColdRule::Names> feed_streams_ = std::make_shared<ColdRule::Names>();
   bool is_in_step_ = false;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> swaps_;  // of the current step
 };

@@ -40,6 +40,7 @@ Feed* Feeds::find(std::uint32_t database, std::string_view stream) {
 }
 
 Feed& Feeds::append(Feed feed) {
+  has_changed_ = true;
   by_stream_[feed.stream][feed.database] = feeds_.size();
   by_prefix_[feed.database][feed.prefix].push_back(feeds_.size());
   none_ends_before_ms_ = 0;
@@ -69,7 +70,14 @@ bool Feeds::drop(std::uint32_t database, std::string_view stream, Databases& dat
   return true;
 }
 
+void Feeds::tell_streams(Databases& databases) const {
+  ColdRule::Names names;
+  for (const Feed& feed : feeds_) names.insert(feed.stream);
+  databases.set_feed_streams(std::move(names));
+}
+
 void Feeds::index_again() {
+  has_changed_ = true;
   by_stream_.clear();
   by_prefix_.clear();
   for (Feed& feed : std::exchange(feeds_, {})) append(std::move(feed));

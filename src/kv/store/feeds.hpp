@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/prefixes.hpp"
@@ -85,6 +86,11 @@ class Feeds {
   // Called after SWAPDB. Feeds are not swapped with the keys, so this moves each feed's stream back
   // to the database number that the feed was created in.
   void keep_streams(std::uint32_t first, std::uint32_t second, Databases& databases) const;
+  // Must be called after feeds were added or removed, so that their streams count as memory that
+  // data tiering can't free.
+  void pin_streams(Databases& databases) {
+    if (std::exchange(has_changed_, false)) tell_streams(databases);
+  }
   // All further entries, also those of new feeds, get numbers above `floor`.
   void skip_to(std::uint64_t floor);
 
@@ -106,6 +112,7 @@ class Feeds {
 
   Feed& append(Feed feed);
   void index_again();
+  void tell_streams(Databases& databases) const;
 
   std::vector<Feed> feeds_;  // in the order of their creation
   // Both maps hold indexes into feeds_. Their uint32_t keys are database numbers.
@@ -115,6 +122,7 @@ class Feeds {
   // A new feed starts its entry numbers here, above those of all dropped feeds. So if a feed is
   // dropped and created again, its readers see a gap, and know that they may have missed changes.
   std::uint64_t above_dropped_ = 0;
+  bool has_changed_ = true;  // since the last call of pin_streams()
 };
 
 }  // namespace holdfast::kv

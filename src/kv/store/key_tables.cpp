@@ -155,11 +155,29 @@ void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, std::uint64_t
 
 void KeyTables::set_cold_rule(ColdRule rule) {
   if (rule == cold_rule_) return;
+  if (rule.is_on && cold_rule_.is_on && rule.indexed_prefixes == cold_rule_.indexed_prefixes)
+    return set_feed_streams(std::move(rule.feed_streams));
   cold_rule_ = std::move(rule);
   totals_.cold = {};
   slot_tiered_memory_ = {};
   for (std::uint16_t slot = 0; slot < slots_.size(); ++slot)
     slots_[slot].entries.for_each([&](const Entry& entry) { count_cold(slot, entry, 1); });
+}
+
+void KeyTables::set_feed_streams(std::shared_ptr<const ColdRule::Names> names) {
+  std::vector<std::string> changed;
+  if (totals_.size > 0) {
+    std::ranges::set_symmetric_difference(*cold_rule_.feed_streams, *names,
+                                          std::back_inserter(changed));
+  }
+  const auto count_changed = [&](std::uint64_t factor) {
+    for (const std::string& name : changed) {
+      if (const Entry* entry = find(name)) count_cold(key_slot(name), *entry, factor);
+    }
+  };
+  count_changed(-std::uint64_t{1});
+  cold_rule_.feed_streams = std::move(names);
+  count_changed(1);
 }
 
 KeyTables::Location KeyTables::locate(std::string_view key) {

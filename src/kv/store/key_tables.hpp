@@ -97,7 +97,7 @@ class KeyTables {
   std::uint64_t digest(std::uint32_t rules = kRules) { return digests_.sum(slots_, rules); }
 
   const ColdRule& cold_rule() const { return cold_rule_; }
-  // Visits all entries if the rule is a new one.
+  // Visits all entries if the rule differs in more than the streams of feeds.
   void set_cold_rule(ColdRule rule);
   // The slots that may have values which could be cooled. The Cooler clears their bits.
   const std::bitset<kSlotCount>& warm_slots() const { return warm_slots_; }
@@ -134,6 +134,7 @@ class KeyTables {
   const EntryHandle& add(std::uint16_t slot, std::uint64_t position, EntryHandle entry);
   // `factor` is 1 for remember(), and -1 for forget().
   void count_cold(std::uint16_t slot, const Entry& entry, std::uint64_t factor);
+  void set_feed_streams(std::shared_ptr<const ColdRule::Names> names);
   // Counts an entry that is inserted (change = 1) or erased (-1).
   void count(std::uint16_t slot, const Entry& entry, int change) {
     totals_.size += static_cast<std::size_t>(change);

@@ -2,7 +2,9 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -19,10 +21,14 @@ inline constexpr std::uint64_t kColdCollectionBytesMax = 1 << 20;
 // Decides which values of one database may be cold. All replicas have the same rule, so they agree
 // on how much data must stay in memory, whatever each of them has really cooled.
 struct ColdRule {
+  using Names = std::set<std::string, std::less<>>;
+
   // Whether the value may be cold, however small it is. Hashes with expiring fields and keys that a
-  // search index covers must stay in memory.
+  // search index covers must stay in memory. So must the stream of a feed, because it is written
+  // when its request can no longer be undone.
   bool allows(const Entry& entry) const {
-    return is_on && fits_into_record(entry) && (indexed_prefixes.empty() || !is_indexed(entry));
+    return is_on && fits_into_record(entry) && (indexed_prefixes.empty() || !is_indexed(entry)) &&
+           (entry.type() != Type::kStream || !feed_streams->contains(entry.key()));
   }
   // Whether the value counts as one that needs no memory.
   bool covers(const Entry& entry) const {
@@ -33,6 +39,7 @@ struct ColdRule {
   bool is_on = false;
   // The mapped values mean nothing; for_each_prefix_of() needs a map.
   std::map<std::string, bool, std::less<>> indexed_prefixes = {};
+  std::shared_ptr<const Names> feed_streams = {};  // of all databases; null unless `is_on`
 
  private:
   static bool fits_into_record(const Entry& entry);

@@ -42,8 +42,9 @@ std::uint64_t reserve_bytes_of(storage::Disk& disk, const Options& options) {
   const bool is_tiered =
       options.data_tiering == "yes" || disk.list(storage::cold_dir(options.data)).has_value();
   if (!is_tiered || options.disk_reserve_bytes == 0) return options.disk_reserve_bytes;
-  return options.disk_reserve_bytes + options.replica.tiering.file_bytes +
-         std::min<std::uint64_t>(options.maxmemory, UINT64_MAX / 4);
+  const replica::TieringConfig& tiering = options.replica.tiering;
+  return options.disk_reserve_bytes + tiering.file_bytes +
+         std::min<std::uint64_t>(options.maxmemory, tiering.reserve_bytes_max);
 }
 
 Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory,

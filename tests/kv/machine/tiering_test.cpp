@@ -181,6 +181,21 @@ TEST(Tiering, UnreadableValue_IsAnErrorUntilAPeersCopyArrives) {
   EXPECT_FALSE(peer.state().cooler().find_record("key", damaged.summary));
 }
 
+TEST(Tiering, StreamOfAFeed_CountsAsMemoryAndIsNeverCold) {
+  TieredMachine machine;
+  machine.run({"XADD", "other", "1-0", "field", std::string(50'000, 'x')});
+  machine.cool();
+  machine.run({"FEED", "CREATE", "feed", "key", "VALUES", "60000"});
+  const std::uint64_t before = machine.state().footprint();
+  machine.run({"SET", "key", std::string(50'000, 'x')});
+  EXPECT_GT(machine.state().footprint(), before + 50'000);
+  machine.run({"RENAME", "other", "feed"});
+  machine.cool();
+  EXPECT_FALSE(machine.state().keyspace(0).find("feed")->is_cold());
+  machine.run({"FEED", "DROP", "feed"});
+  EXPECT_TRUE(machine.state().has_right_account());
+}
+
 TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
   TieredMachine cold, hot;
   for (TieredMachine* machine : {&cold, &hot}) {
