@@ -19,6 +19,7 @@
 #include "config/setting.hpp"
 #include "kv/core/call.hpp"
 #include "server/entry_monitor.hpp"
+#include "server/net/listener.hpp"
 #include "server/service_manager.hpp"
 #include "tools/backup/backup.hpp"
 #include "tools/bucket/path.hpp"
@@ -34,12 +35,26 @@ int run_replaying(tools::ReplayOptions& replay, const Tool& tool,
                   tools::Signals signals = tools::Signals::kEndProcess) {
   const server::EntryMonitor watch([](const std::string& line) { std::cerr << line + "\n"; });
   replay.executing = &server::EntryMonitor::entry();
+  constexpr std::size_t kColdFilesMax = 1 << 20;  // all of them stay open
+  server::make_room_for_clients(kColdFilesMax);
   try {
     return tools::run_in_process(tool, signals);
   } catch (const std::exception& error) {
     server::EntryMonitor::exit_if_executing(error);
     throw;
   }
+}
+
+int back_up_despite_damage(tools::Environment& environment, const tools::Endpoints& endpoints,
+                           tools::BackupOptions options) {
+  constexpr int kDataIsLost = 5;
+  bool has_lost = false;
+  options.replay.report_loss = [&](const std::string& text) {
+    has_lost = true;
+    environment.notice(text);
+  };
+  const int code = tools::back_up(environment, endpoints, options);
+  return has_lost ? kDataIsLost : code;
 }
 
 void set_bucket_tool(CLI::App& command, int& exit_code, Tool tool) {
@@ -271,6 +286,7 @@ void add_backup_command(CLI::App& app, int& exit_code) {
   const auto settings = std::make_shared<tools::BackupOptions>();
   const auto archive = std::make_shared<tools::ArchiveOptions>();
   const auto follows = std::make_shared<bool>();
+  const auto skips_damage = std::make_shared<bool>();
   add_required(*command, "FILE", settings->file,
                "The backup file to write, or - for stdout. With\n--follow, the folder of the "
                "archive. Both may be\ns3://BUCKET/PATH");
@@ -284,7 +300,10 @@ void add_backup_command(CLI::App& app, int& exit_code) {
       *command, settings->replay,
       "With --data: leave out this log entry and all later\nones. Use this if the entry ends "
       "every node. For an\narchive it may be a time, as for `holdfast restore`");
-  for (const char* name : {"--until", "--stop-at-damage"})
+  command->add_flag("--skip-damaged", *skips_damage,
+                    "With --data: leave out the keys whose cold values\ncan't be read, and name "
+                    "them. Exit code 5: the\nbackup is written, but data is lost");
+  for (const char* name : {"--until", "--stop-at-damage", "--skip-damaged"})
     command->get_option(name)->needs("--data");
   command->add_flag("--force", settings->force,
                     "If FILE exists, replace it once the new backup is\ncomplete");
@@ -304,9 +323,10 @@ void add_backup_command(CLI::App& app, int& exit_code) {
       ->excludes("--follow", "--data");
   add_archive_options(*command, *archive);
   add_bucket_options(*command);
-  command->callback([command, follows, settings, archive, endpoints, &exit_code] {
+  command->callback([command, follows, skips_damage, settings, archive, endpoints, &exit_code] {
     const auto save = [&](tools::Environment& environment) {
-      return tools::back_up(environment, *endpoints, *settings);
+      return *skips_damage ? back_up_despite_damage(environment, *endpoints, *settings)
+                           : tools::back_up(environment, *endpoints, *settings);
     };
     const auto follow = [&](tools::Environment& environment) {
       return tools::follow_cluster(environment, *endpoints, *archive);

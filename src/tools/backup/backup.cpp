@@ -28,7 +28,8 @@ void save_stopped_node(Environment& environment, const BackupOptions& options,
     throw BadValue("--until: " + text + " is not the index of a log entry, such as 1234");
   }
   if (options.replay.stops_at_damage) throw BadValue("--stop-at-damage needs an archive");
-  Replay replay = replay_folder(environment.disk(), options.data, until, options.replay.executing);
+  Replay replay = replay_folder(environment.disk(), options.data, until, options.replay,
+                                {&environment, options.spool_near()});
   const auto known = storage::read_commit_file(environment.disk(), options.data);
   if (const Index last = replay.end().last.index; !until && known && last < known->stored) {
     environment.notice(fmt::format(
@@ -41,15 +42,16 @@ void save_stopped_node(Environment& environment, const BackupOptions& options,
 
 DraftedBackup draft_backup(Environment& environment, Cluster& cluster, const BackupOptions& options,
                            const DraftMaker& make_draft) {
-  const bool is_file = options.file != "-" && !bucket::is_url(options.file);
-  const std::string near = is_file ? storage::parent_dir(options.file) : "";
+  const std::string near = options.spool_near();
   if (options.accepts_survivors)
     return fetch_survivors(environment, cluster, options, make_draft, near);
   if (options.data.empty())
     return fetch_store(environment, cluster, make_draft, near, options.is_partial);
-  if (is_archive(environment, options.data))
+  if (is_archive(environment, options.data)) {
+    if (options.replay.report_loss) throw BadValue("--skip-damaged needs a node's data folder");
     return save_store_moment(environment, {options.data, options.replay, near, options.is_partial},
                              make_draft);
+  }
   refuse_other_than_folder(environment, options.data, "`holdfast restore` takes it as it is");
   storage::SnapshotDraft draft = make_draft();
   save_stopped_node(environment, options, draft);
@@ -153,8 +155,8 @@ std::string back_up_to_stream(Environment& environment, const Endpoints& endpoin
   return describe_backup(output.name(), source, summary, false);
 }
 
-// The state of a folder, an archive or a survivor is in memory anyway. That of a cluster only
-// passes through.
+// The state of a folder, an archive or a survivor goes to a temporary file first. That of a cluster
+// only passes through.
 UploadedStore upload_backup(Environment& environment, Cluster& cluster,
                             const BackupOptions& options) {
   if (options.is_of_quorum())
@@ -188,6 +190,11 @@ void back_up_to_bucket(Environment& environment, const Endpoints& endpoints,
 }
 
 }  // namespace
+
+std::string BackupOptions::spool_near() const {
+  const bool is_on_disk = file != "-" && !file.starts_with("/dev/") && !bucket::is_url(file);
+  return is_on_disk ? storage::parent_dir(file) : "";
+}
 
 int back_up_to_file(Environment& environment, const Endpoints& endpoints,
                     const BackupOptions& options) {

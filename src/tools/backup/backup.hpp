@@ -22,6 +22,9 @@ struct ReplayOptions {
   bool stops_at_damage = false;
   // If not null, receives the index of each entry while it executes; see server::EntryMonitor.
   std::atomic<std::uint64_t>* executing = nullptr;
+  // --skip-damaged: if set, cold values that can't be read are left out. This function gets a
+  // sentence for each lost key, and for each request that was executed without such a value.
+  std::function<void(const std::string&)> report_loss = {};
 };
 
 struct BackupOptions {
@@ -36,6 +39,8 @@ struct BackupOptions {
   bool accepts_survivors = false;
 
   bool is_of_quorum() const { return data.empty() && !accepts_survivors; }
+  // The best folder for temporary files. It is empty unless `file` is on a disk.
+  std::string spool_near() const;
 };
 
 struct ArchiveOptions {

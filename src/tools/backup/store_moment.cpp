@@ -74,16 +74,16 @@ Cut entry_before_shards(const StoreArchive& archive, Index index) {
       "`holdfast log` prints it");
 }
 
-DraftedBackup save_cut(Environment& environment, const Cut& cut, const ReplayOptions& options,
+DraftedBackup save_cut(Environment& environment, const Cut& cut, const MomentOptions& options,
                        storage::SnapshotDraft draft) {
-  save_moment(environment, cut.log->archive, cut.moment, options, draft);
+  save_moment(environment, cut.log->archive, cut.moment, options.replay, draft, options.spool_near);
   BackupSummary summary = or_throw(read_backup(draft.file(), draft.path()));
   return {cut.log->archive.dir(), std::move(summary), std::move(draft)};
 }
 
 DraftedBackup save_cuts(Environment& environment, const std::vector<Cut>& cuts,
                         const MomentOptions& options, const DraftMaker& make_draft) {
-  if (cuts.size() == 1) return save_cut(environment, cuts.front(), options.replay, make_draft());
+  if (cuts.size() == 1) return save_cut(environment, cuts.front(), options, make_draft());
   const std::uint64_t last_ms = end_of_cut_log(std::ranges::max(cuts, {}, end_of_cut_log));
   std::vector<DraftedBackup> parts;
   for (const Cut& cut : cuts) {
@@ -91,11 +91,10 @@ DraftedBackup save_cuts(Environment& environment, const std::vector<Cut>& cuts,
     const kv::ShardState first =
         parts.empty() ? kv::ShardState() : shards_in(parts.front().summary);
     if (first.own == kHomeShard && !first.groups.contains(cut.log->shard)) continue;
-    DraftedBackup part =
-        save_cut(environment, cut, options.replay, make_spool_for(environment, options));
+    DraftedBackup part = save_cut(environment, cut, options, make_spool_for(environment, options));
     const bool is_shard = shards_in(part.summary).has_several();
     if (!is_shard && cut.log->shard == kHomeShard)
-      return save_cut(environment, cut, options.replay, make_draft());
+      return save_cut(environment, cut, options, make_draft());
     if (is_shard) parts.push_back(std::move(part));
     const std::uint64_t apart_max_ms = kEndsApartMaxMs + idle_lag_ms(options.dir);
     if (!options.replay.until.empty() || last_ms - end_of_cut_log(cut) <= apart_max_ms) continue;

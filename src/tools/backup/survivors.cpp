@@ -78,11 +78,14 @@ ShardToSave examine_shard(Cluster& cluster) {
   return shard;
 }
 
-Replay load_newest_snapshot(Environment& environment, Cluster& cluster, Cluster::Node& node) {
-  if (node.status.number("snapshot_index") == 0) return {kv::StateMachine(), {}, node.link.name()};
+Replay load_newest_snapshot(Environment& environment, Cluster& cluster, Cluster::Node& node,
+                            const std::string& spool_near) {
+  const Scratch scratch{&environment, spool_near};
+  if (node.status.number("snapshot_index") == 0)
+    return {kv::StateMachine(), {}, node.link.name(), std::make_unique<ReplayStorage>(scratch)};
   std::optional<Replay> replay;
   read_newest_snapshot(environment, cluster, node.link, [&](storage::File& file) {
-    replay.emplace(load_backup(file, "the snapshot of " + node.link.name()));
+    replay.emplace(load_backup(file, "the snapshot of " + node.link.name(), scratch));
   });
   return std::move(replay).value();
 }
@@ -115,16 +118,16 @@ void apply_stored_entries(Environment& environment, Link& link, Index last, Repl
 // Rebuilds the state from the node's snapshot and whole log. The node's own state may lack
 // acknowledged writes, because after a restart it does not know which entries are committed.
 Replay replay_survivor(Environment& environment, Cluster& cluster, const Survivor& survivor,
-                       std::atomic<std::uint64_t>* executing) {
+                       const BackupOptions& options) {
   environment.notice(label_of(cluster) +
                      fmt::format("there is no quorum; saving node {} at {}, which has the newest "
                                  "log of those that answer",
                                  survivor.id, survivor.address.to_string()));
   Cluster::Node node = cluster.open(survivor.address);
   if (node.is_unborn) throw Failure(node.link.name() + ": it has lost its data meanwhile");
-  Replay replay = load_newest_snapshot(environment, cluster, node);
+  Replay replay = load_newest_snapshot(environment, cluster, node, options.spool_near());
   apply_stored_entries(environment, node.link, Index(node.status.number("last_index")), replay,
-                       executing);
+                       options.replay.executing);
   if (!replay.end().last.index) throw Failure(node.link.name() + ": it has no data");
   return replay;
 }
@@ -185,9 +188,8 @@ DraftedBackup save_shard(Environment& environment, const ShardToSave& shard,
   for (const Survivor& survivor : shard.survivors) {
     std::optional<Replay> replay;
     try {
-      const auto failure = failure_of([&] {
-        replay.emplace(replay_survivor(environment, cluster, survivor, options.replay.executing));
-      });
+      const auto failure = failure_of(
+          [&] { replay.emplace(replay_survivor(environment, cluster, survivor, options)); });
       if (failure)
         environment.notice(fmt::format("node {} can't be saved: {}", survivor.id, *failure));
     } catch (const TooNew&) {

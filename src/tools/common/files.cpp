@@ -70,11 +70,17 @@ void throw_error(const storage::StorageError& error) {
   throw Failure(error.message);
 }
 
-storage::SnapshotDraft make_spool(Environment& environment, const std::string& near) {
+storage::SnapshotDraft make_spool(Environment& environment, const std::string& near,
+                                  std::uint64_t room_bytes) {
   std::vector<std::string> folders = environment.temporary_folders();
   if (!near.empty()) folders.insert(folders.begin(), {near, storage::parent_dir(near)});
   std::string failure;
   for (const std::string& folder : folders) {
+    if (const std::uint64_t free = environment.disk().space(folder).free; free < room_bytes) {
+      failure = fmt::format("it needs {}, and {} has {} free", bytes_text(room_bytes), folder,
+                            bytes_text(free));
+      continue;
+    }
     const std::string path = fmt::format("{}/holdfast-{:016x}.tmp", folder, environment.random());
     auto spool = storage::SnapshotDraft::create(environment.disk(), path);
     if (spool) {

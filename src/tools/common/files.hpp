@@ -74,8 +74,10 @@ class ReadOnlyDisk : public storage::Disk {
 };
 
 // Creates an unlinked temporary file, so that nothing remains when the process ends. Tries the
-// directory `near`, then its parent, then the system's temporary directories.
-storage::SnapshotDraft make_spool(Environment& environment, const std::string& near = {});
+// directory `near`, then its parent, then the system's temporary directories. Skips those with less
+// free space than `room_bytes`.
+storage::SnapshotDraft make_spool(Environment& environment, const std::string& near = {},
+                                  std::uint64_t room_bytes = 0);
 // Like make_spool(), but falls back to memory if the file can't be created or the disk fills up.
 storage::SnapshotDraft make_spool_or_memory(Environment& environment, const std::string& near = {});
 

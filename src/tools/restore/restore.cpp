@@ -100,7 +100,7 @@ BackupSummary restore_shard_of_archive(Environment& environment, const RestoreOp
   if (cut == cuts.end())
     throw lacks_moment(archive, fmt::format("shard {}", options.shard.value()));
   storage::SnapshotDraft spool = make_spool(environment, options.data);
-  save_moment(environment, cut->log->archive, cut->moment, options.replay, spool);
+  save_moment(environment, cut->log->archive, cut->moment, options.replay, spool, options.data);
   return restore_file(environment, spool.file(), spool.path(), options,
                       archive.has_shards() ? checksum(options.replay.until) : 0);
 }
