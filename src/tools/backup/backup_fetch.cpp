@@ -51,6 +51,16 @@ class SnapshotDownload {
   std::uint64_t size() const { return size_; }
   bool is_done() const { return first_part_.empty() && received_ == size_; }
 
+  // Whether the node has compressed the file. REQUIRES: next_part() has not been called.
+  bool is_compressed() const {
+    const auto header = storage::decode_snapshot_header(first_part_);
+    if (!header || first_part_.size() < header->bytes + storage::kBlockHeadBytes) return true;
+    const auto head = storage::decode_block_head(
+        std::string_view(first_part_).substr(header->bytes, storage::kBlockHeadBytes), header->seed,
+        header->bytes);
+    return !head || head->stored_bytes != storage::uncompressed_frame_bytes(head->chunk_bytes);
+  }
+
   // REQUIRES: !is_done().
   std::string next_part() {
     if (!first_part_.empty()) return std::exchange(first_part_, {});
@@ -166,10 +176,12 @@ resp::Value ask_source(Link& link, const Words& words, Duration time = kAnswerTi
 // SNAPSHOT on the first attempt at each node. A node with a hung disk still answers other commands,
 // so only this timeout makes the backup move on to the next node.
 Duration usual_snapshot_time(Link& link) {
-  const auto bytes =
-      Fields::of_info(link.call({"INFO", "memory"}, kAnswerTime)).maybe_number("used_memory");
+  const Fields memory = Fields::of_info(link.call({"INFO", "memory"}, kAnswerTime));
+  const auto bytes = memory.maybe_number("used_memory");
   if (!bytes) return kSnapshotTime;
-  return std::chrono::seconds(15 + *bytes / kSlowDiskBytesPerSecond);
+  // A node whose folder was deleted writes its cold values into the snapshot, too.
+  const std::uint64_t cold_bytes = memory.maybe_number("cold_bytes").value_or(0);
+  return std::chrono::seconds(15 + (*bytes + cold_bytes) / kSlowDiskBytesPerSecond);
 }
 
 // Makes the node at `link` write a current snapshot, and passes its download to `read`. Returns the
@@ -257,6 +269,22 @@ class PassingFile final : public ReadOnlyFile {
   std::string held_;
 };
 
+// A node with cold values sends uncompressed blocks, because it must know the file's size in
+// advance.
+void save_compressed(SnapshotDownload& download, storage::SnapshotDraft& draft) {
+  const std::function<void(std::string_view)> drop = [](std::string_view) {};
+  PassingFile file(download, drop);
+  const std::string name = "the snapshot";
+  storage::SnapshotEncoder encoder(or_throw(storage::read_snapshot_header(file, name)).header);
+  written(draft.append(encoder.header()));
+  const auto read = storage::read_snapshot(file, name, [&](std::string_view chunk) {
+    written(draft.append(encoder.block(chunk)));
+    return true;
+  });
+  if (!read) throw LinkLost("the snapshot arrived damaged or incomplete: " + read.error().message);
+  written(draft.append(encoder.footer()));
+}
+
 }  // namespace
 
 BackupSummary verify_arrival(Environment& environment, Link& link, storage::File& file,
@@ -289,6 +317,7 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
   std::string source = download_snapshot(environment, cluster, [&](SnapshotDownload& download) {
     draft.reset();  // delete the old temporary file first; the new one may have its name
     draft.emplace(make_draft());
+    if (!download.is_compressed()) save_compressed(download, *draft);
     while (!download.is_done()) written(draft->append(download.next_part()));
     environment.note_progress(std::chrono::seconds(download.size() / kSlowDiskBytesPerSecond));
     summary = verify_arrival(environment, download.link(), draft->file(), draft->path());
