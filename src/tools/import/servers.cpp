@@ -65,6 +65,13 @@ Fields cache_facts(Cluster& cluster, Attempts attempts = {}) {
   return Fields::of_info(cluster.call({"INFO", "caches", "memory"}, attempts));
 }
 
+// With data tiering, the store evicts when its disks are nearly full, or if its memory is although
+// the values are cold. INFO does not say how many more could be cooled, so only the disks count.
+bool is_tiered_store_full(const Fields& facts) {
+  const std::uint64_t limit = facts.number("tiered_data_bytes_max");
+  return limit > 0 && facts.number("tiered_data_bytes") > limit - limit / 8;
+}
+
 // Whether a cache is full enough to evict keys, by the same thresholds as in replica::Evictor and
 // replica::DataLimit. `line` is from INFO CACHES, and ends with
 // ",budget=…,policy=…,keys=…,bytes=…".
@@ -75,6 +82,7 @@ bool is_about_to_evict(const std::string& line, bool is_whole_store, const Field
   const std::uint64_t budget = number("budget");
   if (number("keys") == 0) return false;
   if (budget != 0 && !is_whole_store) return number("bytes") > budget - budget / 10;
+  if (facts.maybe_number("data_tiering") == 1U) return is_tiered_store_full(facts);
   // During --follow, a whole-store cache reports no budget, so derive the limit from maxmemory.
   const std::uint64_t limit =
       budget != 0 ? budget : replica::DataLimit::share_of(facts.number("maxmemory"));

@@ -96,7 +96,8 @@ class LiveRestore {
   }
 
   void run(const StoreBackup& backup, const RestoreOptions& options, const RestoreSource& source) {
-    std::vector<RestoreNeeds> needs(targets_.size());
+    std::vector<RestoreNeeds> needs;
+    while (needs.size() < targets_.size()) needs.emplace_back(backup.with_catalog().head.state);
     const MergedStore store(environment_, backup,
                             [&](std::uint32_t database, const kv::Pair& pair) {
                               needs[shards_.owner_of(pair.key, database)].add(database, pair);

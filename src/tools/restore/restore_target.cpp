@@ -12,19 +12,35 @@
 
 namespace holdfast::tools {
 
+RestoreNeeds::RestoreNeeds(const kv::StateHeader& backup) {
+  kv::IndexDefinitions indexes;
+  if (!indexes.restore(backup.indexes)) return;
+  for (const auto& [name, defined] : indexes.all()) {
+    for (const std::string& prefix : defined.definition->prefixes)
+      cold_rules_[name.first].indexed_prefixes[prefix];
+  }
+}
+
+void RestoreNeeds::count(std::uint32_t database, const kv::Entry& entry) {
+  memory_bytes += kv::memory_of(entry);
+  kv::ColdRule& rule = cold_rules_[database];
+  rule.is_on = true;
+  if (rule.covers(entry)) coolable_bytes += kv::memory_beyond_stub(entry);
+}
+
 void RestoreNeeds::add(std::uint32_t database, const kv::Pair& pair) {
   log_bytes += kv::kPairBytes + pair.key.size() + pair.value.size();
   highest_database = std::max(highest_database, database);
   if (pair.type == kv::Type::kString) {
     longest_string = std::max<std::uint64_t>(longest_string, pair.value.size());
-    memory_bytes += kv::memory_of(*kv::EntryHandle(pair.key, pair.value, pair.expires_ms));
+    count(database, *kv::EntryHandle(pair.key, pair.value, pair.expires_ms));
     return;
   }
   if (pair.piece == 0) unfinished_ = kv::make_content(pair.type);
   if (!kv::add_piece(unfinished_, pair.value)) throw Damage("the backup has a malformed value");
   if (pair.is_complete)
-    memory_bytes += kv::memory_of(
-        *kv::EntryHandle(pair.key, std::exchange(unfinished_, kv::Content()), pair.expires_ms));
+    count(database,
+          *kv::EntryHandle(pair.key, std::exchange(unfinished_, kv::Content()), pair.expires_ms));
 }
 
 RestoreTarget::RestoreTarget(Cluster& cluster, SlotSet slots)
@@ -73,8 +89,15 @@ void RestoreTarget::check_limits(const RestoreNeeds& needs) {
   }
 }
 
-// Each member needs disk space for twice the data: once in the log, and once in a snapshot.
+// Each member needs disk space for twice the data: once in the log, and once in a snapshot. With
+// data tiering, a value that can be cold needs no memory, and is on the disk once.
 void RestoreTarget::check_room(const RestoreNeeds& needs) {
+  const bool is_tiered =
+      Fields::of_pairs(demand({"CONFIG", "GET", "data-tiering"})).text("data-tiering") == "yes";
+  const std::uint64_t memory_bytes = needs.memory_bytes - (is_tiered ? needs.coolable_bytes : 0);
+  const std::uint64_t disk_bytes =
+      needs.log_bytes + std::min(needs.log_bytes, is_tiered ? memory_bytes : UINT64_MAX);
+  if (is_tiered) check_tiered_room(needs);
   const auto view = health::decode_view(text_in(demand({"RAFT", "HEALTH", "RAW"})));
   if (!view) throw Failure(name() + " gives a malformed reply to RAFT HEALTH");
   for (const health::Member& member : view->members) {
@@ -90,11 +113,22 @@ void RestoreTarget::check_room(const RestoreNeeds& needs) {
     const auto below = [&](std::uint64_t limit) {
       return limit == 0 ? UINT64_MAX : limit - std::min(limit, memory.used_bytes);
     };
-    expect("memory within maxmemory", needs.memory_bytes, below(memory.max_bytes));
-    expect("memory", needs.memory_bytes, below(memory.machine_bytes));
+    expect("memory within maxmemory", memory_bytes, below(memory.max_bytes));
+    expect("memory", memory_bytes, below(memory.machine_bytes));
     const health::DiskFacts& disk = member.facts->disk;
-    if (disk.size_bytes != 0) expect("disk space", 2 * needs.log_bytes, disk.free_bytes);
+    if (disk.size_bytes != 0) expect("disk space", disk_bytes, disk.free_bytes);
   }
+}
+
+// The limit is unknown if the user may not run INFO.
+void RestoreTarget::check_tiered_room(const RestoreNeeds& needs) {
+  const Fields memory = Fields::of_info(cluster_.call({"INFO", "memory"}));
+  const std::uint64_t limit = memory.maybe_number("tiered_data_bytes_max").value_or(0);
+  if (limit == 0 || needs.log_bytes <= limit) return;
+  throw Failure(
+      fmt::format("{} needs about {} of disk space, but its smallest disk has room for {} of data. "
+                  "Give it more, add shards, or try it with --no-room-check",
+                  name(), bytes_text(needs.log_bytes), bytes_text(limit)));
 }
 
 void RestoreTarget::prepare(std::uint64_t attempt, std::uint64_t backup) {

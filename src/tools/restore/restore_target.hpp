@@ -1,9 +1,11 @@
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "kv/shard_commands/restore_commands.hpp"
 #include "kv/store/snapshot_chunk.hpp"
+#include "kv/store/tiering.hpp"
 #include "tools/common/environment.hpp"
 
 namespace holdfast::tools {
@@ -11,16 +13,22 @@ namespace holdfast::tools {
 // Adds up the memory, disk space and limits that one shard needs for its part of a backup.
 class RestoreNeeds {
  public:
+  explicit RestoreNeeds(const kv::StateHeader& backup);
+
   // Builds each value in memory to measure it as a node would. Throws Damage if it is malformed.
   void add(std::uint32_t database, const kv::Pair& pair);
 
   std::uint64_t memory_bytes = 0;
+  std::uint64_t coolable_bytes = 0;  // the part of `memory_bytes` that data tiering saves
   std::uint64_t log_bytes = 0;
   std::uint64_t longest_string = 0;
   std::uint32_t highest_database = 0;
 
  private:
+  void count(std::uint32_t database, const kv::Entry& entry);
+
   kv::Content unfinished_;
+  std::map<std::uint32_t, kv::ColdRule> cold_rules_;  // by database
 };
 
 // Thrown if a restore can't resume, because the records that a shard has from an earlier run are
@@ -63,6 +71,7 @@ class RestoreTarget {
 
  private:
   std::uint64_t setting(const std::string& name);
+  void check_tiered_room(const RestoreNeeds& needs);
   void send_records();
   resp::Value demand(Words words, std::string_view bytes = {});
 
