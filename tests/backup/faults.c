@@ -2,14 +2,17 @@
 // symbolic links in the folder $FAULTS, so a test can change them while the program runs:
 //
 //   clock -> N   the wall clock is N seconds ahead
+//   free -> N    each disk says that it has N MiB free
 //   full -> 1    each write to a file fails, because the disk is full
 //   hang -> 1    the next write to a file named making.tmp, a new snapshot, never returns. It
 //                removes the link, so only one of several programs with this folder hangs
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -29,6 +32,15 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
   const long result = syscall(SYS_clock_gettime, clock, time);
   if (result == 0 && clock == CLOCK_REALTIME) time->tv_sec += fault("clock");
   return (int)result;
+}
+
+int statvfs(const char* path, struct statvfs* status) {
+  int (*real)(const char*, struct statvfs*) = dlsym(RTLD_NEXT, "statvfs");
+  const int result = real(path, status);
+  const long mebibytes = fault("free");
+  if (result == 0 && mebibytes != 0)
+    status->f_bavail = status->f_bfree = (mebibytes << 20) / status->f_frsize;
+  return result;
 }
 
 static void hang_at_snapshot(int file) {
