@@ -214,6 +214,7 @@ void Replay::save(storage::SnapshotDraft& draft, std::uint64_t number) {
   if (report_loss_) {
     for (const DamagedKey& key : take_damaged_keys(state_)) report_loss_("lost " + key.name());
   }
+  if (state_.cold_totals().saved_memory > kHotValueBytesMax) keep_out_of_memory(draft);
   storage::SnapshotEncoder encoder({number, end_});
   or_throw(draft.append(encoder.header()));
   const auto append = [&](std::string_view chunk) {

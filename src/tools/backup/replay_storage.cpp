@@ -11,7 +11,6 @@
 namespace holdfast::tools {
 namespace {
 
-constexpr std::uint64_t kHotValueBytesMax = 32 << 20;
 constexpr std::uint64_t kScratchFileBytes = 256 << 20;
 
 }  // namespace

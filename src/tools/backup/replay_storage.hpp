@@ -12,6 +12,9 @@
 
 namespace holdfast::tools {
 
+// A Replay keeps this much of the values that can be cold in memory.
+inline constexpr std::uint64_t kHotValueBytesMax = 32 << 20;
+
 // Says where a Replay with data tiering may create temporary files.
 struct Scratch {
   Environment* environment = nullptr;  // null: all values stay in memory

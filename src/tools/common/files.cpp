@@ -35,8 +35,12 @@ class OverflowingFile final : public storage::File {
     size_ += bytes.size();
     if (spool && pieces_.empty() && spool->file().write_at(offset, bytes)) {
       spooled_ = size_;
-    } else {
+    } else if (may_use_memory) {
       pieces_[offset] = bytes;
+    } else {
+      return std::unexpected(storage::IoError{
+          storage::IoError::Kind::kOther, "a temporary file", "write",
+          "the data is too large for the memory; set TMPDIR to a folder with room"});
     }
     return {};
   }
@@ -45,6 +49,7 @@ class OverflowingFile final : public storage::File {
   storage::IoResult<void> sync() override { return {}; }
 
   std::optional<storage::SnapshotDraft> spool;
+  bool may_use_memory = true;
 
  private:
   std::uint64_t size_ = 0;
@@ -100,6 +105,10 @@ storage::SnapshotDraft make_spool_or_memory(Environment& environment, const std:
   } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): memory takes all bytes then
   }
   return draft;
+}
+
+void keep_out_of_memory(storage::SnapshotDraft& draft) {
+  if (auto* file = dynamic_cast<OverflowingFile*>(&draft.file())) file->may_use_memory = false;
 }
 
 void copy_draft(Environment& environment, storage::SnapshotDraft& draft,

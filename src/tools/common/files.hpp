@@ -80,6 +80,8 @@ storage::SnapshotDraft make_spool(Environment& environment, const std::string& n
                                   std::uint64_t room_bytes = 0);
 // Like make_spool(), but falls back to memory if the file can't be created or the disk fills up.
 storage::SnapshotDraft make_spool_or_memory(Environment& environment, const std::string& near = {});
+// Turns that fallback off, so that the draft's writes fail instead. Ignores any other draft.
+void keep_out_of_memory(storage::SnapshotDraft& draft);
 
 // Passes all bytes of the temporary file `draft` to `out`, and shows the progress.
 void copy_draft(Environment& environment, storage::SnapshotDraft& draft,
