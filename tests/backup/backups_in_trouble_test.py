@@ -83,11 +83,19 @@ class BackupsInTrouble:
     @streams
     def test_SnapshotIsDamagedOnTheNode_NoStreamLooksComplete(self, tool, lines):
         def damage(node):
-            with open(snapshots_of(node)[-1], "r+b") as file:
-                file.seek(7_000_000)
-                file.write(b"damaged")
+            if lines.shape.is_cold:  # most values are in cold files, and each has 100 kB
+                places = [(path, at) for path in node.data.glob("cold/*")
+                          for at in range(0, path.stat().st_size, 50_000)]
+            else:
+                places = [(snapshots_of(node)[-1], 7_000_000)]
+            for path, at in places:
+                with open(path, "r+b") as file:
+                    file.seek(at)
+                    file.write(b"damaged")
 
-        done = tool.run("backup", "-", lines.endpoints((10_000, damage)), code=1, env=NO_FOLDER)
+        # Damage to all cold files takes effect at once, so it must wait until the output has begun.
+        sent_bytes = 2_000_000 if lines.shape.is_cold else 10_000
+        done = tool.run("backup", "-", lines.endpoints((sent_bytes, damage)), code=1, env=NO_FOLDER)
         assert "cut off" in done.stderr
         assert b"damaged" not in done.stdout
         tool.run("verify", "-", input=done.stdout, code=3)

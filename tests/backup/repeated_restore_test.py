@@ -11,7 +11,8 @@ import pytest
 from backup.commands import do, endpoints, says
 from harness.marks import not_in
 
-pytestmark = not_in("moving", reason="a restore needs settled slots")
+pytestmark = [not_in("moving", reason="a restore needs settled slots"),
+              not_in("cold", reason="the first attempt must run out of memory")]
 
 
 @pytest.fixture
