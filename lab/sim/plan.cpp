@@ -436,11 +436,15 @@ void Plan::use_tiering() {
   Rng rng(seed ^ 0x436f6c64);
   replica.tiering = {
       .eagerness = replica::TieringConfig::Eagerness::kAlways,
-      .file_bytes = rng.between(500, 30'000),
+      .file_bytes = rng.between(500, 8'000),
       .batch_bytes = rng.between(200, 8'000),
       .tidy_interval = rng.between(std::chrono::milliseconds(50), std::chrono::seconds(1)),
       .scanned_bytes = rng.between(100, 50'000),
       .reserve_bytes_max = 64 << 10};
+  // A follower gets the files with their garbage, which is several times as much as a snapshot.
+  replica.snapshot_send_chunk_bytes *= 4;
+  replica.snapshot_send_window_bytes *= 4;
+  replica.snapshot_bytes_per_second *= 4;
   if (faults.empty()) return;
   if (rng.chance(0.4)) add_faults(FaultKind::kColdReadsFail, 3, seconds(4), rng);
   if (nodes < 3 || !workloads.empty() || !rng.chance(0.4)) return;

@@ -38,6 +38,7 @@ void SettingsDrift::choose(NodeId id, node::Options& options) {
   }
   (setting_ == kv::kCachesSetting ? options.caches : options.maxmemory_policy) = lines_[id];
   has_read_mode_ = options.read_mode == "local";
+  has_tiering_ = options.data_tiering.has_value();
 }
 
 std::string SettingsDrift::in_force(node::Node& node) const {
@@ -76,11 +77,14 @@ bool SettingsDrift::restart_all(Cluster& cluster) {
     const kv::Declarations& declared = node->replica().machine().declarations();
     const auto values = declared.values_of(setting_);
     const Line line = values.contains(member.id) ? Line(values.at(member.id)) : std::nullopt;
-    // A node declares its `read-mode` only once the feature kLocalReads is active.
-    const bool lacks_read_mode =
-        has_read_mode_ && kv::has(node->replica().machine().rules(), kv::feature::kLocalReads) &&
-        !declared.values_of(kv::kReadModeSetting).contains(member.id);
-    return line == lines_.at(member.id) && !lacks_read_mode &&
+    // A node declares a setting only once its feature is active.
+    const auto lacks = [&](std::string_view setting, kv::Feature feature) {
+      return kv::has(node->replica().machine().rules(), feature) &&
+             !declared.values_of(setting).contains(member.id);
+    };
+    if (has_read_mode_ && lacks(kv::kReadModeSetting, kv::feature::kLocalReads)) return false;
+    if (has_tiering_ && lacks(kv::kTieringSetting, kv::feature::kTiering)) return false;
+    return line == lines_.at(member.id) &&
            (declared.members().empty() ||
             (declared.has_declared(member.id) &&
              std::ranges::equal(declared.members(), membership.members, {}, {},

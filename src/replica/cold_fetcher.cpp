@@ -20,11 +20,12 @@ void ColdFetcher::begin(result::ReceivedIsWhole snapshot) {
 
 void ColdFetcher::begin_file(std::uint64_t offset) {
   on_disk_ = arrived_ = asked_ = offset;
+  early_.clear();
   stale_jobs_ = jobs_under_way_;
 }
 
-bool ColdFetcher::may_ask() const {
-  return asked_ < std::min(files_.front().bytes, on_disk_ + config_.snapshot_send_window_bytes);
+std::uint64_t ColdFetcher::window_end() const {
+  return std::min(files_.front().bytes, on_disk_ + config_.snapshot_send_window_bytes);
 }
 
 void ColdFetcher::step(Instant now, NodeId leader, Output& output) {
@@ -45,14 +46,19 @@ void ColdFetcher::step(Instant now, NodeId leader, Output& output) {
 }
 
 void ColdFetcher::on(Instant now, const wire::ColdFileChunk& chunk, Output& output) {
-  if (!snapshot_ || chunk.file != files_.front().id || chunk.offset != arrived_) return;
+  if (!snapshot_ || chunk.file != files_.front().id) return;
   const std::uint64_t size = chunk.bytes.size();
-  if (size == 0 || size > files_.front().bytes - arrived_) return;
-  output.snapshot_jobs.emplace_back(job::ReceiveColdBytes{files_.front(), arrived_, chunk.bytes});
-  ++jobs_under_way_;
-  arrived_ += size;
+  if (chunk.offset < arrived_ || chunk.offset >= window_end()) return;
+  if (size == 0 || size > files_.front().bytes - chunk.offset) return;
+  early_.emplace(chunk.offset, chunk.bytes);
+  while (auto next = early_.extract(arrived_)) {
+    output.snapshot_jobs.emplace_back(
+        job::ReceiveColdBytes{files_.front(), arrived_, next.mapped()});
+    ++jobs_under_way_;
+    arrived_ += next.mapped().size();
+    repeat_at_ = now + config_.resend_interval + raft::travel_time(size);
+  }
   asked_ = std::max(asked_, arrived_);
-  repeat_at_ = now + config_.resend_interval + raft::travel_time(size);
 }
 
 std::optional<result::ReceivedIsWhole> ColdFetcher::on(Instant now,

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -38,7 +39,8 @@ class ColdFetcher {
 
  private:
   void begin_file(std::uint64_t offset);
-  bool may_ask() const;
+  std::uint64_t window_end() const;
+  bool may_ask() const { return asked_ < window_end(); }
 
   const Config& config_;
   std::optional<result::ReceivedIsWhole> snapshot_;
@@ -47,6 +49,7 @@ class ColdFetcher {
   std::uint64_t on_disk_ = 0;
   std::uint64_t arrived_ = 0;
   std::uint64_t asked_ = 0;
+  std::map<std::uint64_t, Payload> early_;  // by offset: the chunks after a missing one
   std::size_t jobs_under_way_ = 0;
   std::size_t stale_jobs_ = 0;  // their results are about an earlier attempt
   Instant ask_at_;

@@ -34,20 +34,18 @@ std::string describe_failure(NodeId peer, std::uint32_t failures) {
 
 void SnapshotSender::step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
                           std::vector<storage::SnapshotId> leased, Output& output) {
-  std::vector<NodeId> behind = core.peers_behind_log();
-  for (const NodeId peer : halted_peers_) {
-    if (std::ranges::find(behind, peer) == behind.end()) behind.push_back(peer);
-  }
-  std::erase_if(transfers_, [&](const auto& transfer) {
-    return std::ranges::find(behind, transfer.first) == behind.end();
-  });
-  if (!behind.empty()) refill_budget(now);
-  for (const NodeId peer : behind) {
+  // A halted peer has the entries after its snapshot, so it does not depend on this node's log.
+  std::map<NodeId, Index> needed = halted_peers_;
+  for (const NodeId peer : core.peers_behind_log())
+    needed[peer] = std::max(needed[peer], core.log().base().index);
+  std::erase_if(transfers_, [&](const auto& transfer) { return !needed.contains(transfer.first); });
+  if (!needed.empty()) refill_budget(now);
+  for (const auto& [peer, last] : needed) {
     Transfer& transfer = transfers_[peer];
     const bool is_begun = static_cast<bool>(transfer.id.last.index);
     // The log after this snapshot is gone, because the transfer took too long or the peer did not
     // answer. So the peer would need a newer snapshot anyway.
-    const bool is_overtaken = is_begun && transfer.id.last.index < core.log().base().index;
+    const bool is_overtaken = is_begun && transfer.id.last.index < last;
     if (is_overtaken && is_tiered_ && transfer.acked == transfer.id.bytes) {
       ++transfer.times_overtaken;
     } else if (is_overtaken && transfer.is_accepted && !transfer.paused_until) {

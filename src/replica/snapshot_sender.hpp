@@ -40,7 +40,8 @@ class SnapshotSender {
   void step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
             std::vector<storage::SnapshotId> leased, Output& output);
   // These peers need the newest snapshot, although the log has the entries that they lack.
-  void set_halted_peers(std::vector<NodeId> peers) { halted_peers_ = std::move(peers); }
+  // Each of these peers needs a snapshot that includes the given entry.
+  void set_halted_peers(std::map<NodeId, Index> peers) { halted_peers_ = std::move(peers); }
   void set_tiered(bool is_tiered) { is_tiered_ = is_tiered; }
   // Transfers of an older snapshot begin again with `newest`, so that the older one's files can go.
   void drop_older(const storage::SnapshotId& newest);
@@ -93,7 +94,7 @@ class SnapshotSender {
   std::map<NodeId, Transfer> transfers_;
   std::vector<storage::SnapshotId> pinned_;
   std::uint64_t accepted_ = 0;
-  std::vector<NodeId> halted_peers_;
+  std::map<NodeId, Index> halted_peers_;
   bool is_tiered_ = false;
   // Bytes that may be sent now under Config::snapshot_bytes_per_second, as computed at budget_at_.
   std::uint64_t budget_ = 0;

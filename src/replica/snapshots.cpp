@@ -60,11 +60,11 @@ void Snapshots::abandon_receive() {
 }
 
 void Snapshots::serve_halted_peers(const std::map<NodeId, Index>& peers) {
-  std::vector<NodeId> served;
+  std::map<NodeId, Index> served;
   for (const auto& [peer, entry] : peers) {
     if (!core_.is_leader() || !core_.membership().contains(peer)) continue;
     if (newest_.last.index >= entry) {
-      served.push_back(peer);
+      served[peer] = entry;
     } else if (machine_.applied_index() >= entry) {
       renew();
     }

@@ -471,6 +471,9 @@ std::optional<std::uint64_t> StateMachine::digest_to_compare() const {
 const Keyspace& StateMachine::keyspace(std::uint32_t database) const {
   return std::as_const(state_->databases)[database];
 }
+Keyspace& StateMachine::keyspace_to_change(std::uint32_t database) {
+  return state_->databases[database];
+}
 std::size_t StateMachine::key_count() const {
   return state_->databases.size() - hidden_size(keyspace(0));
 }

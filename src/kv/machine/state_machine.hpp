@@ -153,7 +153,9 @@ class StateMachine {
   std::string limit_indexes(std::uint64_t limit_bytes,
                             const std::function<std::uint64_t()>& heap_bytes);
   const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
-  std::uint64_t footprint() const;                         // see kv/core/memory_budget.hpp
+  // For tools only: a change outside the log would make a replica differ from the others.
+  Keyspace& keyspace_to_change(std::uint32_t database);
+  std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
   // An estimate of the memory of the keys, indexes, scripts and recorded replies. It is closer than
   // the footprint, but differs between replicas. Of a cold value, only the stub counts.
   std::uint64_t memory() const;

@@ -28,7 +28,7 @@ struct ColdRule {
   // when its request can no longer be undone.
   bool allows(const Entry& entry) const {
     return is_on && fits_into_record(entry) && (indexed_prefixes.empty() || !is_indexed(entry)) &&
-           (entry.type() != Type::kStream || !feed_streams->contains(entry.key()));
+           (entry.type() != Type::kStream || !feed_streams || !feed_streams->contains(entry.key()));
   }
   // Whether the value counts as one that needs no memory.
   bool covers(const Entry& entry) const {
@@ -39,7 +39,7 @@ struct ColdRule {
   bool is_on = false;
   // The mapped values mean nothing; for_each_prefix_of() needs a map.
   std::map<std::string, bool, std::less<>> indexed_prefixes = {};
-  std::shared_ptr<const Names> feed_streams = {};  // of all databases; null unless `is_on`
+  std::shared_ptr<const Names> feed_streams = {};  // of all databases; may be null
 
  private:
   static bool fits_into_record(const Entry& entry);

@@ -11,14 +11,6 @@
 namespace holdfast::tools {
 namespace {
 
-// A state machine has no function that changes a key outside the log. Its sums over the databases
-// follow such a change only if the keyspace is active, and abandon_snapshot() activates them all.
-// REQUIRES: the database has been used.
-kv::Keyspace& keyspace_to_change(kv::StateMachine& state, std::uint32_t database) {
-  state.abandon_snapshot();
-  return const_cast<kv::Keyspace&>(state.keyspace(database));
-}
-
 bool is_unreadable(const kv::Entry& entry) {
   if (!entry.is_cold()) return false;
   entry.cold().place.file()->loaded_values().trim();
@@ -40,7 +32,7 @@ std::vector<DamagedKey> take_offered_keys(kv::StateMachine& state, const Offer& 
     });
   }
   for (const DamagedKey& key : taken)
-    kv::unstage_key(keyspace_to_change(state, key.database), key.stub->key());
+    kv::unstage_key(state.keyspace_to_change(key.database), key.stub->key());
   return taken;
 }
 
@@ -72,7 +64,7 @@ std::vector<DamagedKey> take_damaged_keys(kv::StateMachine& state, const kv::Dam
 }
 
 void put_back(kv::StateMachine& state, DamagedKey key) {
-  kv::Keyspace& keyspace = keyspace_to_change(state, key.database);
+  kv::Keyspace& keyspace = state.keyspace_to_change(key.database);
   kv::unstage_key(keyspace, key.stub->key());
   const auto location = keyspace.stored().tables().locate(key.stub->key());
   keyspace.stored().attach(location, std::move(key.stub));
