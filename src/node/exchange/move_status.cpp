@@ -48,8 +48,9 @@ std::uint64_t room_on_disk(const Context& node) {
   const std::uint64_t spare = std::min(node.options.disk_reserve_bytes, host.disk.size_bytes / 16) +
                               std::min(2 * node.options.segment_bytes, space / 4);
   const std::uint64_t data_max = bytes_beyond(space, spare) / kDiskBytesPerDataByte;
-  return std::min(bytes_beyond(data_max, node.replica.machine().state_bytes()),
-                  bytes_beyond(host.disk.free_bytes, spare));
+  const kv::StateMachine& machine = node.replica.machine();
+  const std::uint64_t data = machine.state_bytes() + machine.cold_totals().saved_memory;
+  return std::min(bytes_beyond(data_max, data), bytes_beyond(host.disk.free_bytes, spare));
 }
 
 // Returns the memory of the data, with cold values counted as if they were in memory.
