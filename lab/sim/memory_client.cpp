@@ -108,10 +108,12 @@ void MemoryClient::check_limit() {
     const kv::StateMachine* machine = owner.leader() ? owner.state_of(owner.leader()) : nullptr;
     if (machine == nullptr || machine->needs_sweep()) return false;
     const raft::Membership membership = owner.membership();
+    // With data tiering, simulated nodes never cool a quarter of their values.
+    const std::uint64_t bytes = machine->memory() - machine->cold_totals().coolable_memory;
     return !machine->eviction().settings().has_policy() ||
            std::ranges::all_of(membership.members, [&](const raft::Member& member) {
              return !member.votes || !owner.is_up(member.id) ||
-                    machine->memory() <= maxmemory_of(member.id);
+                    bytes <= maxmemory_of(member.id);
            });
   };
   if (!world_.run_until(fits, std::chrono::seconds(30))) {

@@ -432,7 +432,7 @@ void Plan::use_no_leases() {
 // A value that rots must have a sound copy. So such plans have three nodes or more, which keep
 // their data; see Faults::rot_cold_files().
 void Plan::use_tiering() {
-  if (std::exchange(has_tiering, true)) return;
+  has_tiering = true;
   Rng rng(seed ^ 0x436f6c64);
   replica.tiering = {
       .eagerness = replica::TieringConfig::Eagerness::kAlways,

@@ -17,7 +17,7 @@ class SmallTarget {
   static void prepare(Plan& plan, Rng& rng) {
     plan.has_clients = plan.has_moves = false;
     plan.late_shards = 0;
-    plan.require(kv::feature::kMoveRoom);
+    plan.require(plan.has_tiering ? kv::feature::kTiering : kv::feature::kMoveRoom);
     plan.require_right_clocks();
     plan.replica.pending_bytes_max = 1 << 20;
     plan.replica.state_chunk_bytes = rng.between(2000, 20'000);
@@ -46,7 +46,8 @@ class SmallTarget {
     Cluster& target = world_.cluster(kShard);
     for (const NodeId node : target.nodes()) {
       target.process(node).count_memory();
-      if (!world_.plan().configure) target.process(node).set_disk_size(4 * kBytesMax);
+      if (!world_.plan().configure || world_.plan().has_tiering)
+        target.process(node).set_disk_size(4 * kBytesMax);
     }
     if (rng_.chance(0.5))
       world_.ask(kHomeShard, {"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});

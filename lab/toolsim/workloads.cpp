@@ -69,8 +69,9 @@ Plan plan_of_seed(std::uint64_t seed, std::string_view workload, std::optional<s
   const Workload* chosen =
       workload.empty() ? workload_of_seed(seed, count) : find_workload(workload);
   Plan plan = Plan::draw(seed, chosen == nullptr ? count : std::max(count, chosen->shards_min));
+  plan.has_tiering = has_tiering.value_or(Rng(seed ^ 0x54696572).chance(0.3));
   if (chosen != nullptr) add_workload(plan, *chosen);
-  if (has_tiering.value_or(Rng(seed ^ 0x54696572).chance(0.3))) plan.use_tiering();
+  if (plan.has_tiering) plan.use_tiering();
   return plan;
 }
 
