@@ -319,7 +319,8 @@ void Cluster::logged(Process& process, node::LogLevel level, const std::string& 
     counters_.add_line("log: " + line);
   }
   if (options_.observer != nullptr) options_.observer->trace(now(), process.id(), line);
-  // The peers would repair such damage, and so hide a missing sync or an early deletion.
+  // Damage without an injected fault is a bug, such as a missing sync or an early deletion. It must
+  // be caught here, because the repair from the peers would hide it.
   const bool is_damage = level != node::LogLevel::kDebug && line.contains(".cold") &&
                          (line.contains("is damaged") || line.contains("is missing"));
   if (is_damage && options_.has_sound_cold_files)

@@ -56,7 +56,7 @@ struct ClusterOptions {
   Duration turn_time = std::chrono::microseconds(50);
   std::int64_t skew_ppm_max = 0;  // how much the speed of each node's clock may be off
   std::size_t pending_bytes_max = SIZE_MAX;
-  bool has_sound_cold_files = false;  // then no node may find damage in them
+  bool has_sound_cold_files = false;  // if so, damage in a cold file fails the run
   Observer* observer = nullptr;
   std::ostream* log = nullptr;
   Place place;

@@ -429,8 +429,8 @@ void Plan::use_no_leases() {
   remove_faults(FaultKind::kReadModeChanged);
 }
 
-// A value that rots must have a sound copy. So such plans have three nodes or more, which keep
-// their data; see Faults::rot_cold_files().
+// A value that rots must have an undamaged copy at another node. So cold files rot only in plans
+// with at least three nodes, and without other faults that lose data; see Faults::rot_cold_files().
 void Plan::use_tiering() {
   has_tiering = true;
   Rng rng(seed ^ 0x436f6c64);
@@ -441,7 +441,7 @@ void Plan::use_tiering() {
       .tidy_interval = rng.between(std::chrono::milliseconds(50), std::chrono::seconds(1)),
       .scanned_bytes = rng.between(100, 50'000),
       .reserve_bytes_max = 64 << 10};
-  // A follower gets the files with their garbage, which is several times as much as a snapshot.
+  // A follower gets the files with their garbage, which are several times as large as a snapshot.
   replica.snapshot_send_chunk_bytes *= 4;
   replica.snapshot_send_window_bytes *= 4;
   replica.snapshot_bytes_per_second *= 4;

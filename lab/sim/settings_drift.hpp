@@ -40,7 +40,7 @@ class SettingsDrift {
   NodeId objector_;               // the node that always forbids eviction, or zero
   std::map<NodeId, Line> lines_;  // the value with which each node was last started
   bool has_read_mode_ = false;    // all nodes are started with `read-mode local`
-  bool has_tiering_ = false;      // or with `data-tiering yes`
+  bool has_tiering_ = false;      // all nodes are started with `data-tiering yes`
 };
 
 }  // namespace holdfast::sim

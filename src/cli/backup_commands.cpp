@@ -35,7 +35,7 @@ int run_replaying(tools::ReplayOptions& replay, const Tool& tool,
                   tools::Signals signals = tools::Signals::kEndProcess) {
   const server::EntryMonitor watch([](const std::string& line) { std::cerr << line + "\n"; });
   replay.executing = &server::EntryMonitor::entry();
-  constexpr std::size_t kColdFilesMax = 1 << 20;  // all of them stay open
+  constexpr std::size_t kColdFilesMax = 1 << 20;  // each cold file needs a file descriptor
   server::make_room_for_clients(kColdFilesMax);
   try {
     return tools::run_in_process(tool, signals);

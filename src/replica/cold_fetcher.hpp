@@ -32,7 +32,7 @@ class ColdFetcher {
                                             Output& output);
   Instant next_deadline() const;
 
-  // These are bytes of the files that the snapshot lacked.
+  // The progress of the fetch, in bytes of the files that this node lacked.
   std::uint64_t received() const { return snapshot_ ? finished_bytes_ + on_disk_ : 0; }
   std::uint64_t total() const { return snapshot_ ? total_bytes_ : 0; }
   const std::string& trouble() const { return trouble_; }  // empty unless the last write failed
@@ -56,7 +56,7 @@ class ColdFetcher {
   Instant repeat_at_;  // the requests are repeated if no chunk has arrived by then
   std::uint64_t finished_bytes_ = 0;
   std::uint64_t total_bytes_ = 0;
-  std::uint32_t earlier_rounds_ = 0;  // each doubles the rate
+  std::uint32_t earlier_rounds_ = 0;  // unfinished fetches; each one doubles the rate
   std::string trouble_;
 };
 

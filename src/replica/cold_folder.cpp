@@ -11,8 +11,9 @@ namespace {
 
 static_assert(kv::ColdFile::kRecordHeadBytes == storage::kColdRecordHeadBytes);
 
-// The upper half of a file's id is that of the data folder in which it was written, and the lower
-// half is random. So a file keeps its id when it is sent to another node.
+// The upper half of a file's id comes from the id of the data folder in which it was written, and
+// the lower half is random. So the ids of different nodes don't collide, and a file can keep its id
+// when it is sent to another node.
 constexpr std::uint64_t kOriginMask = ~std::uint64_t{UINT32_MAX};
 
 }  // namespace
@@ -157,7 +158,8 @@ kv::ColdFiles ColdFolder::adopt(std::span<const kv::ListedFile> listed) {
   return adopted;
 }
 
-// Only this thread can make a new reference to a file that has none besides the one in files_.
+// The check of use_count() is no race: if files_ has the only reference to a file, only this thread
+// can make another one.
 void ColdFolder::remove_unused() {
   std::erase_if(files_, [&](const auto& named) {
     OpenColdFile& file = *named.second;

@@ -8,7 +8,7 @@
 namespace holdfast::replica {
 namespace {
 
-constexpr std::uint64_t kReceivedStepBytes = 4 << 20;  // are synced or verified at once
+constexpr std::uint64_t kReceivedStepBytes = 4 << 20;  // bytes synced or verified at once
 
 }  // namespace
 
@@ -84,8 +84,9 @@ storage::IoResult<void> ColdInbox::finish_file(ColdFolder& folder) {
   return {};
 }
 
-// The disk need not hold the data twice. The old files belong to a state that the snapshot
-// replaces, and votes need only the log. If the transfer fails, their values count as damaged.
+// Deletes old cold files until the new one fits, so that the disk need not hold the data twice.
+// That is safe, because they belong to a state that the snapshot replaces, and votes need only the
+// log. If the transfer fails, their values count as damaged.
 void ColdInbox::make_room(ColdFolder& folder, std::uint64_t bytes,
                           std::vector<std::string>& warnings) {
   const std::uint64_t needed = bytes + 2 * folder.options().file_bytes;  // the log needs room, too

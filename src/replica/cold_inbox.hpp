@@ -22,7 +22,8 @@ class ColdInbox {
   std::vector<MissingColdFile> expect(ColdFolder& folder, std::span<const kv::ListedFile> listed);
   // Appends to a file. The last bytes make it durable and put it into the folder.
   result::ColdBytesReceived receive(ColdFolder& folder, const job::ReceiveColdBytes& job);
-  // No snapshot needs the files any more, or it holds them itself.
+  // Releases the expected files. To be called when their snapshot is abandoned, or is installed and
+  // so holds them itself.
   void end();
 
  private:

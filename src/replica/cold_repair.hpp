@@ -14,8 +14,9 @@ namespace holdfast::replica {
 // Gets the cold values that this node can't read from its peers, and answers their requests.
 //
 // A log entry that needs such a value halts this node: it still stores entries and votes, but
-// applies nothing. The peers may have changed the value by that very entry. So a node that stays
-// halted reports that, and the leader sends it a snapshot. A halted leader hands its role over.
+// applies nothing. The peers may no longer have the value, because they have applied that entry
+// already. So a node that stays halted tells the leader, which sends it a snapshot. A halted leader
+// transfers its leadership.
 class ColdRepair {
  public:
   // The references must outlive this object. `loaded` may be null.
@@ -64,13 +65,13 @@ class ColdRepair {
   Output& output_;
   std::shared_ptr<kv::LoadedValues> loaded_;
   std::map<std::string, kv::ValueSummary, std::less<>> damaged_;  // by key
-  std::string last_asked_;  // the requests go round through damaged_
+  std::string last_asked_;  // the requests cycle through the keys of damaged_
   Instant ask_at_;
   Instant log_at_;  // no further damage is logged before this time
   std::uint64_t repaired_ = 0;
   std::optional<Halt> halt_;
   std::map<NodeId, Index> halted_peers_;
-  std::map<NodeId, Instant> halts_end_;  // a report counts until then
+  std::map<NodeId, Instant> halts_end_;  // when each peer's report of a halt expires
 };
 
 }  // namespace holdfast::replica

@@ -61,7 +61,7 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, bool is_disk_full) {
     if (file->bytes < small_bytes) ++small_files;
   }
   const std::uint64_t garbage_max = is_disk_full ? bytes / 32 : bytes / 4 + small_bytes;
-  // Each round walks through all keys, so it frees more than it must.
+  // Emptying files needs a walk through all keys, so each round frees more than the minimum.
   const std::uint64_t goal = garbage > garbage_max ? garbage_max - garbage_max / 4 : garbage;
   const std::uint64_t room = folder.free_bytes() / 2;
   std::ranges::stable_sort(files, std::greater(), garbage_share);

@@ -81,13 +81,14 @@ void Cooling::step(Instant now, const Situation& situation) {
   if (!situation.has_keys) return;
   cool(now);
   move_misplaced(now);
-  // A node that can't cool must go on, or it would never reach the deletions that help.
+  // A node that can't cool must keep applying entries, because later ones may delete data.
   if (!can_cool() || !(cooling_.batches_under_way > 0 || wants_cooling())) return;
   holds_entries_ = is_at_once() || (maxmemory_ != 0 && heap_bytes_ > maxmemory_ &&
                                     machine_.cold_totals().coolable_memory > maxmemory_ / 32);
 }
 
-// The loaded copies get half of the memory for values, or all that the other values leave.
+// The loaded copies share their memory with the values that could be cooled. They get at least half
+// of it, and more if those values don't use the other half.
 void Cooling::limit_loaded_values() {
   constexpr std::uint64_t kWithoutLimitBytes = 64 << 20;
   const std::uint64_t hot = machine_.cold_totals().coolable_memory;

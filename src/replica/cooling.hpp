@@ -12,8 +12,8 @@ namespace holdfast::replica {
 // Decides when this node moves values to its cold files, and hands that work to the SnapshotWorker.
 // It also has the emptiest files rewritten, and warms the cold values that must be in memory.
 //
-// Values are cooled while the heap is above 7/8 of maxmemory. If writes come faster, the node stops
-// applying entries at maxmemory, so that they are slowed and not refused.
+// Values are cooled while the heap is above 7/8 of maxmemory. If writes come faster than cooling,
+// the node stops applying entries at maxmemory, so that the writes are slowed and not refused.
 class Cooling {
  public:
   // The facts about the node that a step needs.
@@ -21,7 +21,7 @@ class Cooling {
     bool has_keys = true;  // see Snapshots::has_keys()
     bool is_disk_full = false;
     bool are_files_lost = false;     // the folder may belong to another node, so nothing is written
-    bool may_need_snapshot = false;  // from another node
+    bool may_need_snapshot = false;  // this node may have to receive a snapshot
   };
 
   // `config`, `machine` and `output` must outlive this object. Without `loaded`, it does nothing.
@@ -46,7 +46,7 @@ class Cooling {
   bool holds_entries() const { return holds_entries_; }
   bool holds_reads() const { return holds_entries_ && is_at_once(); }
   bool can_cool() const { return failure_.empty(); }
-  // Returns true, once, if a new snapshot would let files go.
+  // Returns true, once, if a new snapshot would allow cold files to be deleted.
   bool take_wish_for_snapshot() { return std::exchange(wishes_snapshot_, false); }
   // The memory of loaded copies and of batches, which can be freed at any time.
   std::uint64_t buffer_bytes() const;

@@ -33,8 +33,9 @@ std::uint64_t DataLimit::pinned_part_of(std::uint64_t bytes) const {
   return bytes - std::min(bytes, can_cool_ ? cold.coolable_memory : 0) + cold.misplaced_memory;
 }
 
-// The heap swings with the batches and snapshots under way, so the estimate decides. With a policy,
-// the limit lies above the size at which eviction holds writes back.
+// `maxmemory` is compared with the estimate of the data and not with the heap, which varies with
+// the batches and snapshots under way. With an eviction policy, less is kept free, so that eviction
+// holds writes back before they are refused.
 kv::MemoryBudget DataLimit::tiered_budget(std::uint64_t heap_bytes) const {
   const std::uint64_t maxmemory = limits_.maxmemory;
   const std::uint64_t kept_free = own_bytes() == 0 ? maxmemory / 8 : maxmemory / 32;

@@ -31,7 +31,7 @@ class DataLimit {
   void set_limits(Instant now, const MemoryLimits& limits);
   // Returns the budget for writes of this node's clients. Keys that can be evicted count as free.
   kv::MemoryBudget budget_for_writes(std::uint64_t heap_bytes);
-  // While values can't be written to the disk, they count like all others.
+  // While values can't be written to the disk, all values in memory count against the limits.
   void set_can_cool(bool can_cool) { can_cool_ = can_cool; }
   // The estimate of the data's memory that own_bytes() limits.
   std::uint64_t pinned_bytes() const { return pinned_part_of(machine_.memory()); }

@@ -47,7 +47,7 @@ class InlineBackup {
   storage::DecodedSnapshotHeader header_;
   storage::SnapshotEncoder encoder_;
   std::vector<Block> blocks_;
-  std::size_t counted_blocks_ = 0;  // the footer needs the checksums of all
+  std::size_t counted_blocks_ = 0;  // the footer needs the checksums of all blocks
   std::uint64_t footer_offset_;
   // These are the snapshot's chunk and the backup's piece that were used last.
   std::optional<kv::InlineChunk> source_;

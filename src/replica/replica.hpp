@@ -29,7 +29,7 @@ struct InitialState {
   std::optional<kv::StateMachine> state = {};  // built from `snapshot`; nothing if there is none
   storage::SnapshotId snapshot = {};           // the newest one on disk; number zero if none
   bool log_changes_users = false;              // may also be true if the log does not
-  // These three come from the ColdFolder. Without the first, the node cools nothing.
+  // The next three fields are for data tiering. Without `loaded_values`, the node cools nothing.
   std::shared_ptr<kv::LoadedValues> loaded_values = {};
   std::size_t cold_files = 0;
   bool has_cooled = false;  // see result::LoadedSnapshot

@@ -28,9 +28,9 @@ namespace holdfast::replica {
 // newest snapshot after a pause that doubles with each failure. During the pause no log is kept for
 // the peer.
 //
-// With data tiering, the peer fetches cold files before step 4; see ColdFetcher. It keeps them when
-// the log overtakes the transfer, so that is no failure then. A halted peer also gets a snapshot;
-// see ColdRepair.
+// With data tiering, the peer fetches cold files before step 4; see ColdFetcher. It keeps those
+// files if the log overtakes the transfer, so that does not count as a failure. A halted peer also
+// gets a snapshot; see ColdRepair.
 class SnapshotSender {
  public:
   explicit SnapshotSender(const Config& config) : config_(config) {}
@@ -39,8 +39,8 @@ class SnapshotSender {
   // ends the transfers. It also pins the snapshots in `leased`.
   void step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
             std::vector<storage::SnapshotId> leased, Output& output);
-  // These peers need the newest snapshot, although the log has the entries that they lack.
-  // Each of these peers needs a snapshot that includes the given entry.
+  // Each of these peers needs a snapshot that includes the given entry, even if this node's log
+  // has all entries that the peer lacks.
   void set_halted_peers(std::map<NodeId, Index> peers) { halted_peers_ = std::move(peers); }
   void set_tiered(bool is_tiered) { is_tiered_ = is_tiered; }
   // Transfers of an older snapshot begin again with `newest`, so that the older one's files can go.

@@ -93,15 +93,16 @@ class SnapshotWorker {
   storage::LogReader log_;
   storage::SnapshotStore store_;
   kv::Limits limits_;
-  std::uint64_t making_ = 0;   // job::BeginSnapshot::number
-  bool makes_backup_ = false;  // the snapshot that is being made gets the values of its stubs
+  std::uint64_t making_ = 0;  // job::BeginSnapshot::number
+  // The snapshot that is being made gets the cold values in place of their stubs.
+  bool makes_backup_ = false;
   storage::SnapshotId receiving_;
   ColdOptions cold_options_;
   ColdFolder cold_;
   ColdInbox inbox_;
   ColdUpkeep upkeep_;
   std::map<std::uint64_t, Tiered> tiered_;  // by the number of the snapshot
-  // A snapshot whose last sync has failed may be back after a power cut. So its files stay until
+  // A snapshot whose last sync has failed may reappear after a power cut. So its files stay until
   // the next one is durable.
   kv::ColdFiles files_in_doubt_;
 };

@@ -48,7 +48,8 @@ void Snapshots::save_again() {
   maker_.replace();
 }
 
-// A snapshot up to this entry would not help this node.
+// Returns the index up to which a snapshot would not help this node. A halted node needs one even
+// for entries that it knows to be committed, because it can't apply them.
 Index Snapshots::needless_until() const {
   return machine_.halt() == kv::Halt::kNone ? core_.commit_index() : machine_.applied_index();
 }

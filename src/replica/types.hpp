@@ -31,7 +31,7 @@ struct TieringConfig {
 
   Eagerness eagerness = Eagerness::kUnderPressure;
   std::uint64_t file_bytes = 64 << 20;
-  std::uint64_t batch_bytes = 1 << 20;  // are written and synced at once
+  std::uint64_t batch_bytes = 1 << 20;  // bytes written and synced at once
   Duration tidy_interval = std::chrono::seconds(1);
   std::size_t scanned_bytes = 4 << 20;  // the scan for damage reads this much in each interval
   std::uint64_t reserve_bytes_max = UINT64_MAX / 4;  // bounds the reserve for a snapshot
@@ -172,12 +172,12 @@ struct CacheStatus {
 
 struct TieringStatus {
   bool is_on = false;
-  std::uint64_t keys = 0;   // whose values are cold at this node
+  std::uint64_t keys = 0;   // the keys whose values are cold at this node
   std::uint64_t bytes = 0;  // the memory that these values would take
   std::uint64_t files = 0;
   std::uint64_t file_bytes = 0;
-  std::uint64_t reads = 0;           // of the disk by commands, since this node was started
-  std::uint64_t damaged_keys = 0;    // that wait for a copy from another node
+  std::uint64_t reads = 0;           // cold values read from the disk since this node's start
+  std::uint64_t damaged_keys = 0;    // the keys that wait for a copy from another node
   std::uint64_t repaired_keys = 0;   // since this node was started
   Index halted_at = {};              // the entry that needs a damaged value; zero if none does
   std::uint64_t data_bytes = 0;      // see kv::StateMachine::footprint_on_disk()

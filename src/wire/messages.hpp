@@ -102,7 +102,7 @@ struct SnapshotAck {
 };
 
 // A follower asks for a part of a cold file that the snapshot it has received lists. It gets no
-// answer if the part can't be read. From feature::kTiering on, like the next three messages.
+// answer if the part can't be read. This message and the next three need feature::kTiering.
 struct ColdFileRequest {
   std::uint64_t file = 0;
   std::uint64_t offset = 0;
@@ -121,7 +121,7 @@ struct ColdFileChunk {
 // A node asks for a value that it can't read. Only peers that have exactly this value answer.
 struct ValueRequest {
   Payload key;
-  std::uint64_t digest = 0;  // this and the following are those of a kv::ValueSummary
+  std::uint64_t digest = 0;  // this and the next three fields form a kv::ValueSummary
   std::uint64_t weight = 0;
   std::uint64_t count = 0;
   std::uint64_t type = 0;

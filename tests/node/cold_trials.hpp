@@ -46,8 +46,8 @@ class ColdDisk {
   std::uint64_t starts_ = 0;
 };
 
-// Whether each value whose append() has succeeded survives a power cut. Before that, the power
-// fails at a certain operation, or only this operation fails.
+// Whether each value whose append() has succeeded survives a power cut. In each run, another disk
+// operation fails, either by itself or because the power fails there.
 inline bool appended_values_survive() {
   for (std::uint64_t run = 0; run < 160; ++run) {
     ColdDisk cold;
@@ -67,7 +67,7 @@ inline bool appended_values_survive() {
 }
 
 // Whether a file that a follower counts as received survives a power cut. The follower is killed at
-// a certain operation, and then asks for the file again if it misses it.
+// a certain operation, and after its restart asks for the file again if it lacks it.
 inline bool received_files_survive() {
   const std::string value(3000, 'v');
   ColdDisk leader;

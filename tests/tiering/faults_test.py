@@ -72,7 +72,7 @@ class TestDamage:
         node = three.followers()[0]
         node.connect().must("RAFT", "SNAPSHOT")
         damage_one(node)
-        node.kill()  # a scan begins at the start
+        node.kill()  # the scan for damage begins when a node starts
         three.start()
         await_figure(node, "cold_repaired_keys", bool)
         assert figure(node, "cold_reads") == 0

@@ -118,8 +118,8 @@ std::optional<std::string> add_setting(const config::Setting& row, std::string_v
   return std::nullopt;
 }
 
-// The home shard checks its own data when it applies the change. For the other shards, only their
-// last reports can tell.
+// Refuses to turn data tiering off if the last report of another shard says that its data would not
+// fit into memory. The home shard checks its own data when it applies the change.
 std::optional<Reply> refuse_end_of_tiering(const LocalCall& call) {
   for (const auto& [shard, group] : call.services.machine.shards().groups) {
     if (shard == kHomeShard) continue;

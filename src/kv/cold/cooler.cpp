@@ -8,7 +8,7 @@
 namespace holdfast::kv {
 namespace {
 
-constexpr std::uint64_t kWalkedInStepMax = 8000;  // entries; they take about a millisecond
+constexpr std::uint64_t kWalkedInStepMax = 8000;  // entries, which take about a millisecond
 
 void add_to_batch(CoolingBatch& batch, const Keyspace& keyspace, const Entry& entry) {
   CoolingBatch::Item item{keyspace.database(), std::string(entry.key()), {}};
@@ -69,7 +69,8 @@ bool Cooler::has_candidates() const {
 bool Cooler::collect_unused(const CoolingChoice& choice, std::uint64_t bytes, CoolingBatch& batch) {
   const auto visit = [&](Keyspace& keyspace, std::uint16_t slot, const EntryHandle& entry) {
     if (!is_candidate(keyspace, *entry, choice)) return false;
-    keyspace.stored().tables().warm_slots().set(slot);  // the batch may fail
+    // The next pass must visit this slot again, because writing the batch may fail.
+    keyspace.stored().tables().warm_slots().set(slot);
     if (!choice.spares_used || !entry->was_used()) add_to_batch(batch, keyspace, *entry);
     entry->set_used(false);
     return batch.bytes >= bytes;
@@ -78,7 +79,8 @@ bool Cooler::collect_unused(const CoolingChoice& choice, std::uint64_t bytes, Co
 }
 
 bool Cooler::collect_misplaced(bool warms, std::uint64_t bytes, CoolingBatch& batch) {
-  constexpr std::uint64_t kBytesPerRead = 16 << 10;  // take as long as one more read
+  // The fixed cost of a read of the disk, expressed as bytes that take as long.
+  constexpr std::uint64_t kBytesPerRead = 16 << 10;
   std::uint64_t read_bytes = 0;
   const auto visit = [&](Keyspace& keyspace, std::uint16_t /*slot*/, const EntryHandle& entry) {
     if (!entry->is_cold()) return false;
@@ -139,8 +141,9 @@ bool Cooler::walk_part(Keyspace& keyspace, Cursor& cursor, std::uint64_t& effort
   return effort >= kWalkedInStepMax;
 }
 
-// The summary decides whether the key still has the value. Its revision would not, because it stays
-// the same while a moved key arrives in pieces, and means another key after SWAPDB.
+// The summary decides whether the key still has the value. The revision can't decide that: it stays
+// the same while a moved key arrives in pieces, and after SWAPDB another key may have the same name
+// and revision.
 void Cooler::finish(const CoolingBatch& written) {
   for (const CoolingBatch::Item& item : written.items) {
     if (item.read_failure) {

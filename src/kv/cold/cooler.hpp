@@ -19,10 +19,11 @@ struct CoolingBatch {
   struct Item {
     std::uint32_t database = 0;
     std::string key;
-    // Before write(), it has a place only if the value is to be copied from there.
+    // Before write(), `value.place` is set only if the value is cold already. Its record is then
+    // copied from that place.
     ColdValue value;
     std::string record = {};
-    std::optional<std::string> read_failure = {};  // why that copy could not be read
+    std::optional<std::string> read_failure = {};  // why the old record could not be read
   };
 
   // Writes the records, and gives the items their new places. Any thread may call it.
@@ -35,7 +36,8 @@ struct CoolingBatch {
 // Says which values Cooler::collect_unused() takes.
 struct CoolingChoice {
   std::uint64_t weight_min = kColdBytesMin;
-  bool spares_used = true;  // a value that was used since the last pass gets one more
+  // A value that was used since the last pass stays in memory until the next pass.
+  bool spares_used = true;
   // For tests: unless this is zero, it selects a quarter of the keys, which stay in memory.
   std::uint64_t sparing_seed = 0;
 };
@@ -52,18 +54,20 @@ class Cooler {
 
   // False if collect_unused() would find nothing, even in a second pass.
   bool has_candidates() const;
-  // These two continue a pass over the keys. They stop when the batch has `bytes`, or after about a
-  // millisecond. They return true at the end of the pass.
+  // Collects values in memory that are not in use. This function and the next one each continue a
+  // pass over the keys. They stop when the batch has `bytes`, or after about a millisecond, and
+  // return true at the end of the pass.
   bool collect_unused(const CoolingChoice& choice, std::uint64_t bytes, CoolingBatch& batch);
-  // Collects the values in files that are being emptied. With `warms`, it also reads the cold
-  // values that must be in memory, and waits for the disk.
+  // Collects the values in files that are being emptied. With `warms`, it also warms the cold
+  // values that the ColdRule no longer allows, and waits for the disk to do so.
   bool collect_misplaced(bool warms, std::uint64_t bytes, CoolingBatch& batch);
   void finish(const CoolingBatch& written);
   // Cools values until the keys take at most `memory_bytes`, or none is left. Waits for the disk.
   std::expected<void, std::string> cool_now(ColdStorage& storage, std::uint64_t memory_bytes);
 
-  // These functions repair a damaged value, which is known by its key and summary in any database.
-  // is_in_doubt() says whether the value is still in a suspect file.
+  // The next three functions serve the repair of a damaged value. They identify the value by its
+  // key and summary, and search all databases. is_in_doubt() says whether the value is still in a
+  // suspect file.
   bool is_in_doubt(std::string_view key, const ValueSummary& summary) const;
   // Returns nullopt if this node does not have the value, or can't read it.
   std::optional<std::string> find_record(std::string_view key, const ValueSummary& summary) const;

@@ -9,8 +9,9 @@
 namespace holdfast::kv {
 namespace {
 
-// A feed with VALUES copies a short string also if only its name or expiry changes. And a stream
-// may get the name of a feed's stream.
+// Whether a feed may need the value although the command does not. A feed with VALUES copies a
+// short string even if only its name or expiry changes. And a renamed or copied stream may become a
+// feed's stream.
 bool may_go_to_feed(const Command& command, const Entry& entry, const Feeds* feeds) {
   if (feeds == nullptr || feeds->empty() || !command.is_write()) return false;
   if (entry.type() != Type::kString) return entry.type() == Type::kStream;

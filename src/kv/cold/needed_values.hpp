@@ -9,10 +9,10 @@
 
 namespace holdfast::kv {
 
-// Both functions throw UnreadableValue and LoadLimitReached. They drop older loaded values, so no
-// other command may be using one.
+// Both functions may throw UnreadableValue or LoadLimitReached.
+// REQUIRES: no other command is using a loaded value, because older ones are dropped.
 void load_needed_values(const Command& command, const Keyspace& keyspace, Args args);
-// For a command in the log. The values that it may change stop being cold.
+// Does the same for a command in the log, and also warms the values that the command may change.
 void warm_needed_values(const Command& command, Keyspace& keyspace, const Feeds& feeds, Args args);
 
 // The reply to a single command that the LoadLimit has stopped.

@@ -37,7 +37,8 @@ inline constexpr Flags kForSubscribers = 1 << 10;  // allowed after SUBSCRIBE wi
 inline constexpr Flags kNoScript = 1 << 11;        // not allowed in scripts
 inline constexpr Flags kRunsScript = 1 << 12;
 inline constexpr Flags kBlocking = 1 << 13;  // waits if it finds nothing; see Command::waits
-// It needs only the names, types, sizes and expiries of its keys, so it reads no cold value.
+// The command needs only the names, types, sizes and expiries of its keys, so it reads no cold
+// value.
 inline constexpr Flags kIgnoresValues = 1 << 14;
 inline constexpr Flags kAlone = 1 << 15;  // not allowed in ONCE or in a transaction
 inline constexpr Flags kOnce = 1 << 16;   // has another command inside it; see Call
@@ -58,7 +59,8 @@ inline constexpr Flags kAlwaysTouches = 1 << 28;  // counts as a use in spite of
 // With `cross-slot-commands split`, a node divides its keys among their slots.
 inline constexpr Flags kSplits = 1 << 29;
 inline constexpr Flags kAllDatabases = 1 << 30;  // its Reach::kAllKeys ignores the selected one
-// It may bring any number of keys under a search index, so that their values can't be cold.
+// The command may bring any number of keys under a search index, so that their values can't be
+// cold.
 inline constexpr Flags kPinsValues = 1U << 31;
 }  // namespace flag
 

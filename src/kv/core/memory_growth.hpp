@@ -28,7 +28,9 @@ class MemoryGrowth {
            (grows(spec, budget) || (has_last_reserve(budget, rules) && may_add_data(spec)));
   }
 
-  // Whether the command may make so many cold values count that it must not even cross the limit.
+  // Whether the command may force any number of cold values into memory. Unlike other single
+  // commands, it is refused if it would cross the limit, and not only if the memory was full
+  // before.
   static bool pins(const Command& spec, const MemoryBudget& budget) {
     return budget.is_tiered && spec.has(flag::kPinsValues);
   }

@@ -91,8 +91,8 @@ class DatabaseIndexes {
  private:
   void begin(DerivedIndex& index);
   void retire(std::optional<QueuedIndex>& index);
-  // `scan_turn` is the Indexer::turn() for a key found by the scan, and zero for a changed key.
   bool warm(Keyspace& keyspace, std::string_view key, std::uint64_t& work);
+  // `scan_turn` is the Indexer::turn() for a key found by the scan, and zero for a changed key.
   std::uint64_t pass_key(Keyspace& keyspace, std::string_view key, std::uint64_t scan_turn);
   std::uint64_t scan_in_slot(Keyspace& keyspace, std::uint64_t turn, std::uint64_t work_max);
   void pass_slots(std::size_t count, std::uint64_t turn);

@@ -117,7 +117,7 @@ bool StateBuilder::load(std::vector<ListedFile> files) {
   return true;
 }
 
-// Cools more than it must, so that the batches are not tiny.
+// Cools down to 7/8 of the limit, so that the batches are not tiny.
 bool StateBuilder::maybe_cool() {
   Databases& databases = state_->databases;
   const std::uint64_t bytes_max = cold_.memory_bytes_max;

@@ -15,7 +15,8 @@ struct ColdLoading {
   ColdStorage* storage = nullptr;  // null: all values must be in the chunks, and stay in memory
   // With data tiering, values are cooled when the keys take more memory than this.
   std::uint64_t memory_bytes_max = UINT64_MAX;
-  bool cools_without_tiering = false;  // they also are if the snapshot has data tiering off
+  // Values are cooled even if data tiering is off in the snapshot.
+  bool cools_without_tiering = false;
 };
 
 // Builds a state from the chunks of a snapshot, added in their order. The new state equals the

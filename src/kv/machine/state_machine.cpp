@@ -37,7 +37,8 @@ std::optional<Reply> refuse_newer(const Call& call, std::uint32_t rules) {
   return std::nullopt;
 }
 
-// The disks limit the data also if the memory does not. The sums in fill_of() must not overflow.
+// Returns the budget for a store with data tiering. It is always set, because the disks limit the
+// data even without a memory limit. It is capped so that the sums in fill_of() can't overflow.
 MemoryBudget tiered(MemoryBudget budget) {
   constexpr std::uint64_t kUnlimited = std::uint64_t{1} << 60;
   if (!budget.is_set()) budget = {.maxmemory = kUnlimited, .footprint_max = kUnlimited};
@@ -82,9 +83,10 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
   return reply;
 }
 
-// Only this node may lack the value, so the request must not fail. It is taken back, and executed
-// again when the value is there. Scripts that it has cached stay, and its session has seen its ACK,
-// but the next attempt would do the same.
+// A request that meets an unreadable value must not fail, because it succeeds at the other
+// replicas. So it is undone, and executed again when the value is repaired. The undo leaves the
+// scripts that the request has cached, and the ACK in its session. That is harmless, because the
+// next attempt would make the same changes.
 std::optional<Reply> State::try_execute(const CommandBatch& batch, Execution& execution) {
   const std::uint64_t changes_before = databases.changes();
   const std::uint64_t work_before = work_done;

@@ -83,7 +83,7 @@ class StateMachine {
   std::uint64_t apply(Index index, std::string_view payload, ApplyEvents& events,
                       std::uint64_t work_max = UINT64_MAX);
   bool is_inside_entry() const;
-  Halt halt() const;  // a halt is a pause, too
+  Halt halt() const;  // is_inside_entry() is true during a halt
   // Loads the cold values that the request names, up to a LoadLimit of `bytes_max`. Returns false
   // if one can't be read.
   bool can_read_values_of(const Call& call, std::uint64_t bytes_max) const;
@@ -157,7 +157,7 @@ class StateMachine {
   Keyspace& keyspace_to_change(std::uint32_t database);
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
   // An estimate of the memory of the keys, indexes, scripts and recorded replies. It is closer than
-  // the footprint, but differs between replicas. Of a cold value, only the stub counts.
+  // the footprint, but differs between replicas. A cold value counts only with its stub.
   std::uint64_t memory() const;
   const Tiering& tiering() const;
   ColdTotals cold_totals() const;

@@ -57,7 +57,7 @@ class StateReader {
 
   Stubs stubs_;
   bool has_stubs_ = false;
-  std::set<std::uint64_t> unlisted_files_;  // stubs name these, and their list is still to come
+  std::set<std::uint64_t> unlisted_files_;  // named by stubs, but not yet by a list of files
   bool has_header_ = false;
   StateHeader header_;
   std::uint64_t scripts_ = 0;  // read so far; this holds for the next ones as well

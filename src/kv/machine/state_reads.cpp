@@ -1,5 +1,4 @@
-// The state machine's functions that read the keys outside the log. None of them lets an
-// UnreadableValue out.
+// The state machine's functions that read the keys outside the log. They all catch UnreadableValue.
 
 #include <algorithm>
 #include <array>

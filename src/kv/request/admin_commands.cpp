@@ -121,8 +121,9 @@ Reply do_set_members(Execution& execution, Args args) {
   });
 }
 
-// |room NODE MEMORY DISK LEADS MEMBERS records a node's MemberRoom. The node's view of the members
-// may be outdated, so only a leader's removes any.
+// |room NODE MEMORY DISK LEADS MEMBERS records a node's MemberRoom. MEMBERS are the ids that the
+// node knows. That list may be outdated, so members that it lacks are removed only if the node is
+// the leader (LEADS is 1).
 Reply do_set_room(Execution& execution, Args args) {
   const auto node = parse_unsigned<std::uint64_t>(args[1]);
   const auto memory = parse_unsigned<std::uint64_t>(args[2]);

@@ -24,7 +24,8 @@ std::uint64_t footprint_of(const Parts& state) {
 }
 
 // Returns the number that is compared with MemoryBudget::footprint_max. It is the footprint, unless
-// the disks have less room left than the memory. Then it is below footprint_max by the disks' room.
+// the disks have less room left than the memory. Then it is footprint_max minus the room left on
+// the disks, so that one comparison checks both limits.
 std::uint64_t fill_of(const Execution& execution);
 // The OOM error for data that does not fit. It says whether the memory or a disk is full.
 Reply out_of_room(const Execution& execution);

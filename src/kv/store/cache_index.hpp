@@ -120,8 +120,8 @@ class CacheIndex {
     if (has_caches()) add_used(entry, usage);
   }
   Usage remove(const Entry& entry) { return has_caches() ? take(entry) : Usage(); }
-  // The member's entry has moved, or its value has been cooled or warmed. That is no use of the
-  // key.
+  // Must be called after the member's entry has moved, or its value has been cooled or warmed. That
+  // does not count as a use of the key.
   void relocated(const Member& member, const Entry& entry, std::uint64_t bytes_before);
   // Adds a key that existed before the index, unless it is indexed already. The key counts as last
   // used `age` ticks of the UsageClock ago.

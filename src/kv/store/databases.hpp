@@ -71,8 +71,8 @@ class Databases {
   // visit those of a database whose indexed prefixes change.
   void set_tiering(Tiering tiering);
   void set_feed_streams(ColdRule::Names names);
-  // Exchanges the contents of two databases, in constant time. This counts as a change of each of
-  // their keys.
+  // Exchanges the contents of two databases, in constant time except as noted at set_tiering().
+  // This counts as a change of each of their keys.
   void swap(std::uint32_t first, std::uint32_t second);
   void clear(StagedKeys staged = StagedKeys::kKeep);
   // See Keyspace::begin_step(). A step may also create and exchange databases.

@@ -70,7 +70,8 @@ class [[gnu::packed]] Entry {
   std::string_view view() const {
     return is_short_ ? std::string_view(value_begin(), short_bytes_) : long_string()->view();
   }
-  // A cold string is copied, because a shared value counts as memory that the keys pay for.
+  // A cold string is copied and not shared, because a shared Value is assumed to be counted in the
+  // memory of the keys.
   Value value() const {
     return is_short_ || is_cold_ ? Value(std::string(view())) : Value(long_string());
   }
@@ -155,7 +156,7 @@ std::uint64_t digest_of(const Entry& entry, std::uint32_t rules = kRules);
 
 // REQUIRES: the value is cold, or a ColdRule allows it to be.
 ValueSummary summary_of(const Entry& entry);
-// Returns the record of a value; see decode_record(). Requires the same.
+// Returns the record of a value; see decode_record(). The requirement of summary_of() applies.
 std::string record_of(const Entry& entry);
 
 // An estimate of the memory of a key, with the allocator's rounding and its places in the tables.
@@ -259,7 +260,8 @@ class EntryHandle {
 
 // Like EntryHandle::clone(), but loads a cold value. Throws UnreadableValue.
 EntryHandle resident_copy(const Entry& entry);
-// Returns a copy of a cold value that shares its memory with the loaded one. Throws the same.
+// Loads a cold value, and returns a copy that shares its memory with the one in LoadedValues.
+// Throws UnreadableValue.
 Content loaded_copy(const Entry& entry);
 
 }  // namespace holdfast::kv

@@ -21,7 +21,7 @@ std::uint64_t weight_of(const Entry& entry);
 // The approximate bytes of a key in a snapshot, which has only the stub of a cold value.
 std::size_t snapshot_bytes_of(const Entry& entry);
 
-// Sums over the entries that are cold, or may be. Only the first is equal on all replicas.
+// Sums over the entries that are cold, or may be. Only `covered_weight` is equal on all replicas.
 struct ColdTotals {
   std::uint64_t covered_weight = 0;  // of the values that the ColdRule covers, less their stubs
   std::uint64_t keys = 0;            // the number of cold values
@@ -65,8 +65,8 @@ class KeyTables {
     ColdTotals cold = {};
   };
 
-  // Returns copies of these entries, none of which is cold. All slots share one table, because many
-  // take long to create.
+  // Returns copies of these entries, with cold values loaded into memory. All slots share one
+  // table, because many take long to create.
   // REQUIRES: the result is not changed.
   static KeyTables of_copies(std::span<const Entry* const> entries);
 

@@ -214,7 +214,8 @@ class Keyspace {
   // An estimate of the memory of the keys that is equal on all replicas; see
   // kv/core/memory_budget.hpp.
   std::uint64_t footprint() const { return weight() + tables().totals().overhead; }
-  // A closer estimate, which differs between replicas; see memory_of(). Both count cold values.
+  // A closer estimate, which differs between replicas; see memory_of(). Both estimates count cold
+  // values as if they were in memory.
   std::uint64_t memory() const {
     return tables().totals().memory + kCacheIndexBytes * cache_index().size();
   }

@@ -43,7 +43,8 @@ void LoadedValues::drop(std::list<Copy>::iterator copy) {
   copies_.erase(copy);
 }
 
-// Damage beyond the limit is found again when the Cooler next tries to empty the file.
+// The list is bounded. Damage that is left out is found again when the Cooler next tries to empty
+// the file.
 void LoadedValues::note_damage(DamagedValue value) {
   constexpr std::size_t kNotedMax = 1 << 16;
   if (damage_.size() < kNotedMax) damage_.push_back(std::move(value));

@@ -19,8 +19,8 @@ struct DamagedValue {
   std::string reason;
 };
 
-// The copies in memory of the cold values that were read last. A copy is dropped without a write.
-// Only the thread that executes commands may use this object.
+// An LRU cache of the cold values that were read. Their records stay on the disk, so dropping a
+// copy needs no write. Only the thread that executes commands may use this object.
 class LoadedValues {
  public:
   // Returns the value of `key`, and waits for the disk if it has no copy. The result is valid until

@@ -105,7 +105,7 @@ class SlotDigests {
   // same rules.
   void add(Slot& slot, const Entry& entry, std::uint32_t rules) {
     rules_ = rules;
-    // The digest of older rules would have to read a cold string now.
+    // Under older rules, the digest would have to read a cold string, so it is left to sum().
     if (entry.is_cold() && !has(rules, feature::kTiering))
       return mark_changed(key_slot(entry.key()));
     add(slot, digest_of(entry, rules));

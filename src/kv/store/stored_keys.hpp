@@ -67,10 +67,10 @@ class StoredKeys {
     }
     return has_changed;
   }
-  // Counts the calls of the three functions above, and of exchange_tables().
+  // Counts the calls of attach(), detach(), modify() and exchange_tables().
   std::uint64_t changes() const { return changes_; }
   // These two change where a value is, which no command can see. warm() does nothing unless the
-  // value is cold, and throws UnreadableValue.
+  // value is cold. It throws UnreadableValue if the value can't be read.
   void cool(const EntryHandle& entry, const ColdValue& value);
   void warm(const EntryHandle& entry) {
     if (entry->is_cold()) warm(entry, loaded_copy(*entry));

@@ -30,7 +30,8 @@ struct ColdRule {
     return is_on && fits_into_record(entry) && (indexed_prefixes.empty() || !is_indexed(entry)) &&
            (entry.type() != Type::kStream || !feed_streams || !feed_streams->contains(entry.key()));
   }
-  // Whether the value counts as one that needs no memory.
+  // Whether the value may be cold and is large enough to be worth it. The replicated memory limit
+  // counts only the stub of such a value, even while the value is in memory.
   bool covers(const Entry& entry) const {
     return is_on && entry.value_weight() >= kColdBytesMin && allows(entry);
   }
@@ -60,7 +61,7 @@ struct MemberRoom {
 struct Tiering {
   // Returns the smallest limit of a member's disk, or zero if there is none.
   std::uint64_t disk_bytes_max() const;
-  // Returns a member that has no memory for this footprint, or has not told its room yet.
+  // Returns a member whose memory is too small for this footprint, or has not told its room yet.
   std::optional<NodeId> find_member_without(std::uint64_t footprint) const;
 
   // For snapshots and digests. The bytes are empty while tiering is off.

@@ -108,9 +108,9 @@ std::array<MemberRoom, 2> own_rooms(const Context& node) {
   return {without(0), without(evictable_part_of(data, node))};
 }
 
-// Returns the same two capacities for the disk of a node with data tiering. A move stops below the
-// size at which eviction begins. A node without a memory limit cools nothing, so its snapshots hold
-// all data.
+// Like own_rooms(), but for the disk of a node with data tiering. A move stops below the size at
+// which eviction begins. A node without a memory limit cools nothing, so its snapshots hold all
+// data.
 std::array<MemberRoom, 2> own_disk_rooms(const Context& node) {
   const std::uint64_t limit = node.replica.own_room().disk_bytes;
   const std::uint64_t data = node.replica.machine().footprint_on_disk();

@@ -37,7 +37,7 @@ void note_possible_loss(replica::PersistentState& stored) {
 }
 
 // On a full disk, a node with cold values frees space by copying a file's values and then making a
-// snapshot. That may need as much as its memory.
+// snapshot. So its reserve must also hold one cold file, and a snapshot of up to `maxmemory` bytes.
 std::uint64_t reserve_bytes_of(storage::Disk& disk, const Options& options) {
   const bool is_tiered =
       options.data_tiering == "yes" || disk.list(storage::cold_dir(options.data)).has_value();

@@ -14,7 +14,7 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 // Files that are not clients: the log, snapshots, connections to peers and the standard streams,
 // with a margin.
 constexpr rlim_t kOtherFiles = 512;
-// Cold files stay open. This many hold 4 TB.
+// Each cold file stays open, and so needs a descriptor. This many files hold 4 TiB.
 constexpr rlim_t kColdFiles = 65'536;
 
 std::unexpected<std::string> listening_failed(const Address& address, const std::string& flag,

@@ -112,7 +112,8 @@ std::string ShardSizes::lack_of_room(const Shares& shares, bool may_evict) const
   const bool home_has_tiering = told_.contains(kHomeShard) && has_tiering(told_.at(kHomeShard));
   for (const auto& [to, told] : told_) {
     if (!shares.contains(to)) continue;
-    // A newcomer gets the setting when it joins, and only then tells the room on its disks.
+    // A new shard learns the setting data-tiering when it joins, and only then tells the room on
+    // its disks.
     const bool is_tiered = map_.find(to) == nullptr ? home_has_tiering : has_tiering(told);
     for (const std::string kind : {"room", "disk_room"}) {
       const bool only_pinned = is_tiered && kind == "room";

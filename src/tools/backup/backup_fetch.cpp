@@ -269,8 +269,8 @@ class PassingFile final : public ReadOnlyFile {
   std::string held_;
 };
 
-// A node with cold values sends uncompressed blocks, because it must know the file's size in
-// advance.
+// Compresses the download into `draft`. A node with cold values sends uncompressed blocks, because
+// it must know the file's size in advance.
 void save_compressed(SnapshotDownload& download, storage::SnapshotDraft& draft) {
   const std::function<void(std::string_view)> drop = [](std::string_view) {};
   PassingFile file(download, drop);

@@ -19,7 +19,7 @@ struct DamagedKey {
   kv::EntryHandle stub;
 };
 
-// Reads all cold values, and removes the keys at which that fails.
+// Reads all cold values, and removes the keys whose values can't be read.
 std::vector<DamagedKey> take_damaged_keys(kv::StateMachine& state);
 // Removes only the keys that have this value.
 std::vector<DamagedKey> take_damaged_keys(kv::StateMachine& state, const kv::DamagedValue& value);

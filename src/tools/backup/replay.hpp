@@ -19,7 +19,7 @@ namespace holdfast::tools {
 bool raises_to_newer_rules(const replica::EntryView& entry);
 
 // A state to which log entries are applied, in order to save it as a backup. With data tiering,
-// only its keys need memory.
+// most of its values are in cold files instead of memory.
 class Replay {
  public:
   // `end` describes the last log entry that was applied to `state`. `origin` names the source of
@@ -27,8 +27,8 @@ class Replay {
   Replay(kv::StateMachine state, raft::SnapshotMeta end, std::string origin,
          std::unique_ptr<ReplayStorage> cold = std::make_unique<ReplayStorage>(Scratch()));
 
-  // A value that can't be read makes apply() and save() throw Damage, unless this was called with
-  // ReplayOptions::report_loss.
+  // A value that can't be read makes apply() and save() throw Damage, unless this function has set
+  // a callback; see ReplayOptions::report_loss.
   void skip_damage(std::function<void(const std::string&)> report) {
     report_loss_ = std::move(report);
   }

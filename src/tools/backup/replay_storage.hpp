@@ -12,7 +12,7 @@
 
 namespace holdfast::tools {
 
-// A Replay keeps this much of the values that can be cold in memory.
+// A Replay cools values when those that may be cold take more memory than this.
 inline constexpr std::uint64_t kHotValueBytesMax = 32 << 20;
 
 // Says where a Replay with data tiering may create temporary files.

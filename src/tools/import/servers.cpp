@@ -65,8 +65,9 @@ Fields cache_facts(Cluster& cluster, Attempts attempts = {}) {
   return Fields::of_info(cluster.call({"INFO", "caches", "memory"}, attempts));
 }
 
-// With data tiering, the store evicts when its disks are nearly full, or if its memory is although
-// the values are cold. INFO does not say how many more could be cooled, so only the disks count.
+// With data tiering, the store evicts when its disks are nearly full, or when its memory stays full
+// although all possible values are cold. INFO does not say how much more could be cooled, so this
+// function checks only the disks.
 bool is_tiered_store_full(const Fields& facts) {
   const std::uint64_t limit = facts.number("tiered_data_bytes_max");
   return limit > 0 && facts.number("tiered_data_bytes") > limit - limit / 8;
