@@ -112,8 +112,7 @@ void MemoryClient::check_limit() {
     const std::uint64_t bytes = machine->memory() - machine->cold_totals().coolable_memory;
     return !machine->eviction().settings().has_policy() ||
            std::ranges::all_of(membership.members, [&](const raft::Member& member) {
-             return !member.votes || !owner.is_up(member.id) ||
-                    bytes <= maxmemory_of(member.id);
+             return !member.votes || !owner.is_up(member.id) || bytes <= maxmemory_of(member.id);
            });
   };
   if (!world_.run_until(fits, std::chrono::seconds(30))) {

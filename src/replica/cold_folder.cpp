@@ -38,9 +38,9 @@ std::shared_ptr<storage::File> OpenColdFile::handle() const {
   return file_;
 }
 
-void OpenColdFile::close() {
+void OpenColdFile::set_handle(std::unique_ptr<storage::File> file) {
   const std::lock_guard lock(mutex_);
-  file_.reset();
+  file_ = std::move(file);
 }
 
 ColdFolder::ColdFolder(storage::Disk& disk, const std::string& dir, const Options& options)
@@ -72,9 +72,12 @@ storage::IoResult<void> ColdFolder::open(std::uint64_t id, bool is_spare) {
   if (!opened) return std::unexpected(opened.error());
   const auto size = (*opened)->size();
   if (!size) return std::unexpected(size.error());
-  auto& file = files_[id] = new OpenColdFile(id, loaded_, path_of(id), std::move(*opened));
-  file->bytes = *size;
-  file->is_spare = is_spare;
+  // Stubs and snapshots may refer to an earlier file with this id, so its object is kept.
+  auto& known = static_cast<OpenColdFile&>(*file(id));
+  known.set_handle(std::move(*opened));
+  known.trust();
+  known.bytes = *size;
+  known.is_spare = is_spare;
   return {};
 }
 
@@ -174,7 +177,7 @@ void ColdFolder::remove_unused() {
 void ColdFolder::sacrifice(OpenColdFile& file) {
   if (is_appended(file)) seal();
   file.suspect();
-  file.close();
+  file.set_handle(nullptr);
   static_cast<void>(disk_->remove(file.path()));
 }
 

@@ -27,7 +27,7 @@ class OpenColdFile final : public kv::ColdFile {
   std::expected<std::string, std::string> read(std::uint32_t offset, std::uint32_t length) override;
   // Returns null if the file is missing, or was closed. Any thread may call these two.
   std::shared_ptr<storage::File> handle() const;
-  void close();
+  void set_handle(std::unique_ptr<storage::File> file);
   const std::string& path() const { return path_; }
 
   // Only the thread of the ColdFolder uses these fields.

@@ -41,7 +41,7 @@ result::ColdBytesReceived ColdInbox::receive(ColdFolder& folder, const job::Rece
   if (job.offset == 0) done = begin_file(folder, job.file, result.warnings);
   const bool fits = partial_ && partial_->file == job.file && partial_->draft.size() == job.offset;
   if (done && !fits) {
-    result.failure = "an earlier part was not written";
+    result.failure = "an earlier part of " + folder.path_of(job.file.id) + " was not written";
     return result;
   }
   if (done) done = partial_->draft.append(job.bytes.view(), kReceivedStepBytes);
@@ -97,8 +97,7 @@ void ColdInbox::make_room(ColdFolder& folder, std::uint64_t bytes,
     if (std::exchange(has_sacrificed_, true)) continue;
     warnings.emplace_back(
         "the disk has no room for the old and the new cold files, so this node deletes the old "
-        "ones "
-        "while the new ones arrive");
+        "ones while the new ones arrive. Until then, reads at this node may get TRYAGAIN");
   }
 }
 

@@ -49,14 +49,14 @@ void ColdRepair::step(Instant now) {
 
 void ColdRepair::take_damage(Instant now) {
   for (kv::DamagedValue& value : loaded_->take_damage()) {
-    if (damaged_.size() == kDamagedKeysMax && !halt_) break;
+    if (damaged_.size() >= kDamagedKeysMax && !halt_) break;
     if (damaged_.empty()) ask_at_ = now;
     if (!damaged_.insert_or_assign(value.key, value.summary).second || now < log_at_) continue;
     log_at_ = now + kDamageLogPause;
     output_.errors.push_back(fmt::format(
-        "the value of the key '{}' can't be read ({}). This node asks the others for it, and "
-        "refuses to read it meanwhile. Check the disk; see docs/failures.md, \"Damaged cold "
-        "values\"",
+        "the value of the key '{}' can't be read ({}). Requests that need it get TRYAGAIN until "
+        "another node sends it, or the key is overwritten. Check the disk; see docs/failures.md, "
+        "\"Damaged cold values\"",
         kv::printable(value.key, 128), value.reason));
   }
 }
@@ -81,8 +81,9 @@ void ColdRepair::escalate_halt(Instant now) {
         "further entries. {}",
         halt_->entry.value(),
         core_.membership().members.size() > 1
-            ? "It waits for a snapshot from the leader"
-            : "Save the other keys with `holdfast backup --data DIR --skip-damaged`"));
+            ? "It waits for a snapshot from another node"
+            : "Stop it, and save the other keys with `holdfast backup FILE --data DIR "
+              "--skip-damaged`"));
   }
   if (!core_.is_leader() || core_.is_transferring()) return;
   NodeId best;

@@ -29,7 +29,8 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
     if (job.drops_spare_files) file->is_spare = false;
     if (file->is_suspect() || file->handle()->is_at(file->path())) continue;
     file->suspect();
-    tidied.warnings.push_back(file->path() + " was deleted: this node writes its values again");
+    tidied.warnings.push_back(
+        file->path() + " was deleted while it was open: this node copies its values to a new file");
   }
   folder.remove_unused();
   scan(folder, job.scanned_bytes, tidied.warnings);
@@ -89,8 +90,8 @@ void ColdUpkeep::scan(const ColdFolder& folder, std::size_t bytes,
       const auto next = records.verify(scanned_offset_, bytes, file.bytes);
       if (!next) {
         file.suspect();
-        warnings.push_back("a scan of the cold files has failed (" + next.error().message() +
-                           "): this node writes the values of that file again. Check the disk");
+        warnings.push_back("a scan has found a damaged cold file (" + next.error().message() +
+                           "): this node moves its values to a new file. Check the disk");
         break;
       }
       bytes -= std::min<std::uint64_t>(bytes, *next - scanned_offset_);

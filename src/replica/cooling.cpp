@@ -30,10 +30,11 @@ bool Cooling::is_eager() const {
   return config_.tiering.eagerness != TieringConfig::Eagerness::kUnderPressure;
 }
 
-void Cooling::set_memory(std::uint64_t maxmemory,
+void Cooling::set_memory(const MemoryLimits& limits,
                          const std::function<std::uint64_t()>& heap_bytes) {
-  maxmemory_ = maxmemory;
-  if (maxmemory != 0 && is_active())
+  maxmemory_ = limits.maxmemory;
+  heap_bytes_max_ = limits.heap_bytes_max;
+  if (maxmemory_ != 0 && is_active())
     heap_bytes_ = std::max(heap_bytes(), machine_.memory() + buffer_bytes());
 }
 
@@ -70,8 +71,14 @@ bool Cooling::may_step(const Pass& pass) {
 void Cooling::step(Instant now, const Situation& situation) {
   holds_entries_ = false;
   situation_ = situation;
+  if (loaded_ != nullptr) read_bytes_at_step_ = loaded_->read_bytes();
   if (!is_active()) return;
   limit_loaded_values();
+  const bool has_coolable = machine_.cold_totals().coolable_memory > maxmemory_ / 32;
+  // A node that can't cool goes on as long as its process has memory, because it may reach
+  // deletions that help.
+  if (situation.are_files_lost || !can_cool())
+    holds_entries_ = has_coolable && heap_bytes_max_ != 0 && heap_bytes_ > heap_bytes_max_;
   if (situation.are_files_lost) return;
   if (now >= tidy_at_) {
     tidy_at_ = Instant::max();
@@ -81,10 +88,8 @@ void Cooling::step(Instant now, const Situation& situation) {
   if (!situation.has_keys) return;
   cool(now);
   move_misplaced(now);
-  // A node that can't cool must keep applying entries, because later ones may delete data.
   if (!can_cool() || !(cooling_.batches_under_way > 0 || wants_cooling())) return;
-  holds_entries_ = is_at_once() || (maxmemory_ != 0 && heap_bytes_ > maxmemory_ &&
-                                    machine_.cold_totals().coolable_memory > maxmemory_ / 32);
+  holds_entries_ = is_at_once() || (maxmemory_ != 0 && heap_bytes_ > maxmemory_ && has_coolable);
 }
 
 // The loaded copies share their memory with the values that could be cooled. They get at least half

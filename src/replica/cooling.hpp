@@ -34,7 +34,7 @@ class Cooling {
   }
 
   // `heap_bytes` is called only if there is tiering. To be called in each turn, before step().
-  void set_memory(std::uint64_t maxmemory, const std::function<std::uint64_t()>& heap_bytes);
+  void set_memory(const MemoryLimits& limits, const std::function<std::uint64_t()>& heap_bytes);
   void step(Instant now, const Situation& situation);
   void on(Instant now, result::ColdValuesWritten& written);
   void on(Instant now, result::ColdFilesTidied& tidied);
@@ -44,7 +44,12 @@ class Cooling {
 
   // Whether no entry may be applied until more values are cold. It changes only in step().
   bool holds_entries() const { return holds_entries_; }
-  bool holds_reads() const { return holds_entries_ && is_at_once(); }
+  bool holds_reads() const { return holds_entries_ && is_at_once() && can_cool(); }
+  // Whether so many values were read since step() that the turn should end. One log entry could
+  // otherwise bring any amount of data into memory.
+  bool has_read_enough() const {
+    return loaded_ != nullptr && loaded_->read_bytes() - read_bytes_at_step_ > batch_bytes();
+  }
   bool can_cool() const { return failure_.empty(); }
   // Returns true, once, if a new snapshot would allow cold files to be deleted.
   bool take_wish_for_snapshot() { return std::exchange(wishes_snapshot_, false); }
@@ -84,7 +89,9 @@ class Cooling {
   Output& output_;
   std::shared_ptr<kv::LoadedValues> loaded_;
   std::uint64_t maxmemory_ = 0;
+  std::uint64_t heap_bytes_max_ = 0;  // see MemoryLimits
   std::uint64_t heap_bytes_ = 0;
+  std::uint64_t read_bytes_at_step_ = 0;
   Situation situation_;
   Pass cooling_;
   Pass moving_;  // for Cooler::collect_misplaced()

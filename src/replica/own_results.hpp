@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/store/apply_events.hpp"
+#include "replica/cooling.hpp"
 #include "replica/output.hpp"
 #include "replica/write_queue.hpp"
 
@@ -15,12 +16,13 @@ namespace holdfast::replica {
 class OwnResults final : public kv::ApplyEvents {
  public:
   OwnResults(NodeId self, Index index, WriteQueue& writes, Interest wanted, Instant now,
-             Instant durable_at, Output& output)
+             Instant durable_at, const Cooling& cooling, Output& output)
       : self_(self),
         index_(index),
         writes_(writes),
         now_(now),
         durable_at_(durable_at),
+        cooling_(cooling),
         output_(output) {
     interest = wanted;
     if (wanted.changes) keys_read = &keys_read_;
@@ -30,6 +32,7 @@ class OwnResults final : public kv::ApplyEvents {
     if (source == self_) writes_.batch_begins();
   }
   bool wants_pause() override {
+    if (cooling_.has_read_enough()) return true;
     if (interest.wakes_reader == nullptr) return false;
     for (; examined_ < output_.notices.size(); ++examined_) {
       const auto* change = std::get_if<Notice::Changed>(&output_.notices[examined_].what);
@@ -107,6 +110,7 @@ class OwnResults final : public kv::ApplyEvents {
   WriteQueue& writes_;
   Instant now_;
   Instant durable_at_;  // when the entry was durable here; zero if unknown
+  const Cooling& cooling_;
   Output& output_;
   std::size_t examined_ = output_.notices.size();  // so many notices wake no reader
   bool has_failed_call_ = false;                   // in the current request

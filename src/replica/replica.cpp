@@ -57,7 +57,7 @@ void Replica::set_memory(const MemoryLimits& limits,
   s.machine.limit_compiled_code(limits.maxmemory);
   s.evictor.limit().set_limits(s.now, limits);
   s.evictor.limit().set_can_cool(s.cooling.can_cool());
-  s.cooling.set_memory(limits.maxmemory, heap_bytes);
+  s.cooling.set_memory(limits, heap_bytes);
   s.snapshots.set_loading_bytes_max(Cooling::loading_bytes_max(limits.maxmemory));
   s.request_bytes_max = limits.request_bytes_max;
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
@@ -350,7 +350,7 @@ Output Replica::take_output(Instant now) {
   s.now = now;
   s.work_in_turn = 0;
   s.machine.show_activity_in(s.config.activity);  // a snapshot may have replaced the state
-  s.yields_to_readers = s.reads.has_woken();
+  s.pauses_entries = s.reads.has_woken();
   s.notice_leader();
   s.follow_disks();
   s.step_tiering();

@@ -201,7 +201,7 @@ void Replica::State::run_core() {
   const Instant began = config.stopwatch();
   Duration taken{};
   std::size_t done = 0;
-  while (done < committed.size() && work_in_turn < config.turn_work_max && !yields_to_readers) {
+  while (done < committed.size() && work_in_turn < config.turn_work_max && !pauses_entries) {
     // This node doesn't know how to execute the entry.
     if (kv::are_newer(machine.rules(), config.rules)) return committed.clear();
     const bool was_paused = machine.is_inside_entry();
@@ -267,7 +267,7 @@ bool Replica::State::apply(const raft::Committed& next) {
   kv::ApplyEvents::Interest wanted = interest;
   wanted.messages |= machine.shards().is_sharded();
   OwnResults results(core.id(), next.index, writes, wanted, now, proposer.durable_at(next.index),
-                     output);
+                     cooling, output);
   const kv::Removals removals_before = machine.removals();
   // After a restart the log is replayed. The previous process has already counted its expirations
   // and evictions.
@@ -275,7 +275,7 @@ bool Replica::State::apply(const raft::Committed& next) {
   const bool was_paused = machine.is_inside_entry();
   work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,
                                 config.turn_work_max - work_in_turn);
-  yields_to_readers = results.wants_pause();
+  pauses_entries = results.wants_pause();
   repair.note_halt(now);
   if (machine.halt() == kv::Halt::kInsideRequest) {
     output.read_failure = "a cold value could not be read in the middle of log entry " +

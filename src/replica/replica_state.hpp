@@ -115,8 +115,8 @@ struct Replica::State {
   std::uint64_t disk_bytes = UINT64_MAX;       // see Replica::set_disk_bytes()
   std::uint64_t request_bytes_max = 0;         // see MemoryLimits
   bool holds_results = false;                  // see Replica::hold_results()
-  bool yields_to_readers = false;  // in this turn; see kv::ApplyEvents::Interest::wakes_reader
-  kv::Removals removals;           // since this node was started
+  bool pauses_entries = false;                 // in this turn; see OwnResults::wants_pause()
+  kv::Removals removals;                       // since this node was started
 };
 
 }  // namespace holdfast::replica

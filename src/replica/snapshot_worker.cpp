@@ -286,7 +286,8 @@ SnapshotWorker::load_newest() {
   }
   const bool had_files = !cold_.files().empty();
   StateLoader loader(limits_,
-                     {&cold_, cold_options_.memory_bytes_max, cold_options_.cools_without_tiering});
+                     {&cold_, cold_options_.memory_bytes_max, cold_options_.cools_without_tiering,
+                      cold_options_.cools_under_old_rules});
   auto header = storage::read_snapshot(*disk_, newest->path,
                                        [&](std::string_view chunk) { return loader.add(chunk); });
   if (loader.is_newer) return std::unexpected(needs_newer_version(newest->path));

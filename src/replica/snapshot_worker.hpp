@@ -19,9 +19,10 @@ namespace holdfast::replica {
 struct ColdOptions {
   std::uint64_t file_bytes = ColdFolder::Options().file_bytes;
   std::uint64_t seed = 0;  // must be new at each start
-  // These two are as in kv::ColdLoading.
+  // These three are as in kv::ColdLoading.
   std::uint64_t memory_bytes_max = UINT64_MAX;
   bool cools_without_tiering = false;
+  bool cools_under_old_rules = false;
 };
 
 // Runs the jobs of a replica, one after another. The server does that on a thread of its own,

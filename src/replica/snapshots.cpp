@@ -220,9 +220,9 @@ void Snapshots::made(Instant now, const result::SnapshotMade& made) {
   newest_ = made.id;
   if (maker_.are_files_lost()) {
     output_.warnings.push_back(
-        "saved the data in memory, up to log entry " + std::to_string(last.value()) +
-        ", as snapshot/" + storage::snapshot_name(made.id.last, made.id.number) +
-        " in the data folder. " +
+        (made.has_stubs ? "saved the keys" : "saved the data in memory") +
+        std::string(", up to log entry ") + std::to_string(last.value()) + ", as snapshot/" +
+        storage::snapshot_name(made.id.last, made.id.number) + " in the data folder. " +
         (made.has_stubs ? "The disk has no room for the cold values, so save them with `holdfast "
                           "backup` while this node runs"
                         : "That file is a backup"));

@@ -243,6 +243,7 @@ Exit recover_and_serve(node::Options& options, bool joins_again, Monitoring& mon
     const health::Problem problem = health::lost_writes_at(options.id, folder);
     spdlog::error("{} {}", problem.text, problem.advice);
   }
+  make_room_for_clients(options.max_clients);  // the recovery opens all cold files
   auto recovered = recover(disk, options, joins_again);
   if (!recovered) {
     spdlog::critical("{}", recovered.error().message);

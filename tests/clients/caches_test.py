@@ -7,7 +7,7 @@ import redis
 
 from clients.steps import executing_node, fills_one_shard, refused, subscribe
 from harness import wait_until
-from harness.marks import not_in
+from harness.marks import fills_memory, not_in
 
 
 def fill(client, prefix, count, size, **options):
@@ -81,6 +81,7 @@ def limit_memory(shape, policy):
 
 
 @fills_one_shard
+@fills_memory
 def test_AllkeysPolicy_EvictsAtTheLimitOfAnyNodeInsteadOfRefusing(shape):
     count, leader = limit_memory(shape, "allkeys-lru"), shape.cluster.leader().redis()
     fill(shape.redis(), "k", count, 16_000)
@@ -89,6 +90,7 @@ def test_AllkeysPolicy_EvictsAtTheLimitOfAnyNodeInsteadOfRefusing(shape):
 
 
 @fills_one_shard
+@fills_memory
 def test_VolatilePolicy_RefusesWhenOnlyLastingKeysAreLeft(shape):
     count, client, leader = limit_memory(shape, "volatile-ttl"), shape.redis(), shape.cluster.leader().redis()
     client.set("lasting", "kept")

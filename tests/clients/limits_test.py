@@ -2,7 +2,7 @@
 
 from clients.steps import executing_node, fills_one_shard, read_until_closed, refused, subscribe
 from harness import wire
-from harness.marks import started_with
+from harness.marks import fills_memory, started_with
 
 
 def test_limit_set_at_one_node_undoes_a_script_at_another(shape):
@@ -54,6 +54,7 @@ def test_maxmemory_of_one_byte_refuses_as_in_redis_but_lets_a_queue_drain(shape)
 
 
 @fills_one_shard
+@fills_memory
 def test_maxmemory_holds_for_a_pipeline_and_a_script(shape):
     client, limited, leader = shape.redis(), executing_node(shape).redis(), shape.cluster.leader().redis()
     limited.config_set("maxmemory", limited.info("memory")["used_memory"] + 25_000_000)

@@ -4,7 +4,7 @@ import pytest
 
 from clients.steps import executing_node, fills_one_shard, refused, total
 from harness import Cluster, Error, Node, wait_until
-from harness.marks import not_in, shapeless, started_with
+from harness.marks import fills_memory, not_in, shapeless, started_with
 
 MIB = 1 << 20
 RUNAWAY = "local text, all = ('x'):rep(1e5), {} while true do all[#all + 1] = text .. #all end"
@@ -60,6 +60,7 @@ class Limits:
         assert total(shape, "evicted_keys") == 0
 
     @started_with("--memory-limit=256mb", "--request-timeout=10m")
+    @fills_memory
     def test_MemoryLimit_HoldsAgainstScriptsRepliesAndUndo(self, shape):
         client = shape.redis()
         settings = client.config_get("max*")

@@ -5,7 +5,7 @@ bench/memory-limit has more cases.
 
 from clients.steps import fills_one_shard, open_session, total
 from harness import Error, wait_until
-from harness.marks import not_in, started_with
+from harness.marks import fills_memory, not_in, started_with
 
 MIB = 1 << 20
 LONG = "x" * 50_000
@@ -37,6 +37,7 @@ class SmallestLimit:
         wait_until("compiled copies to be dropped", lambda: most_used(shape) < 14 * MIB)
 
     @fills_one_shard
+    @fills_memory
     def test_StoreFullOfCopies_LetsAnApplicationStartAndDelete(self, shape):
         client = shape.connect()
         client.must("SETRANGE", "{k}", MIB, "x")

@@ -6,7 +6,7 @@ import pytest
 
 from .shapes import NAMES, PLAIN, WITH_SHARDS
 
-__all__ = ["PLAIN", "WITH_SHARDS", "fails_in", "not_in", "shapeless", "started_with"]
+__all__ = ["PLAIN", "WITH_SHARDS", "fails_in", "fills_memory", "not_in", "shapeless", "started_with"]
 
 
 def started_with(*options: str, **setup: Any) -> Any:
@@ -30,3 +30,6 @@ def shapeless(reason: str) -> Any:
     """Marks a test that does not use the fixture `shape`, because it needs no server or starts its own."""
     assert reason
     return pytest.mark.shapeless(reason)
+
+
+fills_memory = not_in("cold", reason="the test fills the memory with values, which data tiering moves to the disk")

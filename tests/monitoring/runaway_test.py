@@ -5,7 +5,7 @@ import time
 import pytest
 
 from harness import wait_until
-from harness.marks import not_in, started_with
+from harness.marks import fills_memory, not_in, started_with
 from harness.waiting import repeating
 from monitoring.doctor import await_problem, keeper, needs_peers
 from monitoring.watching import get, metrics
@@ -69,6 +69,7 @@ class Throttling:
 
     @started_with("--maxmemory=12mb")
     @not_in("moving", reason="slots can't move into a full shard")
+    @fills_memory
     def test_StoreWasFull_ALongScriptWorksAtOnceWhenItHasRoom(self, shape):
         client = shape.connect()
         batch = ("EVAL", "for i = 1, 300 do redis.call('SET', KEYS[1] .. i, ('x'):rep(1e5)) end return 1", 1, "{k}")

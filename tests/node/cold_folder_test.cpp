@@ -48,5 +48,21 @@ TEST(ColdFolder, File_StaysWhileAStubOrASnapshotRefersToIt) {
   EXPECT_FALSE(stays());
 }
 
+TEST(ColdInbox, SuspectFileIsFetchedAgainAndTheTransferEnds_TheFileStaysForItsStubs) {
+  ColdDisk cold;
+  const std::string value(3000, 'x');
+  const kv::ColdPlace place = cold.append(value).value();
+  const std::uint64_t id = place.file()->id();
+  const Payload bytes(cold.disk.contents(cold.folder->path_of(id)));
+  place.file()->suspect();
+  ColdInbox inbox(cold.disk);
+  ASSERT_FALSE(inbox.receive(*cold.folder, {{id, bytes.size()}, 0, bytes}).failure);
+  inbox.end();
+  ColdUpkeep().run(*cold.folder, {.drops_spare_files = true}, {});
+  EXPECT_FALSE(place.file()->is_suspect());
+  ASSERT_TRUE(cold.start());
+  EXPECT_TRUE(cold.has(place, value));
+}
+
 }  // namespace
 }  // namespace holdfast::replica

@@ -38,6 +38,22 @@ class TestOneNode:
         one.start()
         assert wrong_among(node, KEYS, 2) == {}
 
+    def test_OnePipelineChangesManyLargeValues_StaysBelowTheLimit(self, one):
+        client, keys = one[1].connect(), range(300)
+        for key in keys:
+            client.must("SETRANGE", key, 900_000, "x")
+        assert client.must_all([("APPEND", key, "y") for key in keys]) == [900_002] * len(keys)
+        assert one[1].resident_bytes(peak=True) < 128 << 20
+
+    def test_MoreColdFilesThanTheSoftLimitOfOpenFiles_TheNodeStarts(self, one):
+        load(one[1], KEYS)
+        one.kill()
+        for number in range(1, 300):
+            (one[1].data / "cold" / f"{number:016x}.cold").touch()
+        one[1].wrapper = ["prlimit", "--nofile=200:"]
+        one.start()
+        assert wrong_among(one[1], KEYS[::100]) == {}
+
     def test_CommandsOnKeysAlone_ReadNothingFromTheDisk(self, one):
         node, client = one[1], one[1].connect(binary=True)
         load(node, KEYS)

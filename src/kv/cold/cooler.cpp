@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint64_t kWalkedInStepMax = 8000;  // entries, which take about a millisecond
 
 void add_to_batch(CoolingBatch& batch, const Keyspace& keyspace, const Entry& entry) {
-  CoolingBatch::Item item{keyspace.database(), std::string(entry.key()), {}};
+  CoolingBatch::Item item{keyspace.database(), std::string(entry.key()), entry.revision(), {}};
   if (entry.is_cold()) {
     item.value = entry.cold();
   } else {
@@ -141,8 +141,8 @@ bool Cooler::walk_part(Keyspace& keyspace, Cursor& cursor, std::uint64_t& effort
   return effort >= kWalkedInStepMax;
 }
 
-// The summary decides whether the key still has the value. The revision can't decide that: it stays
-// the same while a moved key arrives in pieces, and after SWAPDB another key may have the same name
+// The summary decides whether the key still has the value. The revision alone can't: it stays the
+// same while a moved key arrives in pieces, and after SWAPDB another key may have the same name
 // and revision.
 void Cooler::finish(const CoolingBatch& written) {
   for (const CoolingBatch::Item& item : written.items) {
@@ -155,7 +155,8 @@ void Cooler::finish(const CoolingBatch& written) {
     const auto found = keyspace.stored().tables().locate(item.key).entry;
     if (!found || !has_value(&***found, item.value.summary)) continue;
     const EntryHandle& entry = **found;
-    if (entry->is_cold() || is_candidate(keyspace, *entry, {.weight_min = 0}))
+    const bool is_unchanged = entry->revision() == item.revision;
+    if (entry->is_cold() || (is_unchanged && is_candidate(keyspace, *entry, {.weight_min = 0})))
       keyspace.stored().cool(entry, item.value);
   }
 }

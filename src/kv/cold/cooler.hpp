@@ -19,6 +19,7 @@ struct CoolingBatch {
   struct Item {
     std::uint32_t database = 0;
     std::string key;
+    std::uint64_t revision = 0;
     // Before write(), `value.place` is set only if the value is cold already. Its record is then
     // copied from that place.
     ColdValue value;

@@ -60,7 +60,7 @@ Reply loads_too_much(std::uint64_t bytes_max) {
   return Reply::error(resp::ErrorCode::kStepUndone,
                       {"the command uses more than " + std::to_string(bytes_max) +
                            " bytes of values, which is the limit with data-tiering.",
-                       "Use fewer keys at once, or raise --memory-limit"});
+                       "Use fewer keys at once"});
 }
 
 }  // namespace holdfast::kv

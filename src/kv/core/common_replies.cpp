@@ -23,8 +23,8 @@ Reply string_too_long(std::uint64_t bytes_max) {
 
 Reply unreadable_value() {
   return Reply::error(resp::ErrorCode::kTryAgain,
-                      {"this node can't read a value from its disk, and needs a copy from another "
-                       "node. Its log has the details"});
+                      {"this node can't read a value from its disk, and has no other copy yet. See "
+                       "this node's log"});
 }
 
 Reply out_of_memory() {

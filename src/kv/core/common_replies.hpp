@@ -44,7 +44,8 @@ Reply out_of_memory();
 // With data tiering, these are the texts of an OOM error if the disk is the limit.
 inline constexpr std::string_view kOutOfDiskCause =
     "command not allowed when the data fills the disk of a node.";
-inline constexpr std::string_view kOutOfDiskRemedy = "Delete keys, or enlarge the smallest disk";
+inline constexpr std::string_view kOutOfDiskRemedy =
+    "Delete keys, or enlarge the smallest disk; see tiered_data_bytes_max in INFO";
 Reply unreadable_value();
 // The reply to EXEC if nothing was executed because of this error; see resp::QuotedError.
 Reply discarded_because_of(const std::string& error, std::optional<std::size_t> command = {});

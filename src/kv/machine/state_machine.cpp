@@ -91,6 +91,7 @@ std::optional<Reply> State::try_execute(const CommandBatch& batch, Execution& ex
   const std::uint64_t changes_before = databases.changes();
   const std::uint64_t work_before = work_done;
   const std::uint64_t draws_before = execution.draws;
+  const auto catalog_version_before = shards.catalog_version;
   try {
     return execute(batch, execution);
   } catch (const UnreadableValue&) {
@@ -101,6 +102,7 @@ std::optional<Reply> State::try_execute(const CommandBatch& batch, Execution& ex
     notifier.published_count = nullptr;
     work_done = work_before;
     execution.draws = draws_before;
+    shards.catalog_version = catalog_version_before;
     return std::nullopt;
   }
 }

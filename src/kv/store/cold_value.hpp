@@ -44,6 +44,7 @@ class ColdFile : public boost::intrusive_ref_counter<ColdFile> {
   // A file is suspect if a read of it has failed, or if it is missing. It is emptied, too.
   bool is_suspect() const { return is_suspect_; }
   void suspect() { is_suspect_ = is_being_emptied_ = true; }
+  void trust() { is_suspect_ = is_being_emptied_ = false; }
 
  private:
   friend class ColdPlace;

@@ -68,7 +68,7 @@ Sharing KeyJournal::save_patch(const Entry& entry, std::size_t offset, std::size
   const auto* shared = std::get_if<Value::Shared>(&entry.content());
   if (shared == nullptr || shared->use_count() != 2) return Sharing::kWithNobody;
   const auto saved = saved_.entries.find(entry.key());
-  if (saved == saved_.entries.end()) return Sharing::kWithNobody;
+  if (saved == saved_.entries.end() || (*saved)->is_cold()) return Sharing::kWithNobody;
   const auto* saved_string = std::get_if<Value::Shared>(&(*saved)->content());
   if (saved_string == nullptr || *saved_string != *shared) return Sharing::kWithNobody;
 

@@ -11,6 +11,7 @@ const Content& LoadedValues::load(std::string_view key, const ColdValue& value) 
     return found->second->content;
   }
   ++disk_reads_;
+  read_bytes_ += value.summary.weight;
   const auto bytes = place.file()->read(place.offset(), place.length());
   auto content = bytes ? decode_record(*bytes, value.summary) : std::nullopt;
   if (!content) {

@@ -37,6 +37,7 @@ class LoadedValues {
 
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t disk_reads() const { return disk_reads_; }
+  std::uint64_t read_bytes() const { return read_bytes_; }  // the weight of all values so far
 
  private:
   using RecordId = std::pair<std::uint64_t, std::uint32_t>;  // the file's id, and the offset
@@ -53,6 +54,7 @@ class LoadedValues {
   std::uint64_t bytes_ = 0;
   std::uint64_t limit_bytes_ = 0;
   std::uint64_t disk_reads_ = 0;
+  std::uint64_t read_bytes_ = 0;
   std::vector<DamagedValue> damage_;
 };
 

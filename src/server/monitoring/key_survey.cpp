@@ -44,6 +44,16 @@ void keep_highest(std::vector<Row>& rows, std::size_t count, const Measure& meas
     rows.erase(rows.begin() + static_cast<std::ptrdiff_t>(count), rows.end());
 }
 
+// Returns null for another type, and for a cold value that is damaged.
+const collection::Stream* readable_stream(const kv::Entry& entry) {
+  if (entry.type() != kv::Type::kStream) return nullptr;
+  try {
+    return kv::find_in<collection::Stream>(entry.content());
+  } catch (const kv::UnreadableValue&) {
+    return nullptr;
+  }
+}
+
 std::vector<KeyReport::Group> lagging_groups(const collection::Stream& stream) {
   std::vector<KeyReport::Group> groups;
   for (const auto& [name, group] : stream.groups) {
@@ -209,7 +219,7 @@ std::vector<KeyReport::Key> KeySurvey::look_up(const kv::StateMachine& machine,
     if (!type.empty()) {
       if (key.type != type) continue;
       key.length = entry->count();
-      const auto* stream = entry->resident<collection::Stream>();
+      const auto* stream = readable_stream(*entry);
       if (stream != nullptr && may_run(user_, {"xinfo", "groups", place.key})) {
         key.group_count = stream->groups.size();
         key.groups = lagging_groups(*stream);

@@ -183,9 +183,9 @@ void Replay::apply_despite_damage(Index index, std::string_view payload) {
     state_.apply(index, payload, request);
   }
   for (DamagedKey& key : absent) {
-    report_loss_(
-        fmt::format("log entry {} was applied without {}, and later results may depend on that",
-                    index.value(), key.name()));
+    report_loss_(fmt::format(
+        "log entry {} was applied as if {} did not exist, and later results may depend on that",
+        index.value(), key.name()));
     request.changed_keys.erase(in_quotes(key.stub->key()));
     put_back(state_, std::move(key));
   }

@@ -127,7 +127,7 @@ void RestoreTarget::check_tiered_room(const RestoreNeeds& needs) {
   if (limit == 0 || needs.log_bytes <= limit) return;
   throw Failure(
       fmt::format("{} needs about {} of disk space, but its smallest disk has room for {} of data. "
-                  "Give it more, add shards, or try it with --no-room-check",
+                  "Enlarge that disk, add shards, or try it with --no-room-check",
                   name(), bytes_text(needs.log_bytes), bytes_text(limit)));
 }
 

@@ -88,7 +88,7 @@ Words as_script(const std::vector<Words>& commands) {
 std::vector<Words> requests_of(RandomChanges& random) {
   std::vector<Words> commands = random.next(6);
   if (random.one_in(3)) return {transaction_of(commands)};
-  return random.one_in(3) ? std::vector{as_script(commands)} : commands;
+  return random.one_in(3) ? std::vector<Words>{as_script(commands)} : commands;
 }
 
 void expect_equal_keys(TieredMachine& cold, TieredMachine& hot) {
@@ -179,6 +179,16 @@ TEST(Tiering, UnreadableValue_IsAnErrorUntilAPeersCopyArrives) {
 
   peer.run({"HSET", "key", "field", "changed"});
   EXPECT_FALSE(peer.state().cooler().find_record("key", damaged.summary));
+}
+
+TEST(Tiering, UnreadableValueIsReplacedAndThenChanged_IsNeverRead) {
+  TieredMachine machine;
+  machine.run({"SET", "key", std::string(10'000, 'x')});
+  machine.cool();
+  machine.run(transaction_of(
+      {{"SET", "key", std::string(10'000, 'y')}, {"GET", "key"}, {"APPEND", "key", "z"}}));
+  EXPECT_EQ(machine.file().reads, 0U);
+  EXPECT_EQ(machine.read({"STRLEN", "key"}), n(10'001));
 }
 
 TEST(Tiering, StreamOfAFeed_CountsAsMemoryAndIsNeverCold) {

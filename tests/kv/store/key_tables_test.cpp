@@ -41,8 +41,8 @@ TEST(KeyTables, KeyIsRestoredTwice_CountsOnceAndAsIfInserted) {
   KeyTables inserted;
   inserted.insert(inserted.locate("k"), entry_with("k", 1));
   KeyTables restored;
-  EXPECT_TRUE(restored.restore(key_slot("k"), entry_with("k", 1)));
-  EXPECT_FALSE(restored.restore(key_slot("k"), entry_with("k", 2)));
+  EXPECT_TRUE(restored.restore(key_slot("k"), entry_with("k", 1), kRules));
+  EXPECT_FALSE(restored.restore(key_slot("k"), entry_with("k", 2), kRules));
   EXPECT_EQ(restored.totals().size, 1U);
   EXPECT_EQ(restored.digest(), inserted.digest());
 }
