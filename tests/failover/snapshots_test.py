@@ -50,7 +50,8 @@ def test_NodeIsKilledWhileItMakesASnapshot_AcknowledgedWritesAreKept(shape):
         assert [key for key, value in acknowledged.items() if client.do("GET", key) != value] == []
     # A kill may have left an unfinished snapshot (.tmp) behind. Taking another snapshot must remove it.
     client.must("RAFT", "SNAPSHOT")
-    wait_until("only the last two remain", lambda: (files(node, ".snap"), files(node, ".tmp")) == (2, 0))
+    kept = 1 if shape.is_cold else 2
+    wait_until("only the last snapshots remain", lambda: (files(node, ".snap"), files(node, ".tmp")) == (kept, 0))
 
 
 def log_bytes_after_a_snapshot(leader):
@@ -64,6 +65,7 @@ def log_bytes_after_a_snapshot(leader):
 
 
 @at_the_keys
+@not_in("cold", reason="the snapshot is small; tiering/faults_test.py has a cold file that is too large")
 def test_FollowerHasATooSmallDisk_IsReportedAndCatchesUpWithALargerOne(shape):
     leader, small, _ = shape.cluster.leader_first()
 

@@ -10,6 +10,7 @@ import subprocess
 import pytest
 from redis.crc import key_slot
 
+from admin.chores import await_equal_digests
 from harness import wait_until
 from harness.marks import shapeless
 from harness.waiting import repeating
@@ -154,6 +155,19 @@ class Damage:
             assert source.ask("SET", key, "new") == "OK"
             assert command.wait() == 0
         check(source, values)
+
+    def test_FlippedBitHaltsAChangeOfTheCatalog_TheReplicasStayEqual(self, new_store):
+        store = new_store(1, nodes=3, options=(TIERING, AT_ONCE))
+        store.new_shard(2).start()
+        store.join("--no-rebalance")
+        leader, follower, _ = store[1].leader_first()
+        values = {f"string{number}": text(4000) for number in range(30)}
+        client = leader.connect()
+        client.must_all([("SELECT", 1), *(write_of(key, value) for key, value in values.items())])
+        key = wait_until("a value is damaged", lambda: damage_one(follower, values))
+        client.must_all([("MULTI",), ("FUNCTION", "FLUSH"), ("APPEND", key, "more"), ("EXEC",)])
+        follower.await_log("can't be read")
+        await_equal_digests(store[1])
 
     def test_FlippedBitInAStagedKeyThatChanges_CostsNoNode(self, new_store):
         store = new_store(1, options=(TIERING, AT_ONCE))

@@ -115,7 +115,8 @@ class TestSmallDisks:
         if not all(mount_tmpfs(node, 200 if node.id == 3 else 300, cleanup) for node in cluster):
             pytest.skip("needs the right to mount a small file system")
         cluster.start()
-        await_figure(cluster[1], "tiered_data_bytes_max", lambda limit: 0 < limit < 90 << 20)
+        # The limit is higher until node 3 has made its reserve, and has measured its disk again.
+        await_figure(cluster[1], "tiered_data_bytes_max", lambda limit: 0 < limit < 76 << 20)
         return cluster
 
     def test_DataFillsTheSmallestDisk_WritesNameTheDiskAlsoWhileThatNodeIsDown(self, three):

@@ -136,9 +136,24 @@ class TestTransfers:
         kept = [path for path in arrived if path.exists()]
         assert kept and all(path.stat().st_mtime_ns == arrived[path] for path in kept)
 
+    def test_FollowerCannotStoreAFile_IsReportedAndCatchesUpLater(self, holdfast, cleanup):
+        cluster = cleanup.enter_context(Cluster(holdfast, 3, (*AT_ONCE, "--segment-bytes=1mb")))
+        leader, node, _ = cluster.leader_first()
+        load(leader, range(6000))
+        leader.connect().must("RAFT", "SNAPSHOT")
+        node.wipe()
+        node.wrapper = ["env", "--ignore-signal=XFSZ", "prlimit", f"--fsize={10 << 20}"]
+        node.start()
+        wait_until("the follower says so", lambda: ".cold" in node.status().get("snapshot_trouble", ""))
+        node.kill()
+        node.wrapper = []
+        node.start()
+        node.await_answer("EXISTS", "k0")
+        assert wrong_among(node, range(6000)) == {}
+
     def test_LaggingFollowerHasNoRoomForBothCopies_ItDeletesItsOldFiles(self, holdfast, cleanup):
         cluster = cleanup.push(Cluster(holdfast, 3, (*SMALL, "--disk-reserve=4mb")))
-        if not mount_tmpfs(cluster[3], 170, cleanup):
+        if not mount_tmpfs(cluster[3], 190, cleanup):
             pytest.skip("needs the right to mount a small file system")
         cluster.start()
         load(cluster[3], MANY)

@@ -153,6 +153,22 @@ def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, commit, holdf
             assert not list(log.glob("*.spare.tmp"))  # a later release may have made its own by now
 
 
+@shapeless("one node has settings of its own")
+def test_downgrade_works_although_the_node_was_started_with_data_tiering(old, holdfast):
+    value = "v" * 100_000
+    with Cluster(old, 2) as cluster:
+        node = cluster[1]
+        node.connect().must_all([("SET", number, value) for number in range(200)])
+        wait_until("a snapshot", lambda: not isinstance(node.ask("RAFT", "SNAPSHOT"), Error))
+        node.stop()
+        node.program = holdfast
+        node.start("--data-tiering=yes", "--maxmemory=16mb")
+        node.await_answer("DBSIZE")
+        assert not (node.data / "cold").exists()
+        change_version(node, old)
+        assert node.ask("GET", 0) == value
+
+
 @not_in("single", reason="there is no node to join")
 def test_last_old_node_that_loses_its_disk_joins_again_under_its_rules(start, old, holdfast):
     shape = start(old)
