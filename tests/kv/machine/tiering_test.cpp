@@ -214,7 +214,7 @@ TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
     machine->memory = MemoryBudget::of(1 << 30, 0, 0);
     machine->memory->request_bytes_max = 100'000;
     const std::uint64_t before = machine->state().digest_of_data();
-    const Words all = as_script({{"APPEND", "a", "y"}, {"APPEND", "b", "y"}, {"STRLEN", "c"}});
+    const Words all = as_script({{"APPEND", "a", "y"}, {"APPEND", "b", "y"}, {"BITCOUNT", "c"}});
     EXPECT_THAT(error_of(machine->run(all)), HasSubstr("data-tiering"));
     EXPECT_EQ(machine->state().digest_of_data(), before);
     EXPECT_EQ(machine->run({"APPEND", "a", "y"}), n(40'001));
