@@ -15,20 +15,7 @@ TEST(ColdInbox, KillAtAnyStepAndPowerCut_LoseNoReceivedFile) {
 }
 
 TEST(ColdFolder, AnyFlippedBit_IsFoundByTheScanAndGivesNoWrongValue) {
-  const std::string value = "twenty bytes of text";
-  const std::size_t bytes = storage::kColdHeaderBytes + storage::kColdRecordHeadBytes + 20;
-  for (std::size_t bit = 0; bit < 8 * bytes; ++bit) {
-    ColdDisk cold;
-    const kv::ColdPlace place = cold.append(value).value();
-    ColdUpkeep().run(*cold.folder, {.scanned_bytes = 1000}, {});
-    ASSERT_FALSE(place.file()->is_suspect());
-    cold.disk.flip_bit(cold.folder->path_of(place.file()->id()), bit);
-    const auto read = place.file()->read(place.offset(), place.length());
-    EXPECT_EQ(read.has_value(), bit < 8 * storage::kColdHeaderBytes);
-    EXPECT_EQ(read.value_or(value), value);
-    ColdUpkeep().run(*cold.folder, {.scanned_bytes = 1000}, {});
-    EXPECT_TRUE(place.file()->is_suspect()) << bit;
-  }
+  EXPECT_TRUE(flipped_bits_are_found());
 }
 
 TEST(ColdFolder, File_StaysWhileAStubOrASnapshotRefersToIt) {

@@ -5,10 +5,11 @@
 #include <vector>
 
 #include "replica/cold_inbox.hpp"
+#include "replica/cold_upkeep.hpp"
 #include "sim/disk.hpp"
 #include "storage/cold/cold_format.hpp"
 
-// Interrupts the writing of cold files at each of its steps.
+// Interrupts the writing of cold files at each of its steps, and damages such files.
 
 namespace holdfast::replica {
 
@@ -86,6 +87,26 @@ inline bool received_files_survive() {
     const bool is_missing = !inbox.expect(*follower.folder, listed).empty();
     if (is_missing && inbox.receive(*follower.folder, {listed[0], 0, bytes}).failure) return false;
     if (!follower.start_after_power_cut(run) || !follower.has(place, value)) return false;
+  }
+  return true;
+}
+
+// Whether the scan finds any flipped bit of a file, and a read finds any in its record.
+inline bool flipped_bits_are_found() {
+  const std::string value = "twenty bytes of text";
+  const std::size_t bytes = storage::kColdHeaderBytes + storage::kColdRecordHeadBytes + 20;
+  for (std::size_t bit = 0; bit < 8 * bytes; ++bit) {
+    ColdDisk cold;
+    const kv::ColdPlace place = cold.append(value).value();
+    const auto passes_scan = [&] {
+      ColdUpkeep().run(*cold.folder, {.scanned_bytes = 1000}, {});
+      return !place.file()->is_suspect();
+    };
+    if (!passes_scan()) return false;
+    cold.disk.flip_bit(cold.folder->path_of(place.file()->id()), bit);
+    const auto read = place.file()->read(place.offset(), place.length());
+    const bool is_right = bit < 8 * storage::kColdHeaderBytes ? read == value : !read;
+    if (!is_right || passes_scan()) return false;
   }
   return true;
 }

@@ -205,7 +205,6 @@ constexpr auto kHuntsInTiering = std::to_array<Hunt>({
     {Bug::kListedColdFileDeleted, 100},
     {Bug::kUsedColdFileDeleted, 100},
     {Bug::kExpectedColdFileDeleted, 500},
-    {Bug::kColdChecksumSkipped, 100},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInTiering, testing::ValuesIn(kHuntsInTiering),

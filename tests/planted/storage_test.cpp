@@ -32,5 +32,13 @@ TEST(PlantedInColdFiles, MissingSyncs_AreFoundByPowerCuts) {
   plant(Bug::kNone);
 }
 
+// No seed finds this bug, because a value is also compared with the digest in its stub.
+TEST(PlantedInColdFiles, SkippedChecksum_IsFoundByFlippedBits) {
+  if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
+  plant(Bug::kColdChecksumSkipped);
+  EXPECT_FALSE(replica::flipped_bits_are_found());
+  plant(Bug::kNone);
+}
+
 }  // namespace
 }  // namespace holdfast::storage

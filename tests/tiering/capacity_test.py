@@ -4,8 +4,8 @@ import pytest
 
 from harness import Cluster, Error, wait_until
 from harness.marks import WITH_SHARDS, not_in, shapeless, started_with
-from tiering.values import (SMALL, await_figure, cold_bytes, cold_files, figure, in_batches, load, mount_tmpfs, value_of,
-                            write_of, wrong_among)
+from tiering.values import (SMALL, await_figure, cold_bytes, cold_files, figure, in_batches, load, mount_tmpfs,
+                            value_of, write_of, wrong_among)
 
 KEYS = range(15_000)  # 60 MB
 
