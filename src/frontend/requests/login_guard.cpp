@@ -40,7 +40,10 @@ Verdict LoginGuard::ask_for_users(bool confirms) {
 
 void LoginGuard::read_answered(const ReplyQueue::LoginRead& read, const kv::Reply& reply) {
   if (read.confirms) confirmation_ = reply;
-  c_.client.are_users_loading = reply.is_error(resp::ErrorCode::kLoading);
+  // The read also fails if the replay of the log takes longer than `request-timeout`.
+  const bool replays_log = c_.services.cluster.leader() && !c_.services.replica.is_current();
+  c_.client.are_users_loading =
+      reply.is_error(resp::ErrorCode::kLoading) || (reply.is_error() && replays_log);
 }
 
 // The client may have logged in with a password that was revoked while this node was down or cut
