@@ -65,7 +65,8 @@ class Table:
         lone.start("--maxclients", 55, HOLDFAST_DIR=str(folder / "other"))
         assert lone.node.redis(password="of the file").config_get("max*clients", "d[ai][tr]*", "log*level") == {
             "maxclients": "55", "max-clients": "55", "maxmemory-clients": str(1 << 30), "data": str(lone.node.data),
-            "dir": str(lone.node.data), "databases": "16", "loglevel": "notice", "log-level": "info"}
+            "dir": str(lone.node.data), "databases": "16", "data-tiering": "no", "loglevel": "notice",
+            "log-level": "info"}
         expect(lone.run("--maxclients=1", "--max-clients=2"), 2, "--max-clients")
         lone.configure({"dir": folder / "other"})
         expect(lone.run(), 2, "dir is another name of")
