@@ -74,7 +74,10 @@ void Tools::demand_success(const std::string& name, const ToolProcess& tool) {
 
 void Tools::demand_moves(const std::string& name, const ToolProcess& tool) {
   const bool has_met_cache = tool.errors().contains("because of the budget of its cache");
-  if (has_met_cache && world_.now() < world_.calm_at() + World::kPatience) return;
+  const bool has_met_clock =
+      !world_.plan().has_right_clocks() && tool.errors().contains("the clocks of the two shards");
+  if ((has_met_cache || has_met_clock) && world_.now() < world_.calm_at() + World::kPatience)
+    return;
   demand_success(name, tool);
 }
 

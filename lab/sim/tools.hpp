@@ -37,10 +37,10 @@ class Tools {
                    ShardId at = kHomeShard);
   void await_end(const std::string& name, ToolProcess& tool);
   void demand_success(const std::string& name, const ToolProcess& tool);
-  // Like demand_success(), but tolerates one kind of failure: a slot move did not fit into the
-  // budget of a cache at the target. The caller must then retry. This tolerance ends
-  // World::kPatience after the fault phase, because by then the workloads have removed their
-  // caches.
+  // Like demand_success(), but tolerates two kinds of failure, after which the caller must retry: a
+  // slot move did not fit into the budget of a cache at the target, or a wrong wall clock has left
+  // the time of a shard behind. This tolerance ends World::kPatience after the fault phase, because
+  // by then the workloads have removed their caches, and the time has caught up.
   void demand_moves(const std::string& name, const ToolProcess& tool);
 
   // Adds a server outside the store, such as S3, which tools reach at `address`. `streams`
