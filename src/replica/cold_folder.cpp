@@ -1,6 +1,7 @@
 #include "replica/cold_folder.hpp"
 
 #include <ranges>
+#include <tuple>
 #include <utility>
 
 #include "storage/cold/cold_format.hpp"
@@ -112,7 +113,7 @@ storage::IoResult<void> ColdFolder::write(storage::File& file, std::uint64_t off
   auto loan = may_use_reserve_ ? storage::ReserveLoan(*disk_, data_dir_) : storage::ReserveLoan();
   auto written = loan.run(bytes.size(), [&] { return file.write_at(offset, bytes); });
   if (written) written = file.sync();
-  if (!written) static_cast<void>(file.shrink(offset));  // only frees space
+  if (!written) std::ignore = file.shrink(offset);  // only frees space
   return written;
 }
 
@@ -178,7 +179,7 @@ void ColdFolder::sacrifice(OpenColdFile& file) {
   if (is_appended(file)) seal();
   file.suspect();
   file.set_handle(nullptr);
-  static_cast<void>(disk_->remove(file.path()));
+  std::ignore = disk_->remove(file.path());
 }
 
 std::uint64_t ColdFolder::bytes() const {

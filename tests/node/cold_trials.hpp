@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/check.hpp"
 #include "replica/cold_inbox.hpp"
 #include "replica/cold_upkeep.hpp"
 #include "sim/disk.hpp"
@@ -15,11 +16,7 @@ namespace holdfast::replica {
 
 class ColdDisk {
  public:
-  ColdDisk() {
-    static_cast<void>(disk.make_dir(kData));
-    static_cast<void>(disk.sync_dir("/"));
-    start();
-  }
+  ColdDisk() { CHECK(disk.make_dir(kData) && disk.sync_dir("/") && start()); }
 
   bool start() {
     folder.emplace(disk, kData, ColdFolder::Options{.file_bytes = 2000, .seed = ++starts_});

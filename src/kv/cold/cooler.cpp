@@ -89,7 +89,7 @@ bool Cooler::collect_misplaced(bool warms, std::uint64_t bytes, CoolingBatch& ba
       try {
         keyspace.stored().warm(entry);
       } catch (const UnreadableValue&) {
-        // LoadedValues has noted the damage.
+        return read_bytes >= bytes;  // LoadedValues has noted the damage
       }
     } else if (entry->cold().place.file()->is_being_emptied()) {
       add_to_batch(batch, keyspace, *entry);
