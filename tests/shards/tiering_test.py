@@ -80,8 +80,9 @@ def flip_bit_in(node, value):
 
 
 def damage_one(node, values):
-    """Damages the record of a string in the node's cold files, and returns its key, or None."""
-    return next((key for key, value in values.items() if "string" in key and flip_bit_in(node, value)), None)
+    """Damages the record of a string in the node's cold files, as soon as there is one. Returns its key."""
+    strings = [key for key in values if "string" in key]
+    return wait_until("a cold string", lambda: next((key for key in strings if flip_bit_in(node, values[key])), None))
 
 
 class Moves:
@@ -138,7 +139,7 @@ class Damage:
         store.join("--no-rebalance")
         leader = store[1].leader()
         values = fill(leader, 30, prefix="{a}")
-        assert damage_one(leader, values)
+        damage_one(leader, values)
         store.move(key_slot(b"a"), 2)
         assert number(leader, "cold_repaired_keys") == 1
         check(leader, values)
@@ -164,7 +165,7 @@ class Damage:
         values = {f"string{number}": text(4000) for number in range(30)}
         client = leader.connect()
         client.must_all([("SELECT", 1), *(write_of(key, value) for key, value in values.items())])
-        key = wait_until("a value is damaged", lambda: damage_one(follower, values))
+        key = damage_one(follower, values)
         client.must_all([("MULTI",), ("FUNCTION", "FLUSH"), ("APPEND", key, "more"), ("EXEC",)])
         follower.await_log("can't be read")
         await_equal_digests(store[1])
@@ -176,7 +177,7 @@ class Damage:
         source, follower = store[1][1], store[2].followers()[0]
         values = fill(source, 90, 20_000, "{a}")
         with store.tool.start("shard", "move", key_slot(b"a"), "--to=2", "--max-rate=500kb") as command:
-            key = wait_until("a staged key is damaged", lambda: damage_one(follower, values))
+            key = damage_one(follower, values)
             values[key] += "more"
             assert source.ask("APPEND", key, "more") == len(values[key])
             assert command.wait() == 0
