@@ -33,7 +33,8 @@ def test_ArchiverIsKilledAndTheBucketIsDown_TheMomentBeforeAFlushComesBack(tool,
     with shape.at_rest():
         shape.connect().must("FLUSHALL")
         until = archive.moment_before("FLUSHALL")
-        assert archive.catch_up()["gaps"] == []
+        # A shard that has no slots now may be saved later than the others. Until then, its last moments are missing.
+        wait_until("no gap is left", lambda: archive.catch_up()["gaps"] == [])
     assert archive.archiver.stop() == 0
     target = new_shape()
     target.start()
