@@ -183,6 +183,7 @@ void Cooling::describe(TieringStatus& status) const {
   status.is_on = machine_.tiering().is_on;
   status.keys = totals.keys;
   status.bytes = totals.saved_memory;
+  status.hot_bytes = totals.coolable_memory + (loaded_ == nullptr ? 0 : loaded_->bytes());
   status.files = tidied_.files;
   status.file_bytes = tidied_.bytes;
   status.reads = loaded_ == nullptr ? 0 : loaded_->disk_reads();

@@ -33,14 +33,17 @@ std::uint64_t DataLimit::pinned_part_of(std::uint64_t bytes) const {
   return bytes - std::min(bytes, can_cool_ ? cold.coolable_memory : 0) + cold.misplaced_memory;
 }
 
+// With an eviction policy, less is kept free, so that eviction holds writes back before they are
+// refused.
+std::uint64_t DataLimit::kept_free_bytes() const {
+  return limits_.maxmemory / (own_bytes() == 0 ? 8 : 32);
+}
+
 // `maxmemory` is compared with the estimate of the data and not with the heap, which varies with
-// the batches and snapshots under way. With an eviction policy, less is kept free, so that eviction
-// holds writes back before they are refused.
+// the batches and snapshots under way.
 kv::MemoryBudget DataLimit::tiered_budget(std::uint64_t heap_bytes) const {
-  const std::uint64_t maxmemory = limits_.maxmemory;
-  const std::uint64_t kept_free = own_bytes() == 0 ? maxmemory / 8 : maxmemory / 32;
-  kv::MemoryBudget budget =
-      kv::MemoryBudget::of(maxmemory, pinned_bytes() + kept_free, machine_.footprint());
+  kv::MemoryBudget budget = kv::MemoryBudget::of(
+      limits_.maxmemory, pinned_bytes() + kept_free_bytes(), machine_.footprint());
   budget.request_bytes_max = limits_.request_bytes_max;
   if (limits_.heap_bytes_max == 0) return budget;
   const auto by_heap = kv::MemoryBudget::of(limits_.heap_bytes_max, pinned_part_of(heap_bytes),

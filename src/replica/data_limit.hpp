@@ -35,6 +35,8 @@ class DataLimit {
   void set_can_cool(bool can_cool) { can_cool_ = can_cool; }
   // The estimate of the data's memory that own_bytes() limits.
   std::uint64_t pinned_bytes() const { return pinned_part_of(machine_.memory()); }
+  // With data tiering, writes are refused if pinned_bytes() would exceed this.
+  std::uint64_t pinned_bytes_max() const { return limits_.maxmemory - kept_free_bytes(); }
   // `disk_bytes` is the space for the log, the snapshots and the cold files.
   kv::MemberRoom room(std::uint64_t disk_bytes, std::uint64_t snapshot_log_bytes) const;
   void set_peer(Instant now, NodeId peer, std::uint64_t bytes) { peers_[peer] = {bytes, now}; }
@@ -51,6 +53,7 @@ class DataLimit {
   };
 
   std::uint64_t pinned_part_of(std::uint64_t bytes) const;
+  std::uint64_t kept_free_bytes() const;
   kv::MemoryBudget tiered_budget(std::uint64_t heap_bytes) const;
 
   const kv::StateMachine& machine_;

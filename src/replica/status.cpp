@@ -87,6 +87,8 @@ Status Replica::status() const {
   s.snapshots.describe(status);
   s.cooling.describe(status.tiering);
   s.repair.describe(status.tiering);
+  status.tiering.pinned_bytes = s.evictor.limit().pinned_bytes();
+  status.tiering.pinned_bytes_max = s.evictor.limit().pinned_bytes_max();
   status.is_loading =
       s.is_joining || !s.snapshots.has_keys() || s.machine.import_state().is_restoring();
   return status;

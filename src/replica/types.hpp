@@ -174,9 +174,18 @@ struct TieringStatus {
   bool is_on = false;
   std::uint64_t keys = 0;   // the keys whose values are cold at this node
   std::uint64_t bytes = 0;  // the memory that these values would take
+  // The memory of the values that may be cold but are in memory, including loaded copies.
+  std::uint64_t hot_bytes = 0;
+  // The memory of the data that can't be cold, and the limit at which writes get OOM.
+  std::uint64_t pinned_bytes = 0;
+  std::uint64_t pinned_bytes_max = 0;
   std::uint64_t files = 0;
   std::uint64_t file_bytes = 0;
-  std::uint64_t reads = 0;           // cold values read from the disk since this node's start
+  // The next four count since this node's start.
+  std::uint64_t lookups = 0;         // values that commands have needed, hot or cold
+  std::uint64_t reads = 0;           // cold values read from the disk
+  std::uint64_t blocking_reads = 0;  // those of `reads` for which the node's thread has waited
+  Duration read_time = {};           // the sum over `reads`
   std::uint64_t damaged_keys = 0;    // the keys that wait for a copy from another node
   std::uint64_t repaired_keys = 0;   // since this node was started
   Index halted_at = {};              // the entry that needs a damaged value; zero if none does

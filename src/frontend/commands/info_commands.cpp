@@ -164,11 +164,17 @@ void clients(const Facts& facts, Section& section) {
 void add_tiering(const replica::TieringStatus& tiering, Section& section) {
   section.add("data_tiering", tiering.is_on ? 1 : 0);
   if (!tiering.is_on && tiering.files == 0) return;
+  section.add("hot_bytes", tiering.hot_bytes);
+  section.add("pinned_bytes", tiering.pinned_bytes);
+  section.add("pinned_bytes_max", tiering.pinned_bytes_max);
   section.add("cold_keys", tiering.keys);
   section.add("cold_bytes", tiering.bytes);
   section.add("cold_files", tiering.files);
   section.add("cold_file_bytes", tiering.file_bytes);
+  section.add("value_lookups", tiering.lookups);
   section.add("cold_reads", tiering.reads);
+  section.add("cold_blocking_reads", tiering.blocking_reads);
+  section.add("cold_read_usec", static_cast<std::uint64_t>(tiering.read_time.count()));
   section.add("cold_damaged_keys", tiering.damaged_keys);
   section.add("cold_repaired_keys", tiering.repaired_keys);
   section.add("cold_halted_at", tiering.halted_at.value());
