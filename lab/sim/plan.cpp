@@ -441,6 +441,7 @@ void Plan::use_tiering() {
       .tidy_interval = rng.between(std::chrono::milliseconds(50), std::chrono::seconds(1)),
       .scanned_bytes = rng.between(100, 50'000),
       .reserve_bytes_max = 64 << 10};
+  replica.tiering.ahead_bytes = Rng(seed ^ 0x4168656164).between(100, 8'000);
   // A follower gets the files with their garbage, which are several times as large as a snapshot.
   replica.snapshot_send_chunk_bytes *= 4;
   replica.snapshot_send_window_bytes *= 4;

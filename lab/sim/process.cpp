@@ -400,6 +400,23 @@ void Process::run(replica::LongRead read) {
                 });
 }
 
+// Each read takes its own time, so they end in any order. A disk that stalls delays them, too.
+void Process::run(std::vector<kv::ColdRead> reads) {
+  for (kv::ColdRead& read : reads) {
+    read.took = rng_.mostly_low(std::chrono::microseconds(20), std::chrono::milliseconds(10));
+    if (rng_.chance(disk_speed_.stall)) read.took += rng_.between(Duration(), disk_speed_.stall_max);
+    const Duration time = read.took;
+    events_.after(time, kReadDone | id_.value(),
+                  [this, incarnation = incarnation_, read = std::move(read)]() mutable {
+                    if (incarnation != incarnation_) return;
+                    read.execute();
+                    input([done = std::move(read)](Program& program) mutable {
+                      program.node()->cold_read_done(std::move(done));
+                    });
+                  });
+  }
+}
+
 void Process::connect_to(const std::map<NodeId, std::vector<Address>>& peers) {
   peers_.clear();
   for (const auto& peer : peers) peers_.push_back(peer.first);

@@ -144,6 +144,7 @@ class Process final : private node::Environment,
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void run(std::vector<replica::SnapshotJob> jobs) override;
   void run(replica::LongRead read) override;
+  void run(std::vector<kv::ColdRead> reads) override;
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers) override;
   bool is_connected(NodeId peer) const override;
   void send(std::vector<replica::Outgoing> messages) override;

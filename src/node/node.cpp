@@ -37,6 +37,7 @@ Node::Node(Options& options, Start start, Environment& environment)
       founder_(node_, identity_, start),
       declared_settings_(node_, start.initial.log_changes_users) {
   services_.change_options = std::bind_front(&Node::change_options, this);
+  node_.replica.set_disk_wait(std::bind_front(&Node::wait_for_disk, this));
   if (options.sentinel_listen) {
     sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, cross_node_.questions);
   }
@@ -153,7 +154,7 @@ void Node::process() {
   health_.scripts().before_requests(now);
   begin_work();
   replica::Output output = node_.replica.take_output(now);
-  node_.environment.end_work();
+  end_work();
   health_.scripts().measure_requests(now);
   node_.replica.turn_took(now, node_.now());
   follow_rules();  // the node may know its store by now, and the clients may go on below
@@ -222,10 +223,27 @@ void Node::tell_peers(Instant now) {
 }
 
 void Node::begin_work() {
+  is_working_ = true;
   if (!kv::has(node_.rules(), kv::feature::kClockMessages))
     return;  // a peer may not know the message
   node_.environment.begin_work({node_.raft().term(), node_.raft().is_leader()},
                                node_.replica.work_patience());
+}
+
+void Node::end_work() {
+  is_working_ = false;
+  node_.environment.end_work();
+}
+
+// Each read of a cold value begins work anew, wherever in a turn it happens. So the peers hear from
+// this node for as long as its disk returns values, however many a script needs.
+Duration Node::wait_for_disk(absl::FunctionRef<void()> read) {
+  const bool was_working = is_working_;
+  const Instant began = node_.now();
+  begin_work();
+  read();
+  if (!was_working) end_work();
+  return node_.now() - began;
 }
 
 // Returns true if the log was written before this function returned.
@@ -264,12 +282,13 @@ void Node::distribute(replica::Output output) {
   }
   if (!output.snapshot_jobs.empty()) node_.environment.run(std::move(output.snapshot_jobs));
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
+  if (!output.cold_reads.empty()) node_.environment.run(std::move(output.cold_reads));
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
   node_.own_writes.completed(output.completions);
   shards_.take_output(output);
   begin_work();  // to encode a long reply takes as long as to make it
   delivery_.tell_clients(output);
-  node_.environment.end_work();
+  end_work();
 }
 
 Instant Node::next_deadline() const {

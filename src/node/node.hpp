@@ -69,6 +69,7 @@ class Node final : public PeerEvents {
     node_.replica.snapshot_done(node_.now(), std::move(result));
   }
   void read_done(replica::Completion completion) { node_.replica.read_done(std::move(completion)); }
+  void cold_read_done(kv::ColdRead read) { node_.replica.cold_read_done(std::move(read)); }
 
   // Stops the node within a few seconds; see Shutdown::stop().
   void stop(const std::string& reason) { shutdown_.stop(reason); }
@@ -119,6 +120,8 @@ class Node final : public PeerEvents {
   void follow_rules();
   void distribute(replica::Output output);
   void begin_work();
+  void end_work();
+  Duration wait_for_disk(absl::FunctionRef<void()> read);
   void report(const replica::Output& output);
   void report_leader();
 
@@ -153,6 +156,7 @@ class Node final : public PeerEvents {
   Ticket last_ticket_;                    // the ticket of the replica's newest batch
   std::optional<Leadership> reported_;    // the last leadership that was logged
   Instant wall_clock_due_;
+  bool is_working_ = false;  // between begin_work() and end_work()
 };
 
 }  // namespace holdfast::node

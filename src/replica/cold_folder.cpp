@@ -21,8 +21,9 @@ constexpr std::uint64_t kOriginMask = ~std::uint64_t{UINT32_MAX};
 
 OpenColdFile::OpenColdFile(std::uint64_t id, std::shared_ptr<kv::LoadedValues> loaded,
                            std::string path, std::unique_ptr<storage::File> file)
-    : ColdFile(id, std::move(loaded)), path_(std::move(path)), file_(std::move(file)) {
-  if (file_ == nullptr) suspect();
+    : ColdFile(id, std::move(loaded)), path_(std::move(path)) {
+  if (file == nullptr) suspect();
+  set_handle(std::move(file));
 }
 
 std::expected<std::string, std::string> OpenColdFile::read(std::uint32_t offset,
@@ -34,12 +35,17 @@ std::expected<std::string, std::string> OpenColdFile::read(std::uint32_t offset,
   return std::move(*value);
 }
 
+void OpenColdFile::expect_read(std::uint32_t offset, std::uint32_t length) {
+  if (const auto file = handle()) file->expect_read(offset, std::size_t{kRecordHeadBytes} + length);
+}
+
 std::shared_ptr<storage::File> OpenColdFile::handle() const {
   const std::lock_guard lock(mutex_);
   return file_;
 }
 
 void OpenColdFile::set_handle(std::unique_ptr<storage::File> file) {
+  if (file != nullptr) file->expect_random_reads();
   const std::lock_guard lock(mutex_);
   file_ = std::move(file);
 }

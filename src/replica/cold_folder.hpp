@@ -25,6 +25,7 @@ class OpenColdFile final : public kv::ColdFile {
                std::unique_ptr<storage::File> file);
 
   std::expected<std::string, std::string> read(std::uint32_t offset, std::uint32_t length) override;
+  void expect_read(std::uint32_t offset, std::uint32_t length) override;
   // Returns null if the file is missing, or was closed. Any thread may call these two.
   std::shared_ptr<storage::File> handle() const;
   void set_handle(std::unique_ptr<storage::File> file);

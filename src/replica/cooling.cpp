@@ -50,6 +50,12 @@ std::uint64_t Cooling::batch_bytes() const {
   return std::min(config_.tiering.batch_bytes, std::max(maxmemory_ / 64, kBatchBytesMin));
 }
 
+std::uint64_t Cooling::ahead_bytes() const {
+  constexpr std::uint64_t kAheadBytesMin = 512 << 10;
+  if (maxmemory_ == 0) return config_.tiering.ahead_bytes;
+  return std::min(config_.tiering.ahead_bytes, std::max(maxmemory_ / 64, kAheadBytesMin));
+}
+
 // A batch under way counts twice, because it frees both its records and their values.
 bool Cooling::wants_cooling() const {
   const bool is_short =
@@ -71,9 +77,9 @@ bool Cooling::may_step(const Pass& pass) {
 void Cooling::step(Instant now, const Situation& situation) {
   holds_entries_ = false;
   situation_ = situation;
-  if (loaded_ != nullptr) read_bytes_at_step_ = loaded_->read_bytes();
   if (!is_active()) return;
   limit_loaded_values();
+  counts_at_step_ = loaded_->counts();
   const bool has_coolable = machine_.cold_totals().coolable_memory > maxmemory_ / 32;
   // A node that can't cool goes on as long as its process has memory, because it may reach
   // deletions that help.
@@ -92,16 +98,25 @@ void Cooling::step(Instant now, const Situation& situation) {
   holds_entries_ = is_at_once() || (maxmemory_ != 0 && heap_bytes_ > maxmemory_ && has_coolable);
 }
 
-// The loaded copies share their memory with the values that could be cooled. They get at least half
-// of it, and more if those values don't use the other half.
+// The loaded copies share their room with the values that could be cooled:
+// - Frequent copies may displace those values, up to a share of the room between 1/2 and 7/8. The
+//   share grows when copies become frequent, and shrinks when values are cooled.
+// - Recent copies get 1/32 of maxmemory, and beyond that only memory that nothing else uses.
 void Cooling::limit_loaded_values() {
-  constexpr std::uint64_t kWithoutLimitBytes = 64 << 20;
-  const std::uint64_t hot = machine_.cold_totals().coolable_memory;
-  const std::uint64_t all = target_bytes() + hot + loaded_->bytes();
-  const std::uint64_t room = all - std::min(all, heap_bytes_);
-  const std::uint64_t share = std::max(room - std::min(room / 2, hot), maxmemory_ / 64);
-  loaded_->set_limit(is_eager() ? 0 : maxmemory_ == 0 ? kWithoutLimitBytes : share);
-  loaded_->trim();
+  constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
+  if (is_eager()) return loaded_->begin_turn({});
+  if (maxmemory_ == 0) return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes});
+  const auto less = [](std::uint64_t all, std::uint64_t part) { return all - std::min(all, part); };
+  const std::uint64_t recent_min = maxmemory_ / 32;
+  const std::uint64_t coolable = machine_.cold_totals().coolable_memory;
+  const std::uint64_t copies = loaded_->bytes();
+  const std::uint64_t room = less(target_bytes() + coolable + copies, heap_bytes_ + recent_min);
+  const std::uint64_t unused = less(room, coolable);
+  frequent_share_ += loaded_->counts().promoted_bytes - counts_at_step_.promoted_bytes;
+  frequent_share_ = std::clamp(frequent_share_, room / 2, room - room / 8);
+  loaded_->begin_turn({.recent_bytes = std::max(recent_min, less(unused, loaded_->frequent_bytes())),
+                       .frequent_bytes = std::max(frequent_share_, unused)});
+  heap_bytes_ = less(heap_bytes_, copies - loaded_->bytes());
 }
 
 void Cooling::cool(Instant now) {
@@ -145,7 +160,10 @@ void Cooling::on(Instant now, result::ColdValuesWritten& written) {
   pass.bytes_under_way -= written.job.batch.bytes;
   tidied_.files = std::max<std::size_t>(tidied_.files, 1);
   if (!written.failure) {
-    if (!written.job.empties_files) failure_.clear();
+    if (!written.job.empties_files) {
+      failure_.clear();
+      frequent_share_ -= std::min(frequent_share_, written.job.batch.bytes / 2);
+    }
     return machine_.cooler().finish(written.job.batch);
   }
   pass.next_step = now + config_.tiering.tidy_interval;
@@ -186,7 +204,11 @@ void Cooling::describe(TieringStatus& status) const {
   status.hot_bytes = totals.coolable_memory + (loaded_ == nullptr ? 0 : loaded_->bytes());
   status.files = tidied_.files;
   status.file_bytes = tidied_.bytes;
-  status.reads = loaded_ == nullptr ? 0 : loaded_->disk_reads();
+  const auto counts = loaded_ == nullptr ? kv::LoadedValues::Counts() : loaded_->counts();
+  status.lookups = lookups_;
+  status.reads = counts.reads;
+  status.blocking_reads = counts.blocking_reads;
+  status.read_time = counts.read_time;
   status.data_bytes = machine_.footprint_on_disk();
   status.data_bytes_max = machine_.tiering().disk_bytes_max();
 }

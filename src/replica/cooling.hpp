@@ -36,6 +36,7 @@ class Cooling {
   // `heap_bytes` is called only if there is tiering. To be called in each turn, before step().
   void set_memory(const MemoryLimits& limits, const std::function<std::uint64_t()>& heap_bytes);
   void step(Instant now, const Situation& situation);
+  void end_turn() { lookups_ += machine_.take_value_lookups(); }
   void on(Instant now, result::ColdValuesWritten& written);
   void on(Instant now, result::ColdFilesTidied& tidied);
   // A snapshot was made or installed, so files may be unused now.
@@ -48,8 +49,12 @@ class Cooling {
   // Whether so many values were read since step() that the turn should end. One log entry could
   // otherwise bring any amount of data into memory.
   bool has_read_enough() const {
-    return loaded_ != nullptr && loaded_->read_bytes() - read_bytes_at_step_ > batch_bytes();
+    return loaded_ != nullptr &&
+           loaded_->counts().blocking_bytes - counts_at_step_.blocking_bytes > batch_bytes();
   }
+  // These are for FetchLimits.
+  bool has_cold_values() const { return is_active() && machine_.cold_totals().keys > 0; }
+  std::uint64_t ahead_bytes() const;
   bool can_cool() const { return failure_.empty(); }
   // Returns true, once, if a new snapshot would allow cold files to be deleted.
   bool take_wish_for_snapshot() { return std::exchange(wishes_snapshot_, false); }
@@ -91,7 +96,9 @@ class Cooling {
   std::uint64_t maxmemory_ = 0;
   std::uint64_t heap_bytes_max_ = 0;  // see MemoryLimits
   std::uint64_t heap_bytes_ = 0;
-  std::uint64_t read_bytes_at_step_ = 0;
+  kv::LoadedValues::Counts counts_at_step_;
+  std::uint64_t frequent_share_ = 0;  // see limit_loaded_values()
+  std::uint64_t lookups_ = 0;
   Situation situation_;
   Pass cooling_;
   Pass moving_;  // for Cooler::collect_misplaced()

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "kv/store/loaded_values.hpp"
 #include "raft/effects.hpp"
 #include "replica/long_read.hpp"
 #include "replica/snapshot_jobs.hpp"
@@ -90,6 +91,8 @@ struct Output {
   std::vector<SnapshotJob> snapshot_jobs;
   // To be executed in any order; the results go to Replica::read_done().
   std::vector<LongRead> long_reads;
+  // To be executed side by side; the results go to Replica::cold_read_done().
+  std::vector<kv::ColdRead> cold_reads;
   // The clients whose search has begun to wait for a thread.
   std::vector<std::uint64_t> delayed_searches;
   // Set in the first turn and whenever the membership changes: the nodes to be connected to.

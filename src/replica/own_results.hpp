@@ -6,6 +6,7 @@
 
 #include "kv/store/apply_events.hpp"
 #include "replica/cooling.hpp"
+#include "replica/log_fetcher.hpp"
 #include "replica/output.hpp"
 #include "replica/write_queue.hpp"
 
@@ -15,14 +16,16 @@ namespace holdfast::replica {
 // of this node's own clients, and makes the notices.
 class OwnResults final : public kv::ApplyEvents {
  public:
+  // `fetcher` is null if requests must not wait for their cold values.
   OwnResults(NodeId self, Index index, WriteQueue& writes, Interest wanted, Instant now,
-             Instant durable_at, const Cooling& cooling, Output& output)
+             Instant durable_at, const Cooling& cooling, LogFetcher* fetcher, Output& output)
       : self_(self),
         index_(index),
         writes_(writes),
         now_(now),
         durable_at_(durable_at),
         cooling_(cooling),
+        fetcher_(fetcher),
         output_(output) {
     interest = wanted;
     if (wanted.changes) keys_read = &keys_read_;
@@ -31,7 +34,11 @@ class OwnResults final : public kv::ApplyEvents {
   void batch_begins(NodeId source) override {
     if (source == self_) writes_.batch_begins();
   }
-  bool wants_pause() override {
+  bool wants_pause_before(kv::Args logged) override {
+    return wants_pause() || (fetcher_ != nullptr && fetcher_->must_wait(now_, logged));
+  }
+  // Whether no further request may be executed in this turn.
+  bool wants_pause() {
     if (cooling_.has_read_enough()) return true;
     if (interest.wakes_reader == nullptr) return false;
     for (; examined_ < output_.notices.size(); ++examined_) {
@@ -111,6 +118,7 @@ class OwnResults final : public kv::ApplyEvents {
   Instant now_;
   Instant durable_at_;  // when the entry was durable here; zero if unknown
   const Cooling& cooling_;
+  LogFetcher* fetcher_;
   Output& output_;
   std::size_t examined_ = output_.notices.size();  // so many notices wake no reader
   bool has_failed_call_ = false;                   // in the current request

@@ -149,6 +149,7 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
     groups_.pop_front();
   }
   put_first(passed_over_);
+  if (!busy_.empty()) fetch_for_waiting();
 }
 
 void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
@@ -183,6 +184,8 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
     return;
   }
   if (const auto busy = busy_.find(read.key.client); busy != busy_.end()) {
+    if (fetcher_.is_needed() && read.values == nullptr && fetcher_.has_room_ahead())
+      read.values = std::make_unique<kv::ValueHold>(fetcher_.fetch_ahead(parse(read)));
     return busy->second.next_reads.push_back(std::move(read));
   }
   const auto client = work_by_client_.find(read.key.client);
@@ -190,18 +193,14 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
     return ready_.push_back(std::move(read));
   }
   if (replied_bytes_ > kTurnReplyBytesMax) return passed_over_.push_back(std::move(read));
-  Reader reader(read.command.view());
-  kv::get_command(reader, args_);
-  CHECK(reader.finished());
-  kv::Call call = kv::read_markers(args_);
-  call.row = read.row;
-  call.args = call.words;
+  kv::Call call = parse(read);
   const bool is_search = call.is_valid() && kv::reads_indexes(*call.row);
   if (is_search && read.is_cancelled) {
     bytes_ -= cost(read);
     return completions_.push_back({read.key, cancelled_search()});
   }
   if ((read.time_ms != 0 || is_search) && maybe_hold(read, call, state)) return;
+  if (fetcher_.is_needed() && maybe_await_values(read, call)) return;
   bytes_ -= cost(read);
   Completion& done = completions_.emplace_back(read.key);
   std::uint64_t work = 0;
@@ -220,6 +219,7 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
        .memory = memory_},
       read.encode != nullptr || is_search ? config_.short_read_work_max : UINT64_MAX, detached);
   if (is_measured) done.timings.execution = config_.stopwatch() - began;
+  read.values.reset();
   replied_bytes_ += work > kNegligibleWork ? kv::full_bytes(done.reply) : work;
   if (work > kNegligibleWork) work_by_client_[read.key.client] += work;
   done.timings.asked = read.deadline - config_.request_timeout;
@@ -231,6 +231,75 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
   add_long_read({std::move(detached), read.encode, std::move(done), {}, deadline},
                 LongReadLanes::Place::kByWork);
   completions_.pop_back();
+}
+
+// The call is valid until args_ is used again.
+kv::Call ReadQueue::parse(const Read& read) {
+  Reader reader(read.command.view());
+  kv::get_command(reader, args_);
+  CHECK(reader.finished());
+  kv::Call call = kv::read_markers(args_);
+  call.row = read.row;
+  call.args = call.words;
+  return call;
+}
+
+// Returns true if it has taken the read. The keys are looked up again after each wait, because they
+// may have got other cold values. If that keeps happening, the read finally blocks the thread. So
+// does the read of a client that was woken, because it must come before the next change.
+bool ReadQueue::maybe_await_values(Read& read, const kv::Call& call) {
+  constexpr std::uint8_t kFetchesMax = 4;
+  if (read.was_woken || read.fetches == kFetchesMax) return false;
+  if (read.fetches == 0 && fetcher_.is_full() && fetcher_.lacks_values(call)) {
+    read.values.reset();  // see fetch_for_waiting()
+  } else {
+    kv::ValueHold values = fetcher_.fetch(call);
+    if (values.bytes() == 0) return false;
+    read.values = std::make_unique<kv::ValueHold>(std::move(values));
+    if (read.values->is_complete()) return false;
+    ++read.fetches;
+  }
+  BusyClient& waiting = busy_[read.key.client];
+  waiting.awaits_values = true;
+  waiting.next_reads.push_back(std::move(read));
+  return true;
+}
+
+void ReadQueue::resume_fetches(Instant now) {
+  const auto is_late = [&](const Read& read) { return extension_.end_of(read.deadline) <= now; };
+  const auto refuse_if_late = [&](const Read& read) {
+    if (!is_late(read)) return false;
+    completions_.push_back(
+        {read.key, kv::Reply::error(resp::ErrorCode::kTryAgain,
+                                    {"the disk has not returned a cold value in time"})});
+    return true;
+  };
+  for (auto at = busy_.begin(); at != busy_.end();) {
+    std::vector<Read>& reads = at->second.next_reads;
+    const Read* first = at->second.awaits_values ? &reads.front() : nullptr;
+    const bool has_values = first != nullptr && first->values && first->values->is_complete();
+    const bool resumes = has_values || (first != nullptr && is_late(*first));
+    if (resumes && !has_values) drop_if(reads, refuse_if_late);
+    if (resumes) put_first(reads);
+    at = resumes ? busy_.erase(at) : std::next(at);
+  }
+}
+
+// Fetches the values of the reads that have found the ValueFetcher full, the oldest first.
+void ReadQueue::fetch_for_waiting() {
+  if (fetcher_.is_full()) return;
+  std::vector<Read*> waiting;
+  for (auto& [client, busy] : busy_) {
+    if (busy.awaits_values && busy.next_reads.front().values == nullptr)
+      waiting.push_back(&busy.next_reads.front());
+  }
+  std::ranges::stable_sort(waiting, {}, &Read::deadline);
+  for (Read* read : waiting) {
+    if (fetcher_.is_full()) break;
+    read->values = std::make_unique<kv::ValueHold>(fetcher_.fetch(parse(*read)));
+    ++read->fetches;
+    is_postponed_ |= read->values->is_complete();
+  }
 }
 
 // The step has a timeout of its own. Otherwise a search whose earlier steps take longer than the
@@ -403,8 +472,10 @@ void ReadQueue::drop_if(std::vector<Read>& reads, Condition condition) {
 std::size_t ReadQueue::size() const {
   std::size_t size = unrequested_.size() + ready_.size();
   for (const Group& group : groups_) size += group.reads.size();
-  for (const auto& [client, busy] : busy_)
-    size += (busy.expiry_round == 0 && !busy.awaits_index ? 1 : 0) + busy.next_reads.size();
+  for (const auto& [client, busy] : busy_) {
+    const bool has_long_read = busy.expiry_round == 0 && !busy.awaits_index && !busy.awaits_values;
+    size += (has_long_read ? 1 : 0) + busy.next_reads.size();
+  }
   return size;
 }
 
@@ -412,6 +483,9 @@ Instant ReadQueue::next_deadline() const {
   Instant next = long_reads_.next_deadline();
   for (const Read& read : unrequested_) next = std::min(next, read.deadline);
   for (const Group& group : groups_) next = std::min(next, group.reads.front().deadline);
+  for (const auto& [client, busy] : busy_) {
+    if (busy.awaits_values) next = std::min(next, busy.next_reads.front().deadline);
+  }
   next = extension_.end_of(next);
   if (awaits_answer()) next = std::min(next, asked_at_ + resend_after_);
   return next;

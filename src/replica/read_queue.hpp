@@ -3,6 +3,7 @@
 #include <array>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +14,7 @@
 #include "replica/extension.hpp"
 #include "replica/long_read_lanes.hpp"
 #include "replica/types.hpp"
+#include "replica/value_fetcher.hpp"
 
 namespace holdfast::replica {
 
@@ -34,13 +36,18 @@ struct Freshness {
 // confirmed it, the read waits for an entry with a later time, which the leader would otherwise
 // delay (see Proposer). All reads that begin to wait in a turn share a round with one such entry.
 //
+// A read that needs cold values waits until other threads have read them. The later reads of its
+// client wait behind it, and their values are fetched meanwhile.
+//
 // Invariant: in groups_, the groups that have an index come first.
 class ReadQueue {
  public:
   // Read ids start at a random number that depends on the nonce. An answer to a request of an
   // earlier process of this node can then not be taken for an answer to a new one.
-  ReadQueue(std::uint64_t nonce, const Config& config)
+  ReadQueue(std::uint64_t nonce, const Config& config, const kv::StateMachine& machine,
+            const FetchLimits& fetch_limits)
       : config_(config),
+        fetcher_(machine, fetch_limits),
         resend_after_(config.resend_interval),
         prng_(nonce),
         last_read_id_(prng_.next() / 2),
@@ -56,6 +63,7 @@ class ReadQueue {
                                std::optional<std::uint64_t> local_ms = {});
   kv::Reply execute_at_once(const kv::StateMachine& state, const kv::Call& call,
                             std::uint64_t local_ms);
+  bool lacks_values(const kv::Call& call) const { return fetcher_.lacks_values(call); }
   // The id of a read-index request that the caller must make now; zero if none is needed. While too
   // many requests are open it is zero as well, and the reads that arrive then share the next one.
   std::uint64_t next_read_request(Instant now);
@@ -73,6 +81,9 @@ class ReadQueue {
   // A search waits while its index is behind the keys, until its timeout. This lets the next
   // answer() look at such reads again.
   void resume_searches(Instant now);
+  // Lets the next answer() go on with the reads whose cold values have arrived, and refuses those
+  // that have waited too long.
+  void resume_fetches(Instant now);
   void postpone() { is_postponed_ = true; }                            // instead of answer()
   bool has_ready() const { return !ready_.empty() || is_postponed_; }  // answer() must be called
   bool has_woken() const;
@@ -127,13 +138,17 @@ class ReadQueue {
     std::optional<std::uint64_t> local_ms = {};  // see add()
     std::uint64_t indexer_turn = UINT64_MAX;     // see kv::Call
     bool is_cancelled = false;                   // see cancel_searches()
+    std::uint8_t fetches = 0;                    // how often it has waited for cold values
+    std::unique_ptr<kv::ValueHold> values = {};  // null until they are fetched
   };
-  // A client whose long read is being executed, or whose next read waits for an expiry or an index.
+  // A client whose long read is being executed, or whose next read waits for an expiry, an index or
+  // cold values.
   struct BusyClient {
     std::stop_source abandon;
     std::vector<Read> next_reads;
     std::uint64_t expiry_round = 0;  // zero unless it waits for an expiry
     bool awaits_index = false;
+    bool awaits_values = false;
   };
   struct Group {
     std::uint64_t number = 0;  // rises along groups_
@@ -151,6 +166,9 @@ class ReadQueue {
   void answer(Group& group, const kv::StateMachine& state);
   void answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted);
   bool maybe_hold(Read& read, kv::Call& call, const kv::StateMachine& state);
+  kv::Call parse(const Read& read);
+  bool maybe_await_values(Read& read, const kv::Call& call);
+  void fetch_for_waiting();
   void add_long_read(LongRead job, LongReadLanes::Place place);
   bool awaits_answer() const { return !groups_.empty() && !groups_.back().index; }
   void put_first(std::vector<Read>& next);
@@ -161,6 +179,7 @@ class ReadQueue {
   void drop_if(std::vector<Read>& reads, Condition condition);
 
   const Config& config_;
+  ValueFetcher fetcher_;
   Extension extension_;
   Duration resend_after_;
   Prng prng_;

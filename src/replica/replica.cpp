@@ -5,6 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
+#include "kv/core/common_replies.hpp"
 #include "kv/index/indexer.hpp"
 #include "kv/state/eviction.hpp"
 #include "raft/hints.hpp"
@@ -27,19 +28,23 @@ Replica::Replica(Config config, raft::Restored restored, std::uint64_t nonce, In
     : state_(std::make_unique<State>(std::move(config), std::move(restored), std::move(initial),
                                      nonce, now)) {}
 
-Replica::~Replica() = default;
+// The files of cold values may outlive this object, and still be read.
+Replica::~Replica() {
+  set_disk_wait(nullptr);
+}
 
 void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   state_->now = now;
   State& s = *state_;
   if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(call))) return;
   if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
-  if (s.refuses(key, s.refuse_unreadable(call))) return;
+  if (s.is_halted_alone() && s.refuses(key, kv::unreadable_value())) return;
   // A node that replays its log may know neither the users nor the rules yet. All its clients are
   // `default` then, and the replicas must check their writes.
   const bool names_user = kv::has(s.machine.rules(), kv::feature::kRightsAtExecution) ||
                           !s.machine.users().changed_at();
-  s.refuses(key, s.writes.add(now, key, call, names_user));
+  if (s.refuses(key, s.writes.add(now, key, call, names_user))) return;
+  if (s.must_check_writes()) s.write_check.add(call);
 }
 
 // The waiting writes are left out, because their memory is free when they have been applied.
@@ -59,7 +64,7 @@ void Replica::set_memory(const MemoryLimits& limits,
   s.evictor.limit().set_can_cool(s.cooling.can_cool());
   s.cooling.set_memory(limits, heap_bytes);
   s.snapshots.set_loading_bytes_max(Cooling::loading_bytes_max(limits.maxmemory));
-  s.request_bytes_max = limits.request_bytes_max;
+  s.fetch_limits.request_bytes_max = limits.request_bytes_max;
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
   if (auto error = s.machine.limit_indexes(limits.heap_bytes_max, heap_bytes); !error.empty())
     s.output.errors.push_back(std::move(error));
@@ -95,6 +100,7 @@ std::optional<kv::Reply> Replica::read_at_once(Instant now, const kv::Call& call
   State& s = *state_;
   s.now = now;
   if (s.holds_results || s.cooling.holds_reads() || s.refuse_all()) return std::nullopt;
+  if (s.reads.lacks_values(call)) return std::nullopt;
   const auto local_ms = s.admit_locally(call, false);
   if (!local_ms) return std::nullopt;
   return s.reads.execute_at_once(s.machine, call, *local_ms);
@@ -120,6 +126,15 @@ void Replica::submit_long_read(Instant now, LongRead job) {
 
 void Replica::read_done(Completion completion) {
   state_->reads.long_read_done(std::move(completion));
+}
+
+void Replica::cold_read_done(kv::ColdRead read) {
+  state_->loaded->finish(std::move(read));
+  state_->reads.postpone();  // asks for a turn
+}
+
+void Replica::set_disk_wait(kv::LoadedValues::DiskWait wait) {
+  if (state_->loaded != nullptr) state_->loaded->set_disk_wait(std::move(wait));
 }
 
 void Replica::set_interest(kv::ApplyEvents::Interest interest) {
@@ -315,6 +330,7 @@ Instant Replica::next_deadline() const {
                          !s.cooling.holds_entries();
   if (s.reads.has_ready() && !s.holds_results && !s.cooling.holds_reads()) return s.now;
   if (may_apply && !s.awaits_tiering()) return s.now;
+  if (s.loaded != nullptr && s.loaded->has_reads()) return s.now;
   if (s.machine.eviction().is_indexing() || s.machine.indexer().has_work() ||
       s.reads.wants_expiry())
     return s.now;
@@ -322,7 +338,7 @@ Instant Replica::next_deadline() const {
                    s.members.next_deadline(), s.snapshots.next_deadline(),
                    s.local_reads.next_deadline(), s.cooling.next_deadline(),
                    s.snapshots.has_keys() ? s.repair.next_deadline() : Instant::max(),
-                   may_apply ? s.repair.retry_at() : Instant::max()});
+                   may_apply ? s.values_awaited_until() : Instant::max()});
 }
 
 bool Replica::is_behind() const {
@@ -367,6 +383,7 @@ Output Replica::take_output(Instant now) {
   s.run_core();
   s.machine.indexer().step(s.config.turn_work_max, now);
   s.reads.resume_searches(now);
+  s.reads.resume_fetches(now);
   if (const auto fresh = s.local_reads.freshness(now)) s.reads.note_freshness(*fresh);
   if (s.holds_results || s.cooling.holds_reads()) {
     s.reads.postpone();
@@ -378,6 +395,7 @@ Output Replica::take_output(Instant now) {
         kv::Reply::error(resp::ErrorCode::kLoading, {"this node is installing a snapshot"}));
   }
   s.evictor.end_turn(s.work_in_turn);
+  s.end_turn_of_tiering();
   if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads(now);
   s.output.delayed_searches = s.reads.take_delayed_searches();
   s.disk.maybe_refuse_reads(now, s.reads);

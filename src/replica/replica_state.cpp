@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "kv/core/common_replies.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/eviction.hpp"
 #include "raft/hints.hpp"
@@ -34,10 +33,11 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
                       Instant start)
     : config(std::move(c)),
       core(config.raft, std::move(restored), start),
+      loaded(initial.loaded_values),
       machine(first_state(initial, config.limits)),
       disk(config, core),
       writes(config.raft.id, nonce, config),
-      reads(nonce, config),
+      reads(nonce, config, machine, fetch_limits),
       members(config),
       proposer(config, disk, machine, core, clock, writes, evictor),
       local_reads(core, machine, clock, output, nonce),
@@ -105,18 +105,26 @@ void Replica::State::step_tiering() {
                      .may_need_snapshot = !is_current || snapshots.is_receiving()});
   if (cooling.take_wish_for_snapshot()) snapshots.renew();
   snapshots.set_disk_bytes(disk_bytes - std::min(disk_bytes, cooling.file_bytes()));
-  raft::Hints(core).hold_committed(!committed.empty() &&
-                                   (cooling.holds_entries() || repair.is_halted()));
+  fetch_limits.has_cold_values = cooling.has_cold_values();
+  fetch_limits.ahead_bytes = cooling.ahead_bytes();
+  write_check.step();
+  const bool is_held =
+      cooling.holds_entries() || repair.is_halted() || now < log_fetcher.resume_at();
+  raft::Hints(core).hold_committed(!committed.empty() && is_held);
+}
+
+void Replica::State::end_turn_of_tiering() {
+  if (loaded == nullptr) return;
+  log_fetcher.end_turn(committed);
+  cooling.end_turn();
+  if (loaded->has_reads()) output.cold_reads = loaded->take_reads();
 }
 
 // A write that needs a damaged value would halt this node. The only member of a cluster has nobody
 // to repair it, so it reads the values of each write first.
-std::optional<kv::Reply> Replica::State::refuse_unreadable(const kv::Call& write) const {
-  const bool is_alone = machine.tiering().is_on && core.membership().members.size() == 1;
-  if (!is_alone && !repair.has_damage()) return std::nullopt;
-  if (!is_halted_alone() && machine.can_read_values_of(write, request_bytes_max))
-    return std::nullopt;
-  return kv::unreadable_value();
+bool Replica::State::must_check_writes() const {
+  return fetch_limits.has_cold_values &&
+         (core.membership().members.size() == 1 || repair.has_damage());
 }
 
 // Any entry that is proposed from now on has a later time than the reads that wait. A write that
@@ -266,8 +274,10 @@ bool Replica::State::apply(const raft::Committed& next) {
   // decides, because a replay of the log can add the second shard in the middle of a turn.
   kv::ApplyEvents::Interest wanted = interest;
   wanted.messages |= machine.shards().is_sharded();
+  // A halted request is tried again without a wait, which would look like the end of the halt.
+  const bool fetches = log_fetcher.is_needed() && !repair.is_halted();
   OwnResults results(core.id(), next.index, writes, wanted, now, proposer.durable_at(next.index),
-                     cooling, output);
+                     cooling, fetches ? &log_fetcher : nullptr, output);
   const kv::Removals removals_before = machine.removals();
   // After a restart the log is replayed. The previous process has already counted its expirations
   // and evictions.

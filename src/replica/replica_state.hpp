@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <vector>
@@ -9,12 +10,14 @@
 #include "replica/cooling.hpp"
 #include "replica/disk_space.hpp"
 #include "replica/local_reads.hpp"
+#include "replica/log_fetcher.hpp"
 #include "replica/member_queue.hpp"
 #include "replica/proposer.hpp"
 #include "replica/read_queue.hpp"
 #include "replica/replica.hpp"
 #include "replica/snapshots.hpp"
 #include "replica/state_check.hpp"
+#include "replica/write_check.hpp"
 #include "replica/write_queue.hpp"
 
 namespace holdfast::replica {
@@ -46,9 +49,11 @@ struct Replica::State {
   }
   void follow_disks();
   void step_tiering();
-  std::optional<kv::Reply> refuse_unreadable(const kv::Call& write) const;
-  // Whether committed entries must wait for cold values to be written or repaired.
-  bool awaits_tiering() const { return cooling.holds_entries() || now < repair.retry_at(); }
+  void end_turn_of_tiering();
+  bool must_check_writes() const;
+  Instant values_awaited_until() const { return std::max(repair.retry_at(), log_fetcher.resume_at()); }
+  // Whether committed entries must wait for cold values to be written, read or repaired.
+  bool awaits_tiering() const { return cooling.holds_entries() || now < values_awaited_until(); }
   // Whether this node is halted, and no other member can have acknowledged a later write.
   bool is_halted_alone() const {
     return repair.is_halted() && core.membership().members.size() == 1 && writes.has_opened();
@@ -84,7 +89,9 @@ struct Replica::State {
 
   Config config;
   raft::Core core;
+  std::shared_ptr<kv::LoadedValues> loaded;  // may be null; see InitialState
   kv::StateMachine machine;
+  FetchLimits fetch_limits;
   WallClocks wall_clocks;
   ClusterClock clock;
   DiskSpace disk;
@@ -99,6 +106,8 @@ struct Replica::State {
   Snapshots snapshots;
   Cooling cooling;
   ColdRepair repair;
+  LogFetcher log_fetcher{config, core, machine, fetch_limits};
+  WriteCheck write_check{machine, fetch_limits, writes};
   StateCheck state_check;
   std::vector<wire::StateDigest> digests_to_tell;  // see take_report()
 
@@ -113,7 +122,6 @@ struct Replica::State {
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
   std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/core/work.hpp
   std::uint64_t disk_bytes = UINT64_MAX;       // see Replica::set_disk_bytes()
-  std::uint64_t request_bytes_max = 0;         // see MemoryLimits
   bool holds_results = false;                  // see Replica::hold_results()
   bool pauses_entries = false;                 // in this turn; see OwnResults::wants_pause()
   kv::Removals removals;                       // since this node was started

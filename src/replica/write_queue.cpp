@@ -102,6 +102,20 @@ void WriteQueue::refuse_if(const std::function<std::optional<kv::Reply>(kv::Args
   std::erase_if(waiting_, [](const Write& write) { return write.is_answered; });
 }
 
+std::vector<std::string_view> WriteQueue::words_of_unsent(std::uint64_t write) const {
+  const auto found = std::ranges::lower_bound(waiting_, write, {}, &Write::arrival);
+  if (found == waiting_.end() || found->arrival != write) return {};
+  return kv::decoded_command(found->command.view());
+}
+
+void WriteQueue::refuse(std::uint64_t write, kv::Reply refusal) {
+  const auto found = std::ranges::lower_bound(waiting_, write, {}, &Write::arrival);
+  CHECK(found != waiting_.end() && found->arrival == write && write >= held_from_);
+  bytes_ -= cost(*found);
+  finish(*found, std::move(refusal));
+  waiting_.erase(found);
+}
+
 std::string WriteQueue::next_batch(Instant now, std::size_t room) {
   std::string batch;
   Writer writer(batch);
@@ -124,7 +138,7 @@ std::string WriteQueue::next_batch(Instant now, std::size_t room) {
 bool WriteQueue::is_next_shareable() const {
   const bool is_new = sent_ == numbered_.size() && !waiting_.empty();
   return is_new && !renumbering_ && sent_bytes_ < config_.window_bytes &&
-         waiting_.front().command.has_room();
+         waiting_.front().command.has_room() && waiting_.front().arrival < held_from_;
 }
 
 Payload WriteQueue::next_entry(Instant now, std::string entry_header) {
@@ -158,6 +172,7 @@ WriteQueue::Commands WriteQueue::next_commands() const {
   for (std::size_t i = sent_; i < size() && sent_bytes < config_.window_bytes; ++i) {
     const bool is_new = i >= numbered_.size();
     const Write& write = is_new ? waiting_[i - numbered_.size()] : numbered_[i];
+    if (write.arrival >= held_from_) break;
     const bool is_full = next.bytes + write.command.size() > config_.batch_bytes_max;
     if (next.count == 0) names_user = write.names_user;
     if (next.count > 0 && (is_full || write.names_user != names_user)) break;

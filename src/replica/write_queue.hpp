@@ -54,6 +54,12 @@ class WriteQueue {
   void cancel(RequestKey key);
   // Completes the writes that were never sent and for which `check` returns an error.
   void refuse_if(const std::function<std::optional<kv::Reply>(kv::Args)>& check);
+  // The next three functions identify a write by its last_added(). hold_from() keeps that write and
+  // all later ones from being sent. words_of_unsent() returns no words if the write is gone.
+  static constexpr std::uint64_t kNoWrite = UINT64_MAX;
+  void hold_from(std::uint64_t write) { held_from_ = write; }
+  std::vector<std::string_view> words_of_unsent(std::uint64_t write) const;
+  void refuse(std::uint64_t write, kv::Reply refusal);  // REQUIRES: it is held, and not gone
   // The next encoded batch for the leader: writes, or the request to open an epoch. Empty if there
   // is nothing to send now. The batch is preceded by `room` zero bytes, in which the caller can
   // write a header without copying the commands.
@@ -147,6 +153,7 @@ class WriteQueue {
   std::uint64_t gap_seen_at_ = 0;  // the last gap after which the writes were sent again
 
   std::uint64_t arrivals_ = 0;
+  std::uint64_t held_from_ = kNoWrite;
   std::map<RequestKey, std::uint64_t> blocking_;  // Write::arrival, for cancel()
 
   Extension extension_;

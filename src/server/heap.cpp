@@ -80,6 +80,10 @@ void return_free_memory_in_background() {
   write_jemalloc("background_thread", true);
 }
 
+void disable_thread_cache() {
+  write_jemalloc("thread.tcache.enabled", false);
+}
+
 void return_free_memory() {
   if (mallctl == nullptr) return;
   mallctl("thread.tcache.flush", nullptr, nullptr, nullptr, 0);

@@ -23,6 +23,9 @@ void return_free_memory_in_background();
 // Gives all free pages back to the system now.
 void return_free_memory();
 
+// Keeps jemalloc from caching free blocks for the calling thread. They would count as used memory.
+void disable_thread_cache();
+
 // Calls `move`, which defragments the heap by reallocating blocks. `move` receives a predicate that
 // says whether a block is in a sparsely used slab, and so worth moving. jemalloc's thread cache is
 // disabled meanwhile, or else new allocations would reuse the blocks just freed.

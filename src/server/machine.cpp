@@ -132,6 +132,9 @@ void Machine::run_turn() {
   if (io_threads_) io_threads_->deliver();
   const Ticket persisted(persisted_);
   if (std::exchange(reported_persisted_, persisted) != persisted) node_.log_persisted(persisted);
+  if (cold_readers_) {
+    for (kv::ColdRead& read : cold_readers_->take_done()) node_.cold_read_done(std::move(read));
+  }
   node_.end_turn();
   if (io_threads_) io_threads_->hand_over();
   for (ClientSockets& port : clients_) port.end_turn();
@@ -210,6 +213,11 @@ void Machine::run(replica::LongRead read) {
     });
   }
   readers_->run(std::move(read));
+}
+
+void Machine::run(std::vector<kv::ColdRead> reads) {
+  if (!cold_readers_) cold_readers_.emplace([this] { loop_.wake(); });
+  cold_readers_->run(std::move(reads));
 }
 
 void Machine::run_turns_meanwhile() {

@@ -8,6 +8,7 @@
 
 #include "node/node.hpp"
 #include "server/audit_thread.hpp"
+#include "server/cold_read_threads.hpp"
 #include "server/heap.hpp"
 #include "server/log_thread.hpp"
 #include "server/net/client_sockets.hpp"
@@ -25,7 +26,7 @@ namespace holdfast::server {
 //
 // The node's thread runs an event loop. In each turn it handles the events that have arrived, then
 // calls Node::end_turn(). The threads that write the log and the snapshots, and those that
-// execute long reads, report to the same loop.
+// execute long reads or read cold values, report to the same loop.
 class Machine final : private node::Environment, private LogThread::Events {
  public:
   struct ExtraPort {
@@ -72,6 +73,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void run(std::vector<replica::SnapshotJob> jobs) override { snapshots_.run(std::move(jobs)); }
   void run(replica::LongRead read) override;
+  void run(std::vector<kv::ColdRead> reads) override;
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers) override {
     peers_.connect_to(peers);
   }
@@ -140,6 +142,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   // These members come last, because their threads use the other members.
   WorkWatch work_watch_;
   std::optional<ReadThreads> readers_;  // started for the first long read
+  std::optional<ColdReadThreads> cold_readers_;
   SnapshotThread snapshots_;
   LogThread log_;
   std::optional<RemovalWatch> removal_watch_;

@@ -26,6 +26,7 @@ class FakeEnvironment final : public Environment {
   }
   void run(std::vector<replica::SnapshotJob> /*jobs*/) override {}
   void run(replica::LongRead /*read*/) override {}
+  void run(std::vector<kv::ColdRead> /*reads*/) override {}
   void connect_to(const std::map<NodeId, std::vector<Address>>& /*peers*/) override {}
   bool is_connected(NodeId peer) const override { return peer == connected; }
   void send(std::vector<replica::Outgoing> messages) override {

@@ -29,7 +29,8 @@ class EncodedReads : public testing::Test {
 
   Config config;
   kv::Machine machine;
-  ReadQueue queue{7, config};
+  FetchLimits fetch_limits;
+  ReadQueue queue{7, config, machine.state(), fetch_limits};
 };
 
 TEST_F(EncodedReads, HaveTheTypeOfEachProtocol) {

@@ -27,7 +27,8 @@ class LongReadQueue : public testing::Test {
 
   Config config;
   kv::Machine machine;
-  ReadQueue queue{7, config};
+  FetchLimits fetch_limits;
+  ReadQueue queue{7, config, machine.state(), fetch_limits};
 };
 
 TEST_F(LongReadQueue, DelayOnlyTheFurtherReadsOfTheirOwnClient) {

@@ -36,6 +36,10 @@ bool has_value(const Entry* entry, const ValueSummary& summary) {
 }  // namespace
 
 std::expected<void, std::string> CoolingBatch::write(ColdStorage& storage) {
+  for (const Item& item : items) {
+    if (const ColdPlace& old = item.value.place; old.file())
+      old.file()->expect_read(old.offset(), old.length());
+  }
   std::vector<std::string_view> records;
   for (Item& item : items) {
     if (const ColdPlace& old = item.value.place; old.file()) {

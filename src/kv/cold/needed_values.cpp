@@ -19,40 +19,62 @@ bool may_go_to_feed(const Command& command, const Entry& entry, const Feeds* fee
       *feeds, [&](const Feed& feed) { return entry.value_weight() <= feed.value_bytes; });
 }
 
-// Calls load(entry, use) for each cold value that the command needs.
-template <class Load>
+// Calls visit(entry, use) for each value that the command needs, whether it is cold or not.
+template <class Visit>
 void for_each_needed(const Command& command, const Keyspace& keyspace, const Feeds* feeds,
-                     Args args, const Load& load) {
-  if (command.has(flag::kRunsScript)) return;  // its commands are treated one by one
-  bool has_trimmed = false;
+                     Args args, const Visit& visit) {
+  const bool ignores_values = command.has(flag::kIgnoresValues);
+  if (ignores_values && (feeds == nullptr || feeds->empty())) return;
   for_each_key(command.keys, args, [&](std::size_t at) {
-    const Entry* entry = keyspace.tables().find(args[at]);
-    if (entry == nullptr || has_expired(*entry, keyspace.expired_until_ms())) return;
-    if (entry->is_cold() && !std::exchange(has_trimmed, true))
-      entry->cold().place.file()->loaded_values().trim();
     const Use use = command.keys.use_at(at, args);
     if (use == Use::kCreate || use == Use::kOverwrite || use == Use::kDelete) return;
-    if (command.has(flag::kIgnoresValues) && !may_go_to_feed(command, *entry, feeds)) return;
-    LoadLimit::count(keyspace, *entry);
+    const Entry* entry = keyspace.tables().find(args[at]);
+    if (entry == nullptr || has_expired(*entry, keyspace.expired_until_ms())) return;
+    if (ignores_values && !may_go_to_feed(command, *entry, feeds)) return;
     entry->set_used(true);
-    if (entry->is_cold()) load(*entry, use);
+    visit(*entry, use);
+  });
+}
+
+// Loads the cold ones among these values, and calls loaded(entry, use) for each.
+template <class Loaded>
+void load_each_needed(const Command& command, const Databases& databases, const Keyspace& keyspace,
+                      const Feeds* feeds, Args args, const Loaded& loaded) {
+  if (command.has(flag::kRunsScript)) return;  // its commands are treated one by one
+  bool has_trimmed = false;
+  for_each_needed(command, keyspace, feeds, args, [&](const Entry& entry, Use use) {
+    LoadLimit::count(keyspace, entry);
+    databases.count_lookup();
+    if (!entry.is_cold()) return;
+    LoadedValues& values = entry.cold().place.file()->loaded_values();
+    if (!std::exchange(has_trimmed, true)) values.trim();
+    values.use(entry);
+    loaded(entry, use);
   });
 }
 
 }  // namespace
 
-void load_needed_values(const Command& command, const Keyspace& keyspace, Args args) {
-  for_each_needed(command, keyspace, nullptr, args,
-                  [](const Entry& entry, Use /*use*/) { entry.content(); });
+void load_needed_values(const Command& command, const Databases& databases,
+                        const Keyspace& keyspace, Args args) {
+  load_each_needed(command, databases, keyspace, nullptr, args,
+                   [](const Entry& /*entry*/, Use /*use*/) {});
 }
 
-void warm_needed_values(const Command& command, Keyspace& keyspace, const Feeds& feeds, Args args) {
+void warm_needed_values(const Command& command, const Databases& databases, Keyspace& keyspace,
+                        const Feeds& feeds, Args args) {
   StoredKeys& stored = keyspace.stored();
-  for_each_needed(command, keyspace, &feeds, args, [&](const Entry& entry, Use use) {
-    entry.content();
+  load_each_needed(command, databases, keyspace, &feeds, args, [&](const Entry& entry, Use use) {
     const bool changes = traits_of(use).writes && !command.has(flag::kIgnoresValues);
     if (changes || (entry.type() == Type::kStream && may_go_to_feed(command, entry, &feeds)))
       stored.warm(**stored.tables().locate(entry.key()).entry);
+  });
+}
+
+void for_each_needed_cold(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
+                          Args args, ColdEntryVisitor visit) {
+  for_each_needed(command, keyspace, &feeds, args, [&](const Entry& entry, Use /*use*/) {
+    if (entry.is_cold()) visit(entry);
   });
 }
 

@@ -1,19 +1,31 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
+#include <cstdint>
+
 #include "kv/core/command.hpp"
+#include "kv/store/databases.hpp"
 #include "kv/store/feeds.hpp"
-#include "kv/store/keyspace.hpp"
 
 // Loads the values that a command needs before the command begins. So a failed read of the disk or
 // the LoadLimit stops it while it has changed nothing.
 
 namespace holdfast::kv {
 
-// Both functions may throw UnreadableValue or LoadLimitReached.
+// Both functions may throw UnreadableValue or LoadLimitReached. `keyspace` is one of `databases`.
 // REQUIRES: no other command is using a loaded value, because older ones are dropped.
-void load_needed_values(const Command& command, const Keyspace& keyspace, Args args);
+void load_needed_values(const Command& command, const Databases& databases,
+                        const Keyspace& keyspace, Args args);
 // Does the same for a command in the log, and also warms the values that the command may change.
-void warm_needed_values(const Command& command, Keyspace& keyspace, const Feeds& feeds, Args args);
+void warm_needed_values(const Command& command, const Databases& databases, Keyspace& keyspace,
+                        const Feeds& feeds, Args args);
+
+// Visits the cold entries that those functions would load, without reading the disk. A script is
+// assumed to need all keys that it declares.
+using ColdEntryVisitor = absl::FunctionRef<void(const Entry&)>;
+void for_each_needed_cold(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
+                          Args args, ColdEntryVisitor visit);
 
 // The reply to a single command that the LoadLimit has stopped.
 Reply loads_too_much(std::uint64_t bytes_max);

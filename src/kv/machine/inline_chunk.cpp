@@ -65,9 +65,20 @@ Pair InlineChunk::pair_of(const Item& item, Reader& in) {
   return get_pair(item.is_cold ? Type::kString : item.type, in);
 }
 
+void InlineChunk::expect_reads(const Part& part, ColdStorage& storage) const {
+  for (const Item& item : std::span(items_).subspan(part.first, part.end - part.first)) {
+    if (!item.is_cold) continue;
+    Reader in(std::string_view(chunk_).substr(item.offset));
+    Reader bytes(pair_of(item, in).value);
+    const StoredStub stub = get_stub(item.type, bytes);
+    storage.file(stub.file)->expect_read(stub.offset, stub.length);
+  }
+}
+
 std::expected<std::string, std::string> InlineChunk::make(std::size_t part,
                                                           ColdStorage& storage) const {
   if (items_.empty()) return chunk_;
+  expect_reads(parts_[part], storage);
   std::string made = chunk_.substr(0, head_bytes_);
   made.reserve(parts_[part].bytes);
   Writer out(made);

@@ -41,6 +41,7 @@ class InlineChunk {
 
   bool split(Reader in);
   void add(Item item, std::size_t bytes);
+  void expect_reads(const Part& part, ColdStorage& storage) const;
   static Pair pair_of(const Item& item, Reader& in);
 
   std::string chunk_;

@@ -165,7 +165,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
     if (batch.first_seq + i < source.next_seq) continue;
     const std::uint64_t revision = databases.revision();
     const std::uint64_t expiries = databases.expiries();
-    const bool may_go_on = work_done < work_end && !events.wants_pause();
+    const bool may_go_on = work_done < work_end && !events.wants_pause_before(args);
     if (may_go_on) events.executing();
     std::optional<Reply> reply = may_go_on ? try_execute(batch, execution) : std::nullopt;
     if (!reply) {
@@ -384,6 +384,9 @@ Index StateMachine::applied_index() const {
 }
 bool StateMachine::is_inside_entry() const {
   return state_->pause.has_value();
+}
+std::size_t StateMachine::position_in_entry() const {
+  return state_->pause ? state_->pause->batch_offset + state_->pause->command_offset : 0;
 }
 Halt StateMachine::halt() const {
   return state_->halt;

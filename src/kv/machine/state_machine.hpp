@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -84,9 +86,15 @@ class StateMachine {
                       std::uint64_t work_max = UINT64_MAX);
   bool is_inside_entry() const;
   Halt halt() const;  // is_inside_entry() is true during a halt
-  // Loads the cold values that the request names, up to a LoadLimit of `bytes_max`. Returns false
-  // if one can't be read.
+  // EntryRequests::position() of the request before which the entry has paused; otherwise zero.
+  std::size_t position_in_entry() const;
+  // Visits the cold entries whose values the request declares and needs, without reading them. It
+  // stops when their weight exceeds `bytes_max`, unless that is zero.
+  void for_each_cold_value(const Call& call, std::uint64_t bytes_max,
+                           absl::FunctionRef<void(const Entry&)> visit) const;
+  // Loads these values. Returns false if one can't be read.
   bool can_read_values_of(const Call& call, std::uint64_t bytes_max) const;
+  std::uint64_t take_value_lookups();  // see Databases::count_lookup()
 
   // Answers a command that does not write. Returns an error reply if the command is unknown or has
   // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in

@@ -54,7 +54,7 @@ Reply State::read(const Call& call, const ReadContext& context, std::uint64_t wo
                         .sender = sender_name(call)};
   const Activity::Request shown(reading.guard.activity(), command);
   if (const Keyspace& keyspace = reading.databases[call.database]; keyspace.is_tiered())
-    load_needed_values(*command, keyspace, words);
+    load_needed_values(*command, databases, keyspace, words);
   if (reads_indexes(*command)) return read_indexes(indexer, call, reading, work_max, detached);
   if (command->has(flag::kTransaction)) return read_transaction(call, reading);
   if (command->work.may_be_long()) detached = try_detach(*command, reading, words, work_max);
@@ -86,26 +86,35 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
   }
 }
 
-// A script is assumed to read all keys that it declares.
-bool StateMachine::can_read_values_of(const Call& call, std::uint64_t bytes_max) const {
-  const auto load = [&](const Call& one) {
-    if (!one.is_valid()) return;
-    Command row = *one.row;
-    row.flags &= ~flag::kRunsScript;
-    load_needed_values(row, keyspace(one.database), one.args);
+// A request beyond the limit will be refused, unless it names values repeatedly.
+void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max,
+                                       absl::FunctionRef<void(const Entry&)> visit) const {
+  std::uint64_t bytes = 0;
+  const auto visit_within_limit = [&](const Entry& entry) {
+    if (bytes_max == 0 || bytes <= bytes_max) visit(entry);
+    bytes += entry.value_weight();
   };
+  const auto visit_command = [&](const Call& one) {
+    if (!one.is_valid()) return;
+    for_each_needed_cold(*one.row, keyspace(one.database), state_->feeds, one.args,
+                         visit_within_limit);
+  };
+  if (!call.has(flag::kTransaction)) return visit_command(call);
+  const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
+  for (const Args words : transaction.commands) visit_command(parse_logged_call(words));
+}
+
+bool StateMachine::can_read_values_of(const Call& call, std::uint64_t bytes_max) const {
   try {
-    const LoadLimit limit(bytes_max);
-    load(call);
-    if (!call.has(flag::kTransaction)) return true;
-    const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
-    for (const Args words : transaction.commands) load(parse_logged_call(words));
+    for_each_cold_value(call, bytes_max, [](const Entry& entry) { entry.content(); });
     return true;
   } catch (const UnreadableValue&) {
     return false;
-  } catch (const LoadLimitReached&) {
-    return true;  // the request will be refused before it gets further
   }
+}
+
+std::uint64_t StateMachine::take_value_lookups() {
+  return state_->databases.take_lookups();
 }
 
 // If a stream can't be read, the client does not wait, and its command then meets the damage.
@@ -126,10 +135,23 @@ std::uint64_t StateMachine::available(const Awaited& awaited) const {
   }
 }
 
+// Some estimates would read a cold value. The sizes in the stubs take their place.
 std::uint64_t StateMachine::estimate_work(const Call& call) const {
   if (!call.is_valid() || !call.row->work.may_be_long()) return 0;
+  const Keyspace& keys = keyspace(call.database);
+  if (keys.cold().keys > 0) {
+    bool is_any_cold = false;
+    std::uint64_t work = 0;
+    for_each_key(call.row->keys, call.args, [&](std::size_t at) {
+      const Entry* entry = keys.find(call.args[at]);
+      if (entry == nullptr) return;
+      is_any_cold |= entry->is_cold();
+      work += std::max(entry->value_weight(), work_of_value(keys, call.args[at]));
+    });
+    if (is_any_cold) return work;
+  }
   try {
-    return work_with_reply(*call.row, keyspace(call.database), call.args);
+    return work_with_reply(*call.row, keys, call.args);
   } catch (const UnreadableValue&) {
     return 0;
   }

@@ -1,6 +1,7 @@
 #include "kv/request/key_reach.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/overload.hpp"
 #include "kv/request/transaction.hpp"
@@ -79,6 +80,29 @@ std::optional<std::uint64_t> for_each_written_key(std::string_view entry,
     if (!batch || !visit_keys_of_batch(*batch, words, visit)) return std::nullopt;
   }
   return header->cluster_ms;
+}
+
+EntryRequests::EntryRequests(std::string_view entry) : entry_bytes_(entry.size()) {
+  Reader in(entry);
+  if (!entry.empty() && get_entry_header(in)) batches_ = entry.substr(entry.size() - in.remaining());
+}
+
+bool EntryRequests::next(std::vector<std::string_view>& words) {
+  while (commands_.empty() && !batches_.empty()) {
+    next_position_ = entry_bytes_ - batches_.size();
+    Reader in(batches_);
+    const std::optional<Batch> batch = get_validated_batch(in);
+    batches_.remove_prefix(batches_.size() - (batch ? in.remaining() : 0));
+    if (const auto* commands = batch ? std::get_if<CommandBatch>(&*batch) : nullptr)
+      commands_ = commands->commands;
+  }
+  if (commands_.empty()) return false;
+  Reader in(commands_);
+  get_command(in, words);
+  const std::size_t bytes = commands_.size() - (in.ok() ? in.remaining() : 0);
+  commands_.remove_prefix(bytes);
+  position_ = std::exchange(next_position_, next_position_ + bytes);
+  return in.ok() && !words.empty();
 }
 
 }  // namespace holdfast::kv

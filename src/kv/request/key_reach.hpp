@@ -25,4 +25,24 @@ std::optional<std::uint64_t> for_each_written_key(std::string_view entry,
                                                   std::vector<std::string_view>& words,
                                                   const KeyVisitor& visit);
 
+// Reads the requests of a log entry one by one. Malformed bytes end the entry.
+class EntryRequests {
+ public:
+  EntryRequests() = default;                       // has no requests
+  explicit EntryRequests(std::string_view entry);  // the bytes must outlive this object
+
+  // Puts the next request into `words`. Returns false at the end of the entry.
+  bool next(std::vector<std::string_view>& words);
+  // The position of that request: its batch's offset in the entry, plus its own offset among the
+  // batch's commands. It rises along the entry.
+  std::size_t position() const { return position_; }
+
+ private:
+  std::size_t entry_bytes_ = 0;
+  std::string_view batches_;   // those after the current one
+  std::string_view commands_;  // the rest of the current batch
+  std::size_t position_ = 0;
+  std::size_t next_position_ = 0;
+};
+
 }  // namespace holdfast::kv

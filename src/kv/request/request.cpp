@@ -211,7 +211,7 @@ Reply execute_tiered_request(const Command& command, Execution& execution, Args 
   const MemoryBudget& memory = execution.memory;
   const LoadLimit limit(memory.is_tiered ? memory.request_bytes_max : 0);
   try {
-    warm_needed_values(command, execution.keyspace(), execution.feeds, args);
+    warm_needed_values(command, execution.databases, execution.keyspace(), execution.feeds, args);
     return execution.executor.write(command, execution, args);
   } catch (const LoadLimitReached&) {
     if (execution.journal.is_open()) execution.journal.undo();
@@ -391,7 +391,7 @@ Reply execute_part(const Command& command, Execution& execution, Args args) {
   const bool writes = command.is_write() && !is_script(command);
   Keyspace& keyspace = execution.keyspace();
   return stop_at_cold_failure(*execution.budget, [&] {
-    if (keyspace.is_tiered()) warm_needed_values(command, keyspace, execution.feeds, args);
+    if (keyspace.is_tiered()) warm_needed_values(command, execution.databases, keyspace, execution.feeds, args);
     return count_part(command, keyspace, execution.rules, args, *execution.budget, [&] {
       return writes ? execute_write_part(command, execution, args)
                     : execute(command, execution, args);
@@ -403,7 +403,7 @@ Reply execute_part(const Command& command, Reading& reading, Args args) {
   reading.context.seed = Prng(reading.context.seed).next();
   const Keyspace& keyspace = reading.databases[reading.database];
   return stop_at_cold_failure(*reading.budget, [&] {
-    if (keyspace.is_tiered()) load_needed_values(command, keyspace, args);
+    if (keyspace.is_tiered()) load_needed_values(command, reading.databases, keyspace, args);
     return count_part(command, keyspace, reading.rules, args, *reading.budget,
                       [&] { return execute(command, reading, args); });
   });

@@ -5,6 +5,15 @@
 #include "kv/store/key_scan.hpp"
 
 namespace holdfast::kv {
+namespace {
+
+bool awaits_disk(const Entry* entry) {
+  if (entry == nullptr || !entry->is_cold()) return false;
+  const ColdPlace& place = entry->cold().place;
+  return !place.file()->loaded_values().has_copy(place);
+}
+
+}  // namespace
 
 void SlotCopier::note_change(std::optional<std::string_view> key, ChangedBytes bytes) {
   was_flushed_ |= !key;
@@ -15,9 +24,26 @@ void SlotCopier::note_change(std::optional<std::string_view> key, ChangedBytes b
   large_.note_change(*key, bytes);
 }
 
+bool SlotCopier::fetch_values(const Keyspace& keyspace, std::size_t bytes) {
+  constexpr std::size_t kKeysMax = 256;
+  if (fetched_) return fetched_->is_complete();
+  if (keyspace.cold().keys == 0 || was_flushed_ || large_.is_sending()) return true;
+  ValueHold& values = fetched_.emplace();
+  std::uint64_t weight = 0;
+  for (std::size_t at = 0; at < kKeysMax && weight < bytes; ++at) {
+    if (at == due_.size() && !find_more_keys(keyspace)) break;
+    const Entry* entry = keyspace.tables().find(due_[at]);
+    if (entry == nullptr) continue;
+    if (entry->is_cold()) values.add(entry->cold());
+    weight += entry->value_weight();
+  }
+  return values.is_complete();
+}
+
 std::string SlotCopier::next_chunk(const Keyspace& keyspace, const Scripts& scripts,
                                    std::size_t bytes) {
   if (was_flushed_) return {};
+  const std::optional<ValueHold> fetched = std::exchange(fetched_, {});
   ChunkWriter chunk(bytes);
   const auto has_more = [&] {
     return large_.is_sending() || unfinished_ || !due_.empty() || find_more_keys(keyspace);
@@ -28,6 +54,9 @@ std::string SlotCopier::next_chunk(const Keyspace& keyspace, const Scripts& scri
       large_.put_next(keyspace, chunk);
     } else if (unfinished_) {
       put_next_piece(chunk);
+    } else if (chunk.used() > 0 && keyspace.cold().keys > 0 &&
+               awaits_disk(keyspace.tables().find(due_.front()))) {
+      break;
     } else {
       put_key(keyspace, due_.front(), chunk);
       due_.pop_front();
@@ -62,7 +91,6 @@ bool SlotCopier::find_more_keys(const Keyspace& keyspace) {
 void SlotCopier::put_key(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk) {
   changed_.erase(key);
   const Entry* entry = keyspace.tables().find(key);
-  if (entry != nullptr) chunk.count_load(*entry);
   if (sends_changes_ && entry != nullptr && large_.wants(keyspace, *entry))
     return large_.send(keyspace, *entry);
   large_.forget(keyspace, key);

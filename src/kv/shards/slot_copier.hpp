@@ -7,6 +7,7 @@
 
 #include "kv/shards/large_keys.hpp"
 #include "kv/state/scripts.hpp"
+#include "kv/store/loaded_values.hpp"
 
 namespace holdfast::kv {
 
@@ -31,6 +32,9 @@ class SlotCopier {
   void note_change(std::optional<std::string_view> key, ChangedBytes bytes);
   bool was_flushed() const { return was_flushed_; }
 
+  // Has the cold values of the next `bytes` read in the background. Returns true when they are
+  // there, so that next_chunk() need not wait for the disk.
+  bool fetch_values(const Keyspace& keyspace, std::size_t bytes);
   // Returns the next records, up to a total size of about `bytes`. The result is empty only if the
   // current round is complete, or if FLUSHDB or FLUSHALL has emptied the database.
   std::string next_chunk(const Keyspace& keyspace, const Scripts& scripts, std::size_t bytes);
@@ -69,6 +73,7 @@ class SlotCopier {
   std::deque<std::string> due_;  // keys still to be sent in this round
   std::set<std::string, std::less<>> changed_;
   std::optional<Unfinished> unfinished_;
+  std::optional<ValueHold> fetched_;  // see fetch_values()
   LargeKeys large_;
   std::set<std::string> sent_scripts_;  // SHA-1 hashes
   bool was_flushed_ = false;

@@ -33,6 +33,8 @@ class ColdFile : public boost::intrusive_ref_counter<ColdFile> {
   // Returns the verified bytes of a record, or the reason why they can't be read.
   virtual std::expected<std::string, std::string> read(std::uint32_t offset,
                                                        std::uint32_t length) = 0;
+  // Says that the record will be read soon. The disk can then read many of them side by side.
+  virtual void expect_read(std::uint32_t /*offset*/, std::uint32_t /*length*/) {}
 
   std::uint64_t id() const { return id_; }
   LoadedValues& loaded_values() const { return *loaded_; }

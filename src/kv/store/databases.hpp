@@ -104,6 +104,9 @@ class Databases {
     for (const std::uint32_t number : active_) sum.add(keyspaces_[number].cold(), 1);
     return sum;
   }
+  // With data tiering, counts the values that commands need. This is no part of the state.
+  void count_lookup() const { ++lookups_; }
+  std::uint64_t take_lookups() { return std::exchange(lookups_, 0); }
   // See StoredKeys::changes().
   std::uint64_t changes() const { return sum_of(&Sums::changes, changes_of); }
   std::size_t unswept() const { return sum_of(&Sums::unswept, &Keyspace::unswept); }
@@ -170,6 +173,7 @@ class Databases {
   std::optional<IndexDefinitions> indexes_before_;  // their first change in the current step
   Tiering tiering_;
   std::shared_ptr<const ColdRule::Names> feed_streams_ = std::make_shared<ColdRule::Names>();
+  mutable std::uint64_t lookups_ = 0;
   bool is_in_step_ = false;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> swaps_;  // of the current step
 };

@@ -59,7 +59,7 @@ std::string record_of(const Entry& entry) {
 }
 
 const Content& Entry::loaded_content() const {
-  return cold().place.file()->loaded_values().load(key(), cold());
+  return cold().place.file()->loaded_values().load(*this);
 }
 
 const Value::Shared& Entry::long_string() const {
@@ -195,6 +195,7 @@ void EntryHandle::make_stub(const ColdValue& value, std::uint64_t expires_ms) co
   EntryHandle stub(entry_->key(), value, expires_ms);
   stub->set_revision(entry_->revision());
   stub->done_snapshot = entry_->done_snapshot;
+  if (entry_->is_cold_) stub->set_read_generation(entry_->read_generation());
   swap(stub);
 }
 

@@ -1,47 +1,164 @@
 #include "kv/store/loaded_values.hpp"
 
-namespace holdfast::kv {
+#include <algorithm>
 
-const Content& LoadedValues::load(std::string_view key, const ColdValue& value) {
-  constexpr std::uint64_t kCopyOverheadBytes = 160;
+namespace holdfast::kv {
+namespace {
+
+constexpr std::uint64_t kCopyOverheadBytes = 192;
+// A stub remembers a read for this many generations; see LoadedValues::generation().
+constexpr std::uint16_t kGenerationsRemembered = 4;
+
+}  // namespace
+
+void ColdRead::execute() {
   const ColdPlace& place = value.place;
-  const RecordId record{place.file()->id(), place.offset()};
-  if (const auto found = by_record_.find(record); found != by_record_.end()) {
-    copies_.splice(copies_.begin(), copies_, found->second);
-    return found->second->content;
+  auto bytes = place.file()->read(place.offset(), place.length());
+  if (!bytes) {
+    result = std::unexpected(std::move(bytes.error()));
+  } else if (auto content = decode_record(*bytes, value.summary)) {
+    result = std::move(*content);
+  } else {
+    result = std::unexpected("its record holds another value");
   }
-  ++disk_reads_;
-  read_bytes_ += value.summary.weight;
-  const auto bytes = place.file()->read(place.offset(), place.length());
-  auto content = bytes ? decode_record(*bytes, value.summary) : std::nullopt;
-  if (!content) {
-    place.file()->suspect();
-    note_damage({std::string(key), value.summary,
-                 bytes ? "its record holds another value" : bytes.error()});
-    throw UnreadableValue();
+}
+
+std::pair<LoadedValues::CopyRef, bool> LoadedValues::find_or_add(const ColdValue& value) {
+  const auto [found, is_new] = by_record_.try_emplace(id_of(value.place));
+  if (is_new) {
+    pinned_.copies.push_front({found->first, &pinned_, ValueHold::bytes_of(value)});
+    found->second = pinned_.copies.begin();
+    pinned_.bytes += found->second->bytes;
   }
-  const bool is_string = value.summary.type == Type::kString;
-  const std::uint64_t memory =
-      kCopyOverheadBytes + (is_string ? value.summary.weight : bytes_of(*content));
-  copies_.push_front({record, std::move(*content), memory});
-  by_record_.emplace(record, copies_.begin());
-  bytes_ += memory;
-  return copies_.front().content;
+  return {found->second, is_new};
+}
+
+// If another thread is reading the value, it is read again here, because that thread may still have
+// other reads before it. A failure is reported only once, so the next load tries the disk again.
+LoadedValues::CopyRef LoadedValues::find_or_read(const Entry& entry) {
+  const ColdValue& value = entry.cold();
+  const CopyRef copy = find_or_add(value).first;
+  if (copy->state == State::kLoaded) return copy;
+  if (copy->state == State::kReading) {
+    ColdRead read{value};
+    if (disk_wait_) {
+      read.took = disk_wait_([&read] { read.execute(); });
+    } else {
+      read.execute();
+    }
+    count_read(read);
+    ++counts_.blocking_reads;
+    counts_.blocking_bytes += value.summary.weight;
+    fill(copy, std::move(read));
+  }
+  if (copy->state == State::kLoaded) {
+    requeue(copy);
+    return copy;
+  }
+  value.place.file()->suspect();
+  note_damage({std::string(entry.key()), value.summary, copy->content.error()});
+  drop(copy);
+  throw UnreadableValue();
+}
+
+// Many scans use each value twice, for example with HLEN and HGETALL. So a second use promotes a
+// copy only if no frequent one must go for it, or if the copy was dropped between the two uses.
+void LoadedValues::use(const Entry& entry) {
+  const CopyRef copy = find_or_read(entry);
+  if (std::exchange(copy->used_in_turn, turn_) == turn_) return;
+  if (!copy->is_frequent) {
+    const std::uint16_t last = entry.read_generation();
+    const int age = (generation() + Entry::kGenerationMax - last) % Entry::kGenerationMax;
+    const bool has_returned = copy->uses == 0 && last != 0 && age <= kGenerationsRemembered;
+    const bool has_room = frequent_.bytes + copy->bytes <= limits_.frequent_bytes;
+    copy->is_frequent = ++copy->uses > (has_room ? 1 : 2) || has_returned;
+    counts_.promoted_bytes += copy->is_frequent ? copy->bytes : 0;
+    entry.set_read_generation(generation());
+  }
+  requeue(copy);
+}
+
+// Generations measure time by the bytes that are read. The remembered ones together read as much as
+// the frequent copies may take. They are numbered from 1, and the numbers wrap around.
+std::uint16_t LoadedValues::generation() const {
+  return static_cast<std::uint16_t>(generation_ % Entry::kGenerationMax + 1);
+}
+
+void LoadedValues::count_read(const ColdRead& read) {
+  ++counts_.reads;
+  counts_.read_time += read.took;
+  generation_bytes_ += ValueHold::bytes_of(read.value);
+  if (generation_bytes_ < limits_.frequent_bytes / kGenerationsRemembered) return;
+  generation_bytes_ = 0;
+  ++generation_;
+}
+
+bool LoadedValues::has_copy(const ColdPlace& place) const {
+  const auto found = by_record_.find(id_of(place));
+  return found != by_record_.end() && found->second->state != State::kReading;
+}
+
+void LoadedValues::finish(ColdRead read) {
+  count_read(read);
+  const auto found = by_record_.find(id_of(read.value.place));
+  if (found == by_record_.end() || found->second->state != State::kReading) return;
+  const CopyRef copy = found->second;
+  fill(copy, std::move(read));
+  if (copy->state == State::kFailed && copy->holds == 0) return drop(copy);
+  requeue(copy);
+}
+
+void LoadedValues::fill(CopyRef copy, ColdRead read) {
+  copy->state = read.result ? State::kLoaded : State::kFailed;
+  copy->content = std::move(read.result);
+  if (!copy->content || read.value.summary.type == Type::kString) return;
+  pinned_.bytes -= copy->bytes;
+  copy->bytes = kCopyOverheadBytes + bytes_of(*copy->content);
+  pinned_.bytes += copy->bytes;
+}
+
+// Moves the copy to the front of the queue in which it belongs.
+void LoadedValues::requeue(CopyRef copy) {
+  const bool is_pinned = copy->holds > 0 || copy->state == State::kReading;
+  Queue& from = *copy->queue;
+  Queue& to = is_pinned ? pinned_ : copy->is_frequent ? frequent_ : recent_;
+  to.copies.splice(to.copies.begin(), from.copies, copy);
+  from.bytes -= copy->bytes;
+  to.bytes += copy->bytes;
+  copy->queue = &to;
+}
+
+// A held copy loses its value at once. The rest of it goes when the last hold is released.
+void LoadedValues::drop(CopyRef copy) {
+  if (std::exchange(copy->state, State::kForgotten) != State::kForgotten)
+    by_record_.erase(copy->record);
+  copy->queue->bytes -= std::exchange(copy->bytes, 0);
+  copy->content = Content();
+  if (copy->holds == 0) copy->queue->copies.erase(copy);
 }
 
 void LoadedValues::forget(const ColdPlace& place) {
-  const auto found = by_record_.find(RecordId(place.file()->id(), place.offset()));
+  const auto found = by_record_.find(id_of(place));
   if (found != by_record_.end()) drop(found->second);
 }
 
-void LoadedValues::trim() {
-  while (bytes_ > limit_bytes_) drop(std::prev(copies_.end()));
+void LoadedValues::relocate(const ColdPlace& from, const ColdPlace& to) {
+  const auto found = by_record_.find(id_of(from));
+  if (found == by_record_.end() || found->second->state != State::kLoaded) return;
+  const CopyRef copy = found->second;
+  if (!by_record_.try_emplace(id_of(to), copy).second) return;
+  by_record_.erase(std::exchange(copy->record, id_of(to)));
 }
 
-void LoadedValues::drop(std::list<Copy>::iterator copy) {
-  bytes_ -= copy->bytes;
-  by_record_.erase(copy->record);
-  copies_.erase(copy);
+void LoadedValues::begin_turn(const Limits& limits) {
+  limits_ = limits;
+  ++turn_;
+  trim();
+}
+
+void LoadedValues::trim() {
+  while (recent_.bytes > limits_.recent_bytes) drop(std::prev(recent_.copies.end()));
+  while (frequent_.bytes > limits_.frequent_bytes) drop(std::prev(frequent_.copies.end()));
 }
 
 // The list is bounded. Damage that is left out is found again when the Cooler next tries to empty
@@ -49,6 +166,47 @@ void LoadedValues::drop(std::list<Copy>::iterator copy) {
 void LoadedValues::note_damage(DamagedValue value) {
   constexpr std::size_t kNotedMax = 1 << 16;
   if (damage_.size() < kNotedMax) damage_.push_back(std::move(value));
+}
+
+std::uint64_t ValueHold::bytes_of(const ColdValue& value) {
+  return kCopyOverheadBytes + std::max(value.summary.weight, value.place.length());
+}
+
+void ValueHold::add(const ColdValue& value) {
+  loaded_ = &value.place.file()->loaded_values();
+  const auto [copy, is_new] = loaded_->find_or_add(value);
+  if (is_new) loaded_->wanted_.push_back({value});
+  copies_.push_back(copy);
+  if (copy->holds++ == 0) loaded_->requeue(copy);
+  bytes_ += bytes_of(value);
+  if (account_ != nullptr) *account_ += bytes_of(value);
+}
+
+bool ValueHold::is_complete() const {
+  while (complete_ < copies_.size() && copies_[complete_]->state != LoadedValues::State::kReading)
+    ++complete_;
+  return complete_ == copies_.size();
+}
+
+void ValueHold::swap(ValueHold& other) noexcept {
+  std::swap(loaded_, other.loaded_);
+  std::swap(account_, other.account_);
+  std::swap(bytes_, other.bytes_);
+  copies_.swap(other.copies_);
+  std::swap(complete_, other.complete_);
+}
+
+void ValueHold::release() {
+  using enum LoadedValues::State;
+  if (account_ != nullptr) *account_ -= bytes_;
+  for (const LoadedValues::CopyRef copy : copies_) {
+    if (--copy->holds > 0) continue;
+    if (copy->state == kFailed || copy->state == kForgotten) {
+      loaded_->drop(copy);
+    } else {
+      loaded_->requeue(copy);
+    }
+  }
 }
 
 }  // namespace holdfast::kv

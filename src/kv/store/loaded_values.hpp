@@ -1,14 +1,19 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
+#include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
+#include <expected>
+#include <functional>
 #include <list>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "kv/store/cold_value.hpp"
+#include "base/time.hpp"
+#include "kv/store/entry.hpp"
 
 namespace holdfast::kv {
 
@@ -19,43 +24,148 @@ struct DamagedValue {
   std::string reason;
 };
 
-// An LRU cache of the cold values that were read. Their records stay on the disk, so dropping a
-// copy needs no write. Only the thread that executes commands may use this object.
+// The read of one cold value from the disk.
+struct ColdRead {
+  // Waits for the disk, and sets `result`. Any thread may call it.
+  void execute();
+
+  ColdValue value;
+  std::expected<Content, std::string> result = {};  // the error says why it can't be read
+  Duration took = {};                               // set by the caller of execute()
+};
+
+// A cache of the cold values that were read. Their records stay on the disk, so dropping a copy
+// needs no write. Only the thread that executes commands may use this object.
+//
+// A new copy is *recent*. It becomes *frequent* when it is used again, and each kind has its own
+// LRU list and limit. So a pass over all keys replaces only recent copies.
 class LoadedValues {
  public:
-  // Returns the value of `key`, and waits for the disk if it has no copy. The result is valid until
-  // trim() or forget() is called. Throws UnreadableValue.
-  const Content& load(std::string_view key, const ColdValue& value);
+  struct Limits {
+    std::uint64_t recent_bytes = 0;
+    std::uint64_t frequent_bytes = 0;
+  };
+  // These are sums since this object was made.
+  struct Counts {
+    std::uint64_t reads = 0;
+    Duration read_time = {};
+    std::uint64_t blocking_reads = 0;  // the reads for which load() has waited
+    std::uint64_t blocking_bytes = 0;  // the weight of their values
+    std::uint64_t promoted_bytes = 0;  // the memory of the copies that became frequent
+  };
+  // Calls its argument, which waits for the disk, and returns how long that took.
+  using DiskWait = std::function<Duration(absl::FunctionRef<void()>)>;
+
+  // Returns the value of a cold entry, and waits for the disk if it has no copy. The result is valid
+  // until trim() or forget() is called. Throws UnreadableValue.
+  const Content& load(const Entry& entry) { return *find_or_read(entry)->content; }
+  // Loads the value for a command. Only these uses decide which copies are kept.
+  void use(const Entry& entry);
+  // Whether load() would return or throw without waiting for the disk.
+  bool has_copy(const ColdPlace& place) const;
   void forget(const ColdPlace& place);
-  void set_limit(std::uint64_t bytes) { limit_bytes_ = bytes; }
-  // Drops the least recently used copies until the rest fits into the limit.
-  // REQUIRES: no command is using a result of load().
+  // The record was copied to another place. Its loaded copy follows it.
+  void relocate(const ColdPlace& from, const ColdPlace& to);
+
+  // Returns the reads that ValueHolds have asked for. The caller must execute them on other
+  // threads, and pass each to finish().
+  std::vector<ColdRead> take_reads() { return std::exchange(wanted_, {}); }
+  bool has_reads() const { return !wanted_.empty(); }
+  void finish(ColdRead read);
+  void set_disk_wait(DiskWait wait) { disk_wait_ = std::move(wait); }
+
+  // All uses of a value between two calls of this function count as one.
+  void begin_turn(const Limits& limits);
+  // Drops the least recently used copies until the rest fits into the limits. Held copies stay, and
+  // don't count. REQUIRES: no command is using a result of load().
   void trim();
 
   void note_damage(DamagedValue value);
   std::vector<DamagedValue> take_damage() { return std::exchange(damage_, {}); }
 
-  std::uint64_t bytes() const { return bytes_; }
-  std::uint64_t disk_reads() const { return disk_reads_; }
-  std::uint64_t read_bytes() const { return read_bytes_; }  // the weight of all values so far
+  std::uint64_t bytes() const { return recent_.bytes + frequent_.bytes + pinned_.bytes; }
+  std::uint64_t frequent_bytes() const { return frequent_.bytes; }
+  const Counts& counts() const { return counts_; }
 
  private:
+  friend class ValueHold;
+
   using RecordId = std::pair<std::uint64_t, std::uint32_t>;  // the file's id, and the offset
+  enum class State : std::uint8_t { kReading, kLoaded, kFailed, kForgotten };
+  struct Queue;
   struct Copy {
     RecordId record;
-    Content content;
-    std::uint64_t bytes;
+    Queue* queue = nullptr;
+    std::uint64_t bytes = 0;  // an estimate until the value is loaded
+    std::expected<Content, std::string> content = {};
+    std::uint32_t holds = 0;
+    std::uint32_t used_in_turn = 0;
+    std::uint8_t uses = 0;
+    bool is_frequent = false;
+    State state = State::kReading;
+  };
+  using CopyRef = std::list<Copy>::iterator;
+  struct Queue {
+    std::list<Copy> copies;  // the most recently used comes first
+    std::uint64_t bytes = 0;
   };
 
-  void drop(std::list<Copy>::iterator copy);
+  static RecordId id_of(const ColdPlace& place) { return {place.file()->id(), place.offset()}; }
+  // Returns the value's copy, and whether it is new. A new copy has the state kReading.
+  std::pair<CopyRef, bool> find_or_add(const ColdValue& value);
+  CopyRef find_or_read(const Entry& entry);
+  void fill(CopyRef copy, ColdRead read);
+  void count_read(const ColdRead& read);
+  std::uint16_t generation() const;
+  void requeue(CopyRef copy);
+  void drop(CopyRef copy);
 
-  std::list<Copy> copies_;  // the most recently used comes first
-  boost::unordered_flat_map<RecordId, std::list<Copy>::iterator> by_record_;
-  std::uint64_t bytes_ = 0;
-  std::uint64_t limit_bytes_ = 0;
-  std::uint64_t disk_reads_ = 0;
-  std::uint64_t read_bytes_ = 0;
+  Queue recent_;
+  Queue frequent_;
+  Queue pinned_;  // the copies that are held or being read
+  boost::unordered_flat_map<RecordId, CopyRef> by_record_;
+  Limits limits_;
+  Counts counts_;
+  std::uint32_t turn_ = 1;
+  std::uint64_t generation_ = 0;        // see generation()
+  std::uint64_t generation_bytes_ = 0;  // read in this generation
+  std::vector<ColdRead> wanted_;
+  DiskWait disk_wait_;
   std::vector<DamagedValue> damage_;
+};
+
+// Has cold values read in the background, and keeps their copies in memory for as long as it
+// exists. REQUIRES: their LoadedValues outlives it.
+class ValueHold {
+ public:
+  // `account` may be null. Otherwise bytes() is added to it, until the values are released.
+  explicit ValueHold(std::uint64_t* account = nullptr) : account_(account) {}
+  ValueHold(ValueHold&& other) noexcept { swap(other); }
+  ValueHold& operator=(ValueHold other) noexcept {
+    swap(other);
+    return *this;
+  }
+  ~ValueHold() {
+    if (!copies_.empty()) release();
+  }
+
+  // The memory that the value is expected to take.
+  static std::uint64_t bytes_of(const ColdValue& value);
+
+  void add(const ColdValue& value);
+  // Whether all reads have ended. Some may have failed; LoadedValues::load() then throws.
+  bool is_complete() const;
+  std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  void swap(ValueHold& other) noexcept;
+  void release();
+
+  LoadedValues* loaded_ = nullptr;
+  std::uint64_t* account_ = nullptr;
+  std::uint64_t bytes_ = 0;
+  boost::container::small_vector<LoadedValues::CopyRef, 2> copies_;
+  mutable std::size_t complete_ = 0;  // this many at the front of copies_ are known to be read
 };
 
 }  // namespace holdfast::kv

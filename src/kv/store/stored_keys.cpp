@@ -18,6 +18,8 @@ void StoredKeys::relocate(const EntryHandle& entry, const Change& change) {
 }
 
 void StoredKeys::cool(const EntryHandle& entry, const ColdValue& value) {
+  if (entry->is_cold())
+    value.place.file()->loaded_values().relocate(entry->cold().place, value.place);
   relocate(entry, [&] { entry.cool(value); });
 }
 

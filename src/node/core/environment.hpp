@@ -83,6 +83,8 @@ class Environment {
   virtual void run(std::vector<replica::SnapshotJob> jobs) = 0;
   // Executes the read while the node continues. Node::read_done() is called with the result.
   virtual void run(replica::LongRead read) = 0;
+  // Executes the reads side by side. Node::cold_read_done() is called for each.
+  virtual void run(std::vector<kv::ColdRead> reads) = 0;
 
   // Keeps connections to these peers, and to no others, from now on. If a peer can't be reached at
   // one of its addresses, the next one is tried. PeerEvents reports when connections are

@@ -128,7 +128,9 @@ void Mover::copy(Instant now, const kv::Outgoing& outgoing) {
     if (under_way == 0) brake_.ask(outgoing.to);
     return;
   }
-  const std::size_t bytes = add_chunk(node_.options.replica.state_chunk_bytes);
+  const std::size_t bytes_max = node_.options.replica.state_chunk_bytes;
+  if (!step_->copier.fetch_values(machine().keyspace(0), bytes_max)) return;
+  const std::size_t bytes = add_chunk(bytes_max);
   if (bytes == 0 && under_way == 0) return end_round(outgoing);
   if (bytes == 0) return;
   node_.has_work = true;
@@ -199,8 +201,10 @@ void Mover::hand_over(Instant now, const kv::Outgoing& outgoing) {
   }
   if (now - *step_->frozen_at > milliseconds(moves().plan.pause_ms) + stretched(kFreezeOverrunMax))
     return abort(outgoing, "it has not confirmed the last keys in time");
+  const std::size_t bytes_max = std::max(node_.options.replica.state_chunk_bytes, kFewMovedBytes);
   while (!step_->is_sealed && step_->stream.under_way() < MovePace::kChunksMax) {
-    if (add_chunk(std::max(node_.options.replica.state_chunk_bytes, kFewMovedBytes)) > 0) continue;
+    if (!step_->copier.fetch_values(keyspace, bytes_max)) return;
+    if (add_chunk(bytes_max) > 0) continue;
     const std::string metadata = machine().metadata_of(outgoing.span);
     step_->stream.add(kv::SealMove{.revisions = moved_revisions(keyspace),
                                    .keys = kv::size_of_slots(keyspace, SlotSet(outgoing.span)),

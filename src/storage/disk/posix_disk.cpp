@@ -22,6 +22,7 @@ namespace {
 
 // remove_durably() frees the space of larger files in steps.
 constexpr std::uint64_t kFreedAtOnceMax = 4 << 20;
+constexpr std::size_t kShortReadBytesMax = 64 << 10;
 
 IoError::Kind kind_of(int error) {
   switch (error) {
@@ -55,11 +56,13 @@ class PosixFile final : public File {
   bool allows_threads() const override { return true; }
 
   IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
-    auto end = this->size();
-    if (!end) return std::unexpected(end.error());
-    // Allocates no more memory than the file has bytes, whatever `size` is.
-    size =
-        static_cast<std::size_t>(std::min<std::uint64_t>(size, *end > offset ? *end - offset : 0));
+    // A long read allocates no more memory than the file has bytes, whatever `size` is. A short one
+    // saves that system call.
+    if (size > kShortReadBytesMax) {
+      const auto end = this->size();
+      if (!end) return std::unexpected(end.error());
+      size = std::min<std::size_t>(size, *end > offset ? *end - offset : 0);
+    }
     std::string bytes;
     int error = 0;
     bytes.resize_and_overwrite(size, [&](char* to, std::size_t) {
@@ -78,6 +81,11 @@ class PosixFile final : public File {
     });
     if (error != 0) return failed(error, path_, "read");
     return bytes;
+  }
+
+  void expect_random_reads() override { ::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_RANDOM); }
+  void expect_read(std::uint64_t offset, std::size_t size) override {
+    ::posix_fadvise(fd_.get(), as_off(offset), as_off(size), POSIX_FADV_WILLNEED);
   }
 
   IoResult<void> write_at(std::uint64_t offset, std::string_view bytes) override {

@@ -1,0 +1,31 @@
+#include "replica/value_fetcher.hpp"
+
+namespace holdfast::replica {
+
+bool ValueFetcher::lacks_values(const kv::Call& call) const {
+  if (!is_needed()) return false;
+  bool lacks = false;
+  machine_.for_each_cold_value(call, limits_.request_bytes_max, [&](const kv::Entry& entry) {
+    const kv::ColdPlace& place = entry.cold().place;
+    lacks = lacks || !place.file()->loaded_values().has_copy(place);
+  });
+  return lacks;
+}
+
+kv::ValueHold ValueFetcher::fetch(const kv::Call& call) {
+  kv::ValueHold hold(&held_bytes_);
+  machine_.for_each_cold_value(call, limits_.request_bytes_max,
+                               [&](const kv::Entry& entry) { hold.add(entry.cold()); });
+  return hold;
+}
+
+kv::ValueHold ValueFetcher::fetch_ahead(const kv::Call& call) {
+  kv::ValueHold hold(&held_bytes_);
+  machine_.for_each_cold_value(call, limits_.request_bytes_max, [&](const kv::Entry& entry) {
+    if (held_bytes_ + kv::ValueHold::bytes_of(entry.cold()) <= limits_.ahead_bytes)
+      hold.add(entry.cold());
+  });
+  return hold;
+}
+
+}  // namespace holdfast::replica

@@ -1,0 +1,104 @@
+#include "server/cold_read_threads.hpp"
+
+#include <algorithm>
+#include <condition_variable>
+#include <deque>
+#include <iterator>
+#include <mutex>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "server/heap.hpp"
+#include "server/net/event_loop.hpp"
+
+namespace holdfast::server {
+
+struct ColdReadThreads::Pool : std::enable_shared_from_this<Pool> {
+  // Enough for 64,000 reads a second on a disk that takes a millisecond for each.
+  static constexpr std::size_t kThreadsMax = 64;
+
+  struct Sleeper {
+    std::condition_variable woken;
+    bool is_woken = false;
+  };
+
+  void maybe_wake_thread(std::unique_lock<std::mutex>& lock);
+  void work(Sleeper& self);
+
+  std::mutex mutex;
+  std::function<void()> wake;  // null after the destructor of ColdReadThreads
+  std::deque<kv::ColdRead> waiting;
+  std::vector<kv::ColdRead> done;
+  std::deque<Sleeper> threads;
+  std::vector<Sleeper*> idle;  // the last one is woken first, because its caches are warm
+  bool is_waking = false;      // a thread was woken or started, but does not run yet
+};
+
+// Releases the lock, so that the woken thread need not wait for it.
+void ColdReadThreads::Pool::maybe_wake_thread(std::unique_lock<std::mutex>& lock) {
+  if (waiting.empty() || is_waking) return lock.unlock();
+  if (!idle.empty()) {
+    Sleeper& sleeper = *idle.back();
+    idle.pop_back();
+    is_waking = sleeper.is_woken = true;
+    lock.unlock();
+    return sleeper.woken.notify_one();
+  }
+  if (threads.size() < kThreadsMax) {
+    try {
+      std::thread(&Pool::work, shared_from_this(), std::ref(threads.emplace_back())).detach();
+      is_waking = true;
+    } catch (const std::system_error&) {
+      threads.pop_back();  // the system allows no further thread, so the others do the work
+      if (threads.empty()) throw;
+    }
+  }
+  lock.unlock();
+}
+
+void ColdReadThreads::Pool::work(Sleeper& self) {
+  disable_thread_cache();
+  std::unique_lock lock(mutex);
+  is_waking = false;
+  while (wake) {
+    if (waiting.empty()) {
+      idle.push_back(&self);
+      self.woken.wait(lock, [&] { return std::exchange(self.is_woken, false) || !wake; });
+      is_waking = false;
+      continue;
+    }
+    kv::ColdRead read = std::move(waiting.front());
+    waiting.pop_front();
+    maybe_wake_thread(lock);
+    const Instant began = now();
+    read.execute();
+    read.took = now() - began;
+    lock.lock();
+    done.push_back(std::move(read));
+    if (done.size() == 1 && wake) wake();
+  }
+}
+
+ColdReadThreads::ColdReadThreads(std::function<void()> wake) : pool_(std::make_shared<Pool>()) {
+  pool_->wake = std::move(wake);
+}
+
+ColdReadThreads::~ColdReadThreads() {
+  const std::lock_guard lock(pool_->mutex);
+  pool_->wake = nullptr;
+  for (Pool::Sleeper* sleeper : pool_->idle) sleeper->woken.notify_one();
+}
+
+void ColdReadThreads::run(std::vector<kv::ColdRead> reads) {
+  std::unique_lock lock(pool_->mutex);
+  std::ranges::move(reads, std::back_inserter(pool_->waiting));
+  pool_->maybe_wake_thread(lock);
+}
+
+std::vector<kv::ColdRead> ColdReadThreads::take_done() {
+  const std::lock_guard lock(pool_->mutex);
+  return std::exchange(pool_->done, {});
+}
+
+}  // namespace holdfast::server
