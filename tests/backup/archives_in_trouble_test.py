@@ -48,28 +48,28 @@ class ArchivesInTrouble:
         archive.stop()
         assert archive.keys_at() == 2
 
-    def test_DiskIsFullAtTheStart_OldFilesGoAndItContinuesWhenThereIsRoom(self, shape, archive, faulty, set_fault):
+    def test_DiskIsFullAtTheStart_OldFilesGoAndItContinuesWhenThereIsRoom(self, shape, archive, faulty, faults):
         make_three_bases(archive)
         oldest = archive.bases()[0]
-        set_fault("full", 1)
+        faults["full"] = 1
         do(shape.connect(), "SET later 1")
         archive.follow("--keep=1s", program=faulty)
         archive.await_warning("the disk is full")
         wait_until("pruning", lambda: not oldest.exists())
         assert archive.keys_at() == 1
-        set_fault("full", 0)
+        faults["full"] = 0
         archive.await_warning("room again")
         assert archive.catch_up() == []
         archive.stop()
         assert archive.keys_at() == 2
 
-    def test_AllClocksJumpAhead_NothingIsClaimedOrRemoved(self, tool, new_shape, faulty, set_fault):
+    def test_AllClocksJumpAhead_NothingIsClaimedOrRemoved(self, tool, new_shape, faulty, faults):
         shape = new_shape(program=faulty)
         shape.start()
         archive = Archive(tool, shape)
         make_three_bases(archive)
         bases, end_ms = archive.bases(), archive.end_ms()
-        set_fault("clock", MONTH_S)
+        faults["clock"] = MONTH_S
         for cluster in shape.clusters:
             cluster.leader().await_log("ahead of the cluster time")
         archive.follow(program=faulty)
@@ -79,8 +79,8 @@ class ArchivesInTrouble:
             assert end_ms < report["ranges"][-1]["to_ms"] < 1000 * (time.time() + 600)
         assert archive.bases() == bases
 
-    def test_ClockOfTheArchiverIsBehind_TheEndIsTheClusterTime(self, archive, faulty, set_fault):
-        set_fault("clock", -MONTH_S)
+    def test_ClockOfTheArchiverIsBehind_TheEndIsTheClusterTime(self, archive, faulty, faults):
+        faults["clock"] = -MONTH_S
         archive.follow(program=faulty)
         archive.catch_up()
         archive.await_warning("s behind the cluster time")

@@ -41,17 +41,17 @@ def snapshots_of(node):
 class HangingDisk:
     @pytest.mark.long
     @needs_another_node
-    def test_SnapshotIsNeverWritten_AnotherNodeGivesTheBackup(self, tool, new_shape, faulty, set_fault):
+    def test_SnapshotIsNeverWritten_AnotherNodeGivesTheBackup(self, tool, new_shape, faulty, faults):
         shape = new_shape()
         for node in shape.cluster:
             node.program = faulty
         shape.start()
         do(shape.connect(), "SET k v")
-        set_fault("hang", 1)
+        faults["hang"] = 1
         # The first node that is asked for a snapshot hangs. The tool must move on to another node after the short
         # timeout that it uses for first attempts, and not wait for its full timeout of an hour.
         done = tool.run("backup", "file", endpoints(shape))
-        assert not Path("hang").is_symlink()
+        assert faults["hang"] == 0
         asked = re.findall(r"fetching a snapshot from node \d at (\S+)", done.stderr)
         assert sum(node.address in asked for node in shape.cluster) > 1
         assert tool.keys_in(None, "file") == 1

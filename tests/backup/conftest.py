@@ -5,8 +5,6 @@ another program in place of redis-server.
 """
 
 import os
-import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -36,26 +34,3 @@ def archive(tool, shape):
 def redis_server():
     with Redis(program=os.environ.get("REDIS_SERVER", "redis-server")) as server:
         yield server
-
-
-@pytest.fixture(scope="session")
-def fault_library(tmp_path_factory):
-    library = tmp_path_factory.mktemp("faults") / "faults.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("faults.c")], check=True)
-    return library
-
-
-@pytest.fixture
-def faulty(holdfast, fault_library, tmp_path):
-    """The `holdfast` program with the fault injection library faults.c preloaded."""
-    return holdfast.having(LD_PRELOAD=fault_library, FAULTS=tmp_path,
-                           ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
-
-
-@pytest.fixture
-def set_fault(tmp_path):
-    def switch(name, value):
-        (tmp_path / "next").symlink_to(str(value))
-        (tmp_path / "next").rename(tmp_path / name)
-
-    return switch

@@ -192,12 +192,12 @@ class MoreThanMemory:
         assert client.must("DBSIZE") == count
         assert all(client.must("GET", number) == self.value(number) for number in range(count))
 
-    def test_Backup_FitsOnlyIntoAStoreWithTiering(self, tool, new_cluster, faulty, set_fault, cleanup):
+    def test_Backup_FitsOnlyIntoAStoreWithTiering(self, tool, new_cluster, faulty, faults, cleanup):
         cluster, target = new_cluster(*SMALL), new_cluster(*SMALL)
         self.write(cluster, range(800))
         tool.run("backup", "saved", at(cluster))
         assert says(tool.run("restore", "saved", at(new_cluster("--memory-limit=128mb")), code=1), "of memory")
-        set_fault("free", 100)
+        faults["free"] = 100
         cramped = cleanup.enter_context(Cluster(faulty, 1, [*SMALL, "--disk-reserve=0"]))
         wait_until("the node's room", lambda: memory(cramped[1], "tiered_data_bytes_max"))
         assert says(tool.run("restore", "saved", at(cramped), code=1), "smallest disk")
@@ -210,7 +210,7 @@ class MoreThanMemory:
         tool.run("import", "commands", at(cluster))
         self.expect(cluster, 600)
 
-    def test_Archive_IsReplayedInTemporaryFiles(self, tool, new_cluster, faulty, set_fault, cleanup, tmp_path):
+    def test_Archive_IsReplayedInTemporaryFiles(self, tool, new_cluster, faulty, faults, cleanup, tmp_path):
         cluster = new_cluster(*SMALL)
         self.write(cluster, range(1000))
         archiver = cleanup.enter_context(cluster.tool.start("backup", "--follow", "archive"))
@@ -221,7 +221,7 @@ class MoreThanMemory:
         assert archiver.stop() == 0
         command = ("backup", "saved", "--data", "archive")
 
-        set_fault("free", 40)
+        faults["free"] = 40
         refused = faulty.run(*command)
         assert refused.returncode == 1 and "has 40 MiB free" in refused.stderr and "TMPDIR" in refused.stderr
         tool.run(*command)

@@ -6,6 +6,7 @@ that need the raw bytes of the protocol.
 
 from .client import Client, Error, ask, encode
 from .cluster import STEADY, Cluster
+from .faults import Faults
 from .node import Node
 from .ports import HOST, free_port, free_ports
 from .process import Process
@@ -15,5 +16,5 @@ from .shapes import Shape
 from .store import Store
 from .waiting import repeating, wait_until
 
-__all__ = ["HOST", "ROOT", "STEADY", "Client", "Cluster", "Error", "Node", "Process", "Program", "Redis", "Server",
-           "Shape", "Store", "ask", "encode", "free_port", "free_ports", "repeating", "wait_until"]
+__all__ = ["HOST", "ROOT", "STEADY", "Client", "Cluster", "Error", "Faults", "Node", "Process", "Program", "Redis",
+           "Server", "Shape", "Store", "ask", "encode", "free_port", "free_ports", "repeating", "wait_until"]

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from . import admission, choice, crashes, process, weights
+from .faults import Faults
 from .program import ROOT, Program
 from .shapes import COLD_TOPOLOGIES, NAMES, Shape
 
@@ -150,6 +151,18 @@ def cleanup() -> Iterator[contextlib.ExitStack]:
     """An ExitStack that is closed when the test ends."""
     with contextlib.ExitStack() as stack:
         yield stack
+
+
+@pytest.fixture
+def faults(tmp_path_factory: pytest.TempPathFactory) -> Faults:
+    """The switches for the faults of `faulty`."""
+    return Faults(tmp_path_factory.getbasetemp())
+
+
+@pytest.fixture
+def faulty(holdfast: Program, faults: Faults) -> Program:
+    """The `holdfast` program, with the faults that the test switches on in `faults`."""
+    return faults.inject(holdfast)
 
 
 @pytest.fixture
