@@ -404,7 +404,8 @@ void Process::run(replica::LongRead read) {
 void Process::run(std::vector<kv::ColdRead> reads) {
   for (kv::ColdRead& read : reads) {
     read.took = rng_.mostly_low(std::chrono::microseconds(20), std::chrono::milliseconds(10));
-    if (rng_.chance(disk_speed_.stall)) read.took += rng_.between(Duration(), disk_speed_.stall_max);
+    if (rng_.chance(disk_speed_.stall))
+      read.took += rng_.between(Duration(), disk_speed_.stall_max);
     const Duration time = read.took;
     events_.after(time, kReadDone | id_.value(),
                   [this, incarnation = incarnation_, read = std::move(read)]() mutable {

@@ -105,7 +105,7 @@ void Cooling::step(Instant now, const Situation& situation) {
 void Cooling::limit_loaded_values() {
   constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
   if (is_eager()) return loaded_->begin_turn({});
-  if (maxmemory_ == 0) return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes});
+  if (maxmemory_ == 0) return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0});
   const auto less = [](std::uint64_t all, std::uint64_t part) { return all - std::min(all, part); };
   const std::uint64_t recent_min = maxmemory_ / 32;
   const std::uint64_t coolable = machine_.cold_totals().coolable_memory;
@@ -114,8 +114,10 @@ void Cooling::limit_loaded_values() {
   const std::uint64_t unused = less(room, coolable);
   frequent_share_ += loaded_->counts().promoted_bytes - counts_at_step_.promoted_bytes;
   frequent_share_ = std::clamp(frequent_share_, room / 2, room - room / 8);
-  loaded_->begin_turn({.recent_bytes = std::max(recent_min, less(unused, loaded_->frequent_bytes())),
-                       .frequent_bytes = std::max(frequent_share_, unused)});
+  loaded_->begin_turn(
+      {.recent_bytes = std::max(recent_min, less(unused, loaded_->frequent_bytes())),
+       .frequent_bytes = std::max(frequent_share_, unused),
+       .used_twice_bytes = std::max(room / 4, unused)});
   heap_bytes_ = less(heap_bytes_, copies - loaded_->bytes());
 }
 
@@ -123,8 +125,10 @@ void Cooling::cool(Instant now) {
   if (now < cooling_.next_step || !may_step(cooling_) || !wants_cooling()) return;
   const kv::CoolingChoice eager{
       .weight_min = 0, .spares_used = false, .sparing_seed = sparing_seed_};
-  const bool has_ended = machine_.cooler().collect_unused(is_eager() ? eager : kv::CoolingChoice(),
-                                                          batch_bytes(), cooling_.batch);
+  // If the heap keeps growing, the staged values are too few, and others must go as well.
+  const kv::CoolingChoice usual{.prefers_staged = heap_bytes_ < maxmemory_ - maxmemory_ / 32};
+  const bool has_ended =
+      machine_.cooler().collect_unused(is_eager() ? eager : usual, batch_bytes(), cooling_.batch);
   cooling_.is_running = !has_ended;
   if (has_ended && !is_at_once()) cooling_.next_step = now + kPauseAfterCoolingPass;
   if (has_ended || cooling_.batch.bytes >= batch_bytes()) send(cooling_, false);

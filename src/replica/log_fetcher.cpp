@@ -23,8 +23,7 @@ void LogFetcher::end_turn(std::span<const raft::Committed> committed) {
   if (!wait_ends_ && due_.bytes() > 0) due_ = kv::ValueHold();
   const Place next{machine_.applied_index().next(), machine_.position_in_entry()};
   while (!ahead_.empty() && ahead_.front().place < next) ahead_.pop_front();
-  // A new leader may replace the entries that were examined.
-  if (std::exchange(term_, core_.term()) != core_.term() || examined_ < next.first) {
+  if (examined_ < next.first || is_examined_entry_replaced()) {
     ahead_.clear();
     examined_ = machine_.applied_index();
     requests_ = {};
@@ -41,6 +40,12 @@ void LogFetcher::end_turn(std::span<const raft::Committed> committed) {
   }
 }
 
+bool LogFetcher::is_examined_entry_replaced() const {
+  const raft::Log& log = core_.log();
+  return examined_ > core_.commit_index() &&
+         (examined_ > log.last_index() || log.term_at(examined_) != examined_term_);
+}
+
 // Returns false if that entry is not in memory.
 bool LogFetcher::examine_next_entry(std::span<const raft::Committed> committed) {
   const Index index = examined_.next();
@@ -54,6 +59,7 @@ bool LogFetcher::examine_next_entry(std::span<const raft::Committed> committed) 
     return false;
   }
   examined_ = index;
+  examined_term_ = entry->term;
   payload_ = entry->kind == raft::EntryKind::kCommand ? entry->payload : Payload();
   requests_ = kv::EntryRequests(payload_.view());
   return true;

@@ -22,7 +22,10 @@ class LogFetcher {
   // The arguments must outlive this object.
   LogFetcher(const Config& config, const raft::Core& core, const kv::StateMachine& machine,
              const FetchLimits& limits)
-      : config_(config), core_(core), machine_(machine), fetcher_(machine, limits) {}
+      : config_(config),
+        core_(core),
+        machine_(machine),
+        fetcher_(machine, limits, ValueFetcher::For::kWrites) {}
 
   bool is_needed() const { return fetcher_.is_needed(); }
   // Called before a request is executed. Returns true if its entry must pause until resume_at().
@@ -41,6 +44,7 @@ class LogFetcher {
     kv::ValueHold values;
   };
 
+  bool is_examined_entry_replaced() const;
   bool examine_next_entry(std::span<const raft::Committed> committed);
 
   const Config& config_;
@@ -50,8 +54,8 @@ class LogFetcher {
   kv::ValueHold due_;                 // the values of the request that is executed next
   std::optional<Instant> wait_ends_;  // nullopt unless that request has paused its entry
   std::deque<Fetched> ahead_;
-  Term term_;       // in which `examined_` was reached
   Index examined_;  // the entry in which the look-ahead is, or which it has finished
+  Term examined_term_;
   Payload payload_;
   kv::EntryRequests requests_;           // the rest of payload_
   std::vector<std::string_view> words_;  // a scratch buffer

@@ -1,6 +1,7 @@
 #include "replica/read_queue.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 
 #include "base/check.hpp"
@@ -26,6 +27,11 @@ constexpr std::uint64_t kTurnReplyBytesMax = 4 << 20;
 std::size_t long_read_bytes(const Completion& completion) {
   constexpr std::size_t kKeyspaceBytes = 3000;
   return 2 * completion.timings.command.size() + kKeyspaceBytes;
+}
+
+kv::Reply late_value() {
+  return kv::Reply::error(resp::ErrorCode::kTryAgain,
+                          {"the disk has not returned a cold value in time"});
 }
 
 }  // namespace
@@ -184,7 +190,8 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
     return;
   }
   if (const auto busy = busy_.find(read.key.client); busy != busy_.end()) {
-    if (fetcher_.is_needed() && read.values == nullptr && fetcher_.has_room_ahead())
+    if (fetcher_.is_needed() && read.values == nullptr && fetcher_.has_room_ahead() &&
+        !fetcher_.is_full())
       read.values = std::make_unique<kv::ValueHold>(fetcher_.fetch_ahead(parse(read)));
     return busy->second.next_reads.push_back(std::move(read));
   }
@@ -260,29 +267,31 @@ bool ReadQueue::maybe_await_values(Read& read, const kv::Call& call) {
     ++read.fetches;
   }
   BusyClient& waiting = busy_[read.key.client];
-  waiting.awaits_values = true;
+  waiting.awaits_values_until = resumed_at_ + config_.request_timeout;
   waiting.next_reads.push_back(std::move(read));
   return true;
 }
 
+// If a wait times out, the later reads of that client are refused too if their values are late.
 void ReadQueue::resume_fetches(Instant now) {
-  const auto is_late = [&](const Read& read) { return extension_.end_of(read.deadline) <= now; };
-  const auto refuse_if_late = [&](const Read& read) {
-    if (!is_late(read)) return false;
-    completions_.push_back(
-        {read.key, kv::Reply::error(resp::ErrorCode::kTryAgain,
-                                    {"the disk has not returned a cold value in time"})});
-    return true;
-  };
+  std::vector<Read> resumed;
   for (auto at = busy_.begin(); at != busy_.end();) {
+    const std::optional<Instant> until = at->second.awaits_values_until;
     std::vector<Read>& reads = at->second.next_reads;
-    const Read* first = at->second.awaits_values ? &reads.front() : nullptr;
-    const bool has_values = first != nullptr && first->values && first->values->is_complete();
-    const bool resumes = has_values || (first != nullptr && is_late(*first));
-    if (resumes && !has_values) drop_if(reads, refuse_if_late);
-    if (resumes) put_first(reads);
-    at = resumes ? busy_.erase(at) : std::next(at);
+    const bool has_values = until && reads.front().values && reads.front().values->is_complete();
+    const bool is_late = until && !has_values && extension_.end_of(*until) <= now;
+    if (is_late) {
+      drop_if(reads, [&, first = reads.front().key](const Read& read) {
+        if (read.key != first && (read.values == nullptr || read.values->is_complete()))
+          return false;
+        completions_.push_back({read.key, late_value()});
+        return true;
+      });
+    }
+    if (has_values || is_late) std::ranges::move(reads, std::back_inserter(resumed));
+    at = has_values || is_late ? busy_.erase(at) : std::next(at);
   }
+  if (!resumed.empty()) put_first(resumed);
 }
 
 // Fetches the values of the reads that have found the ValueFetcher full, the oldest first.
@@ -290,7 +299,7 @@ void ReadQueue::fetch_for_waiting() {
   if (fetcher_.is_full()) return;
   std::vector<Read*> waiting;
   for (auto& [client, busy] : busy_) {
-    if (busy.awaits_values && busy.next_reads.front().values == nullptr)
+    if (busy.awaits_values_until && busy.next_reads.front().values == nullptr)
       waiting.push_back(&busy.next_reads.front());
   }
   std::ranges::stable_sort(waiting, {}, &Read::deadline);
@@ -473,7 +482,8 @@ std::size_t ReadQueue::size() const {
   std::size_t size = unrequested_.size() + ready_.size();
   for (const Group& group : groups_) size += group.reads.size();
   for (const auto& [client, busy] : busy_) {
-    const bool has_long_read = busy.expiry_round == 0 && !busy.awaits_index && !busy.awaits_values;
+    const bool has_long_read =
+        busy.expiry_round == 0 && !busy.awaits_index && !busy.awaits_values_until;
     size += (has_long_read ? 1 : 0) + busy.next_reads.size();
   }
   return size;
@@ -483,9 +493,8 @@ Instant ReadQueue::next_deadline() const {
   Instant next = long_reads_.next_deadline();
   for (const Read& read : unrequested_) next = std::min(next, read.deadline);
   for (const Group& group : groups_) next = std::min(next, group.reads.front().deadline);
-  for (const auto& [client, busy] : busy_) {
-    if (busy.awaits_values) next = std::min(next, busy.next_reads.front().deadline);
-  }
+  for (const auto& [client, busy] : busy_)
+    next = std::min(next, busy.awaits_values_until.value_or(next));
   next = extension_.end_of(next);
   if (awaits_answer()) next = std::min(next, asked_at_ + resend_after_);
   return next;

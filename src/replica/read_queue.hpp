@@ -47,7 +47,7 @@ class ReadQueue {
   ReadQueue(std::uint64_t nonce, const Config& config, const kv::StateMachine& machine,
             const FetchLimits& fetch_limits)
       : config_(config),
-        fetcher_(machine, fetch_limits),
+        fetcher_(machine, fetch_limits, ValueFetcher::For::kReads),
         resend_after_(config.resend_interval),
         prng_(nonce),
         last_read_id_(prng_.next() / 2),
@@ -148,7 +148,7 @@ class ReadQueue {
     std::vector<Read> next_reads;
     std::uint64_t expiry_round = 0;  // zero unless it waits for an expiry
     bool awaits_index = false;
-    bool awaits_values = false;
+    std::optional<Instant> awaits_values_until;
   };
   struct Group {
     std::uint64_t number = 0;  // rises along groups_

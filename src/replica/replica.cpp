@@ -28,9 +28,12 @@ Replica::Replica(Config config, raft::Restored restored, std::uint64_t nonce, In
     : state_(std::make_unique<State>(std::move(config), std::move(restored), std::move(initial),
                                      nonce, now)) {}
 
-// The files of cold values may outlive this object, and still be read.
+// The LoadedValues may outlive this object, because each cold file owns it. A read that nobody has
+// taken would in turn own its file for ever.
 Replica::~Replica() {
-  set_disk_wait(nullptr);
+  if (state_->loaded == nullptr) return;
+  state_->loaded->set_disk_wait(nullptr);
+  state_->loaded->take_reads();
 }
 
 void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {

@@ -125,7 +125,8 @@ class Replica {
   void read_done(Completion completion);
   // The result of one of Output::cold_reads.
   void cold_read_done(kv::ColdRead read);
-  // `wait` is used for each cold value that was not fetched ahead, and so blocks the caller's thread.
+  // `wait` is used for each cold value that was not fetched ahead, and so blocks the caller's
+  // thread.
   void set_disk_wait(kv::LoadedValues::DiskWait wait);
   // All batches of Output::persist up to this ticket are durable.
   void persisted(Instant now, Ticket ticket);

@@ -107,6 +107,7 @@ void Replica::State::step_tiering() {
   snapshots.set_disk_bytes(disk_bytes - std::min(disk_bytes, cooling.file_bytes()));
   fetch_limits.has_cold_values = cooling.has_cold_values();
   fetch_limits.ahead_bytes = cooling.ahead_bytes();
+  if (loaded != nullptr) fetch_limits.reading_bytes = loaded->reading_bytes();
   write_check.step();
   const bool is_held =
       cooling.holds_entries() || repair.is_halted() || now < log_fetcher.resume_at();

@@ -51,7 +51,9 @@ struct Replica::State {
   void step_tiering();
   void end_turn_of_tiering();
   bool must_check_writes() const;
-  Instant values_awaited_until() const { return std::max(repair.retry_at(), log_fetcher.resume_at()); }
+  Instant values_awaited_until() const {
+    return std::max(repair.retry_at(), log_fetcher.resume_at());
+  }
   // Whether committed entries must wait for cold values to be written, read or repaired.
   bool awaits_tiering() const { return cooling.holds_entries() || now < values_awaited_until(); }
   // Whether this node is halted, and no other member can have acknowledged a later write.

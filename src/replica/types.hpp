@@ -31,7 +31,7 @@ struct TieringConfig {
 
   Eagerness eagerness = Eagerness::kUnderPressure;
   std::uint64_t file_bytes = 64 << 20;
-  std::uint64_t batch_bytes = 1 << 20;  // bytes written and synced at once
+  std::uint64_t batch_bytes = 1 << 20;   // bytes written and synced at once
   std::uint64_t ahead_bytes = 16 << 20;  // see FetchLimits; a small node uses less
   Duration tidy_interval = std::chrono::seconds(1);
   std::size_t scanned_bytes = 4 << 20;  // the scan for damage reads this much in each interval

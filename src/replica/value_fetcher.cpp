@@ -15,7 +15,7 @@ bool ValueFetcher::lacks_values(const kv::Call& call) const {
 kv::ValueHold ValueFetcher::fetch(const kv::Call& call) {
   kv::ValueHold hold(&held_bytes_);
   machine_.for_each_cold_value(call, limits_.request_bytes_max,
-                               [&](const kv::Entry& entry) { hold.add(entry.cold()); });
+                               [&](const kv::Entry& entry) { hold.add(entry.cold(), is_urgent_); });
   return hold;
 }
 
@@ -23,7 +23,7 @@ kv::ValueHold ValueFetcher::fetch_ahead(const kv::Call& call) {
   kv::ValueHold hold(&held_bytes_);
   machine_.for_each_cold_value(call, limits_.request_bytes_max, [&](const kv::Entry& entry) {
     if (held_bytes_ + kv::ValueHold::bytes_of(entry.cold()) <= limits_.ahead_bytes)
-      hold.add(entry.cold());
+      hold.add(entry.cold(), is_urgent_);
   });
   return hold;
 }

@@ -11,6 +11,7 @@ struct FetchLimits {
   bool has_cold_values = false;         // if not, there is nothing to fetch
   std::uint64_t ahead_bytes = 0;        // for the values of requests whose turn has not come yet
   std::uint64_t request_bytes_max = 0;  // see MemoryLimits
+  std::uint64_t reading_bytes = 0;      // see kv::LoadedValues, as of the beginning of the turn
 };
 
 // Has the cold values that requests declare read in the background, so that the node's thread need
@@ -19,9 +20,11 @@ struct FetchLimits {
 // REQUIRES: the object outlives the holds that it returns.
 class ValueFetcher {
  public:
-  // The arguments must outlive this object.
-  ValueFetcher(const kv::StateMachine& machine, const FetchLimits& limits)
-      : machine_(machine), limits_(limits) {}
+  enum class For : bool { kReads, kWrites };  // the values for writes are read first
+
+  // `machine` and `limits` must outlive this object.
+  ValueFetcher(const kv::StateMachine& machine, const FetchLimits& limits, For purpose)
+      : machine_(machine), limits_(limits), is_urgent_(purpose == For::kWrites) {}
   ValueFetcher(const ValueFetcher&) = delete;
   ValueFetcher& operator=(const ValueFetcher&) = delete;
 
@@ -34,12 +37,16 @@ class ValueFetcher {
   kv::ValueHold fetch_ahead(const kv::Call& call);
   // Half of the room must be free, so that the values of most requests fit as a whole.
   bool has_room_ahead() const { return held_bytes_ <= limits_.ahead_bytes / 2; }
-  // Whether further calls of fetch() should wait. The holds of fetch_ahead() alone never cause that.
-  bool is_full() const { return held_bytes_ > 2 * limits_.ahead_bytes; }
+  // Whether further calls of fetch() should wait. The holds of fetch_ahead() alone never cause
+  // that. Reads go on when their requests have timed out, so those under way are limited, too.
+  bool is_full() const {
+    return held_bytes_ > 2 * limits_.ahead_bytes || limits_.reading_bytes > 4 * limits_.ahead_bytes;
+  }
 
  private:
   const kv::StateMachine& machine_;
   const FetchLimits& limits_;
+  const bool is_urgent_;
   std::uint64_t held_bytes_ = 0;
 };
 

@@ -28,7 +28,8 @@ void WriteCheck::step() {
   fetched_ = std::max<std::size_t>(fetched_, 1);
   for (; fetched_ < waiting_.size() && fetcher_.has_room_ahead(); ++fetched_) {
     const auto words = writes_.words_of_unsent(waiting_[fetched_].write);
-    if (!words.empty()) waiting_[fetched_].values = fetcher_.fetch_ahead(kv::parse_logged_call(words));
+    if (!words.empty())
+      waiting_[fetched_].values = fetcher_.fetch_ahead(kv::parse_logged_call(words));
   }
 }
 

@@ -14,7 +14,10 @@ class WriteCheck {
  public:
   // The arguments must outlive this object.
   WriteCheck(const kv::StateMachine& machine, const FetchLimits& limits, WriteQueue& writes)
-      : machine_(machine), limits_(limits), writes_(writes), fetcher_(machine, limits) {}
+      : machine_(machine),
+        limits_(limits),
+        writes_(writes),
+        fetcher_(machine, limits, ValueFetcher::For::kWrites) {}
 
   // Has the write that was added to the queue last checked by a later step().
   void add(const kv::Call& write);

@@ -1,9 +1,7 @@
 #include "server/cold_read_threads.hpp"
 
-#include <algorithm>
 #include <condition_variable>
 #include <deque>
-#include <iterator>
 #include <mutex>
 #include <system_error>
 #include <thread>
@@ -29,6 +27,7 @@ struct ColdReadThreads::Pool : std::enable_shared_from_this<Pool> {
   std::mutex mutex;
   std::function<void()> wake;  // null after the destructor of ColdReadThreads
   std::deque<kv::ColdRead> waiting;
+  std::size_t urgent = 0;  // this many at the front of `waiting` are urgent
   std::vector<kv::ColdRead> done;
   std::deque<Sleeper> threads;
   std::vector<Sleeper*> idle;  // the last one is woken first, because its caches are warm
@@ -70,6 +69,7 @@ void ColdReadThreads::Pool::work(Sleeper& self) {
     }
     kv::ColdRead read = std::move(waiting.front());
     waiting.pop_front();
+    urgent -= read.is_urgent ? 1 : 0;
     maybe_wake_thread(lock);
     const Instant began = now();
     read.execute();
@@ -92,7 +92,11 @@ ColdReadThreads::~ColdReadThreads() {
 
 void ColdReadThreads::run(std::vector<kv::ColdRead> reads) {
   std::unique_lock lock(pool_->mutex);
-  std::ranges::move(reads, std::back_inserter(pool_->waiting));
+  std::deque<kv::ColdRead>& waiting = pool_->waiting;
+  for (kv::ColdRead& read : reads) {
+    const std::size_t place = read.is_urgent ? pool_->urgent++ : waiting.size();
+    waiting.insert(waiting.begin() + static_cast<std::ptrdiff_t>(place), std::move(read));
+  }
   pool_->maybe_wake_thread(lock);
 }
 

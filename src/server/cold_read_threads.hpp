@@ -11,8 +11,8 @@ namespace holdfast::server {
 // Executes reads of cold values side by side. Threads are started as they are needed.
 //
 // A read takes microseconds if the page cache has the record, and waking a thread for it would take
-// longer. So only one thread at a time is being woken. If it still finds reads waiting, it wakes the
-// next one.
+// longer. So only one thread at a time is being woken. If it still finds reads waiting, it wakes
+// the next one.
 class ColdReadThreads {
  public:
   // `wake` is called on one of the threads when take_done() has new results, but not after the

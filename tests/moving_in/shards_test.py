@@ -223,3 +223,13 @@ class IntoShards:
         store[2].launch()
         output_of(store.tool, "import", source.url, "--switch-over")
         assert [store[1][1].redis().incr(key) for key in keys] == [2, 2]
+
+
+@shapeless("a shard is added after the import")
+def test_ShardAddAfterAnImport_DoesNotTakeItsBatchesForSpanningRequests(holdfast, source):
+    with Store(holdfast, (1, 1)) as store:
+        follow(store, source)
+        source.client.must_all([("SET", f"k{number}", number) for number in range(100)])
+        store.tool.must("import", source.url, "--switch-over")
+        store.tool.must("shard", "add", store[2].endpoints)
+        assert len(store.slots()[2]) == 8192

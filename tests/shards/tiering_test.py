@@ -106,6 +106,29 @@ class Moves:
         check(source, values)
         assert "Shard 2 has" in store.tool.must("shard", "status")
 
+    def test_Move_BlocksNoNodeAndLeavesTheHotKeysOfBothShardsInMemory(self, new_store):
+        store = new_store(2, options=(TIERING, "--memory-limit=256mb")).join()
+        nodes, slots = (store[1][1], store[2][1]), store.slots()
+        moved = set(sorted(slots[1])[:6000])
+        values = fill(nodes[0], 60_000)
+        hot = [[key for key in list(values)[:6000] if key_slot(key.encode()) in kept][:500]
+               for kept in (set(slots[1]) - moved, set(slots[2]))]
+
+        def read_hot_keys():
+            before = [number(node, "cold_reads") for node in nodes]
+            for node, keys in zip(nodes, hot):
+                with node.connect() as client:
+                    client.must_all([read_of(key) for key in keys])
+            return [number(node, "cold_reads") - reads for node, reads in zip(nodes, before)]
+
+        with nodes[1].connect() as client:  # at the target, the hot values are also the newest ones
+            client.must_all([write_of(key, values[key]) for key in hot[1]])
+        for _ in range(4):
+            read_hot_keys()
+        store.tool.must("shard", "move", f"{min(moved)}-{max(moved)}", "--to=2")
+        assert read_hot_keys() == [0, 0]
+        assert [number(node, "cold_blocking_reads") for node in nodes] == [0, 0]
+
     def test_LargeKeysThatAreCooledBetweenChunks_ArriveWithTheirChanges(self, new_store):
         store = new_store(1, options=(TIERING, AT_ONCE))
         store.new_shard(2, 3).start()

@@ -55,8 +55,17 @@ def test_DiskHangs_ReadGetsTryagainAndItsPipelineGoesOn(start, faults):
     with node.connect() as client:
         cold, hot = client.do_all([("GET", "k0"), ("GET", "hot")])
         assert str(cold).startswith("TRYAGAIN the disk has not returned")
-        assert hot == "value" or str(hot).startswith("TRYAGAIN")
-        assert client.must("GET", "hot") == "value"
+        assert hot == "value"
+
+
+def test_WriteToAColdKey_OvertakesTheReadsOfALongMget(start, faults):
+    node = start(1, "--request-timeout=10m")[1]
+    faults["cold_read_us"] = 300_000
+    with node.connect(binary=True) as reader:
+        reader.send("MGET", *names(STRINGS[:900]))
+        wait_until("the reads have begun", lambda: faults["delayed_reads"] > 10)
+        assert node.ask("APPEND", f"k{STRINGS[899]}", "x") == 4097
+        assert not reader.has_reply()
 
 
 def test_ManyClientsReadMoreThanTheRoomForFetchedValues_AllGetTheirValues(start, faults, cleanup):

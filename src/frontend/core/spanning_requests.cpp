@@ -57,8 +57,9 @@ bool SpanningRequests::is_refused(const kv::Call& call) const {
     const auto is_of_import = [](const kv::Call& part) {
       return part.row->name.starts_with("import|");
     };
-    if (std::ranges::any_of(parts, needs_all_shards))
-      return std::ranges::none_of(parts, is_of_import);
+    // An import batches unrelated writes, so its transactions say nothing about the application.
+    if (std::ranges::any_of(parts, is_of_import)) return false;
+    if (std::ranges::any_of(parts, needs_all_shards)) return true;
   }
   const bool may_span = row.keys.last != row.keys.first || row.names_database_from != nullptr ||
                         row.has(kv::flag::kMovableKeys | kv::flag::kTransaction);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/checksum.hpp"
+#include "kv/store/moving_keys.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -70,15 +71,34 @@ bool Cooler::has_candidates() const {
          });
 }
 
+bool Cooler::is_among(Slots slots, const Keyspace& keyspace, std::uint32_t slot) {
+  if (slots == Slots::kAll) return true;
+  return keyspace.tables().warm_slots()[slot] &&
+         (slots == Slots::kWarm || keyspace.is_hidden(static_cast<std::uint16_t>(slot)));
+}
+
+// Only database 0 has slots that move.
+bool Cooler::has_staged_candidates() const {
+  const Keyspace& keyspace = std::as_const(databases_)[0];
+  if (hidden_size(keyspace) == 0) return false;
+  for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    if (is_among(Slots::kWarmAndHidden, keyspace, slot)) return true;
+  }
+  return false;
+}
+
 bool Cooler::collect_unused(const CoolingChoice& choice, std::uint64_t bytes, CoolingBatch& batch) {
+  const bool takes_staged = choice.prefers_staged && has_staged_candidates();
+  const bool spares_used = choice.spares_used && !takes_staged;
   const auto visit = [&](Keyspace& keyspace, std::uint16_t slot, const EntryHandle& entry) {
     if (!is_candidate(keyspace, *entry, choice)) return false;
     // The next pass must visit this slot again, because writing the batch may fail.
     keyspace.stored().tables().warm_slots().set(slot);
-    if (!choice.spares_used || !entry->was_used()) add_to_batch(batch, keyspace, *entry);
+    if (!spares_used || !entry->was_used()) add_to_batch(batch, keyspace, *entry);
     entry->set_used(false);
     return batch.bytes >= bytes;
   };
+  if (takes_staged) return walk(staged_, Slots::kWarmAndHidden, visit);
   return walk(unused_, Slots::kWarm, visit);
 }
 
@@ -111,14 +131,14 @@ bool Cooler::walk(Cursor& cursor, Slots slots, Visit visit) {
     auto& warm = keyspace.stored().tables().warm_slots();
     while (cursor.slot < kSlotCount) {
       const bool begins_slot = cursor.position == 0 && cursor.visited == 0;
-      if (begins_slot && slots == Slots::kWarm) {
-        while (cursor.slot < kSlotCount && !warm[cursor.slot]) ++cursor.slot;
+      if (begins_slot && slots != Slots::kAll) {
+        while (cursor.slot < kSlotCount && !is_among(slots, keyspace, cursor.slot)) ++cursor.slot;
         if (cursor.slot == kSlotCount) break;
         warm.reset(cursor.slot);
       }
       if (!walk_part(keyspace, cursor, effort, visit)) continue;
       // The table may change before the next step, so this pass may miss some of its entries.
-      if (slots == Slots::kWarm && cursor.slot < kSlotCount) warm.set(cursor.slot);
+      if (slots != Slots::kAll && cursor.slot < kSlotCount) warm.set(cursor.slot);
       return false;
     }
   }

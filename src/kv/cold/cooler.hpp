@@ -39,6 +39,8 @@ struct CoolingChoice {
   std::uint64_t weight_min = kColdBytesMin;
   // A value that was used since the last pass stays in memory until the next pass.
   bool spares_used = true;
+  // The values that a move of slots has brought are taken first, so that they displace no others.
+  bool prefers_staged = false;
   // For tests: unless this is zero, it selects a quarter of the keys, which stay in memory.
   std::uint64_t sparing_seed = 0;
 };
@@ -84,13 +86,16 @@ class Cooler {
   };
   // Returns whether the batch is full.
   using Visit = absl::FunctionRef<bool(Keyspace&, std::uint16_t slot, const EntryHandle&)>;
-  enum class Slots : bool { kWarm, kAll };
+  enum class Slots : std::uint8_t { kAll, kWarm, kWarmAndHidden };
 
+  static bool is_among(Slots slots, const Keyspace& keyspace, std::uint32_t slot);
+  bool has_staged_candidates() const;
   bool walk(Cursor& cursor, Slots slots, Visit visit);
   static bool walk_part(Keyspace& keyspace, Cursor& cursor, std::uint64_t& effort, Visit visit);
 
   Databases& databases_;
   Cursor unused_;
+  Cursor staged_;
   Cursor misplaced_;
 };
 

@@ -14,6 +14,7 @@
 #include "kv/request/transaction.hpp"
 #include "kv/shard_commands/restore_commands.hpp"
 #include "kv/store/load_limit.hpp"
+#include "kv/store/loaded_values.hpp"
 
 namespace holdfast::kv {
 
@@ -86,11 +87,13 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
   }
 }
 
-// A request beyond the limit will be refused, unless it names values repeatedly.
+// The LoadLimit refuses a request beyond `bytes_max`, so its further values are not needed.
 void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max,
                                        absl::FunctionRef<void(const Entry&)> visit) const {
   std::uint64_t bytes = 0;
+  const Entry* last = nullptr;
   const auto visit_within_limit = [&](const Entry& entry) {
+    if (std::exchange(last, &entry) == &entry) return;
     if (bytes_max == 0 || bytes <= bytes_max) visit(entry);
     bytes += entry.value_weight();
   };
@@ -135,25 +138,18 @@ std::uint64_t StateMachine::available(const Awaited& awaited) const {
   }
 }
 
-// Some estimates would read a cold value. The sizes in the stubs take their place.
+// A few estimates need the value itself. If it is on the disk, the sizes in the stubs must do.
 std::uint64_t StateMachine::estimate_work(const Call& call) const {
   if (!call.is_valid() || !call.row->work.may_be_long()) return 0;
   const Keyspace& keys = keyspace(call.database);
-  if (keys.cold().keys > 0) {
-    bool is_any_cold = false;
-    std::uint64_t work = 0;
-    for_each_key(call.row->keys, call.args, [&](std::size_t at) {
-      const Entry* entry = keys.find(call.args[at]);
-      if (entry == nullptr) return;
-      is_any_cold |= entry->is_cold();
-      work += std::max(entry->value_weight(), work_of_value(keys, call.args[at]));
-    });
-    if (is_any_cold) return work;
-  }
   try {
+    const LoadedValues::WithoutDisk without_disk;
     return work_with_reply(*call.row, keys, call.args);
   } catch (const UnreadableValue&) {
-    return 0;
+    std::uint64_t work = 0;
+    for_each_key(call.row->keys, call.args,
+                 [&](std::size_t at) { work += work_of_value(keys, call.args[at]); });
+    return work;
   }
 }
 

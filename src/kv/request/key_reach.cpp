@@ -84,7 +84,8 @@ std::optional<std::uint64_t> for_each_written_key(std::string_view entry,
 
 EntryRequests::EntryRequests(std::string_view entry) : entry_bytes_(entry.size()) {
   Reader in(entry);
-  if (!entry.empty() && get_entry_header(in)) batches_ = entry.substr(entry.size() - in.remaining());
+  if (!entry.empty() && get_entry_header(in))
+    batches_ = entry.substr(entry.size() - in.remaining());
 }
 
 bool EntryRequests::next(std::vector<std::string_view>& words) {

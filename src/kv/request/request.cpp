@@ -391,7 +391,8 @@ Reply execute_part(const Command& command, Execution& execution, Args args) {
   const bool writes = command.is_write() && !is_script(command);
   Keyspace& keyspace = execution.keyspace();
   return stop_at_cold_failure(*execution.budget, [&] {
-    if (keyspace.is_tiered()) warm_needed_values(command, execution.databases, keyspace, execution.feeds, args);
+    if (keyspace.is_tiered())
+      warm_needed_values(command, execution.databases, keyspace, execution.feeds, args);
     return count_part(command, keyspace, execution.rules, args, *execution.budget, [&] {
       return writes ? execute_write_part(command, execution, args)
                     : execute(command, execution, args);

@@ -136,7 +136,8 @@ class [[gnu::packed]] Entry {
   const Content& loaded_content() const;
   const Value::Shared& long_string() const;
 
-  mutable std::uint16_t short_bytes_ : 12 = 0;  // the length of a short string, or read_generation()
+  mutable std::uint16_t short_bytes_ : 12 =
+      0;  // the length of a short string, or read_generation()
   bool is_short_ : 1 = false;
   bool has_expiry_ : 1 = false;
   bool is_cold_ : 1 = false;

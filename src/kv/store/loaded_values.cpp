@@ -37,6 +37,7 @@ std::pair<LoadedValues::CopyRef, bool> LoadedValues::find_or_add(const ColdValue
 // other reads before it. A failure is reported only once, so the next load tries the disk again.
 LoadedValues::CopyRef LoadedValues::find_or_read(const Entry& entry) {
   const ColdValue& value = entry.cold();
+  if (is_disk_forbidden_ && !has_copy(value.place)) throw UnreadableValue();
   const CopyRef copy = find_or_add(value).first;
   if (copy->state == State::kLoaded) return copy;
   if (copy->state == State::kReading) {
@@ -61,8 +62,9 @@ LoadedValues::CopyRef LoadedValues::find_or_read(const Entry& entry) {
   throw UnreadableValue();
 }
 
-// Many scans use each value twice, for example with HLEN and HGETALL. So a second use promotes a
-// copy only if no frequent one must go for it, or if the copy was dropped between the two uses.
+// A third use promotes a copy, and so does a second one if the copy was dropped in between. Many
+// scans use each value twice in a row, for example with HLEN and HGETALL. So any other second use
+// promotes it only while the frequent copies take less than Limits::used_twice_bytes.
 void LoadedValues::use(const Entry& entry) {
   const CopyRef copy = find_or_read(entry);
   if (std::exchange(copy->used_in_turn, turn_) == turn_) return;
@@ -70,7 +72,7 @@ void LoadedValues::use(const Entry& entry) {
     const std::uint16_t last = entry.read_generation();
     const int age = (generation() + Entry::kGenerationMax - last) % Entry::kGenerationMax;
     const bool has_returned = copy->uses == 0 && last != 0 && age <= kGenerationsRemembered;
-    const bool has_room = frequent_.bytes + copy->bytes <= limits_.frequent_bytes;
+    const bool has_room = frequent_.bytes + copy->bytes <= limits_.used_twice_bytes;
     copy->is_frequent = ++copy->uses > (has_room ? 1 : 2) || has_returned;
     counts_.promoted_bytes += copy->is_frequent ? copy->bytes : 0;
     entry.set_read_generation(generation());
@@ -99,6 +101,7 @@ bool LoadedValues::has_copy(const ColdPlace& place) const {
 }
 
 void LoadedValues::finish(ColdRead read) {
+  reading_bytes_ -= ValueHold::bytes_of(read.value);
   count_read(read);
   const auto found = by_record_.find(id_of(read.value.place));
   if (found == by_record_.end() || found->second->state != State::kReading) return;
@@ -172,10 +175,18 @@ std::uint64_t ValueHold::bytes_of(const ColdValue& value) {
   return kCopyOverheadBytes + std::max(value.summary.weight, value.place.length());
 }
 
-void ValueHold::add(const ColdValue& value) {
+// An urgent read does not wait for an ordinary one of the same value, which may be far back in
+// line.
+void ValueHold::add(const ColdValue& value, bool is_urgent) {
   loaded_ = &value.place.file()->loaded_values();
   const auto [copy, is_new] = loaded_->find_or_add(value);
-  if (is_new) loaded_->wanted_.push_back({value});
+  const bool overtakes =
+      is_urgent && !copy->is_urgent && copy->state == LoadedValues::State::kReading;
+  if (is_new || overtakes) {
+    copy->is_urgent = is_urgent;
+    loaded_->wanted_.push_back({value, is_urgent});
+    loaded_->reading_bytes_ += bytes_of(value);
+  }
   copies_.push_back(copy);
   if (copy->holds++ == 0) loaded_->requeue(copy);
   bytes_ += bytes_of(value);

@@ -30,6 +30,7 @@ struct ColdRead {
   void execute();
 
   ColdValue value;
+  bool is_urgent = false;  // it goes before other reads, because all writes wait for it
   std::expected<Content, std::string> result = {};  // the error says why it can't be read
   Duration took = {};                               // set by the caller of execute()
 };
@@ -44,6 +45,7 @@ class LoadedValues {
   struct Limits {
     std::uint64_t recent_bytes = 0;
     std::uint64_t frequent_bytes = 0;
+    std::uint64_t used_twice_bytes = 0;  // see use()
   };
   // These are sums since this object was made.
   struct Counts {
@@ -56,8 +58,18 @@ class LoadedValues {
   // Calls its argument, which waits for the disk, and returns how long that took.
   using DiskWait = std::function<Duration(absl::FunctionRef<void()>)>;
 
-  // Returns the value of a cold entry, and waits for the disk if it has no copy. The result is valid
-  // until trim() or forget() is called. Throws UnreadableValue.
+  // While such an object exists on this thread, load() throws UnreadableValue instead of reading
+  // the disk. That does not count as damage.
+  class WithoutDisk {
+   public:
+    WithoutDisk() { is_disk_forbidden_ = true; }
+    ~WithoutDisk() { is_disk_forbidden_ = false; }
+    WithoutDisk(const WithoutDisk&) = delete;
+    WithoutDisk& operator=(const WithoutDisk&) = delete;
+  };
+
+  // Returns the value of a cold entry, and waits for the disk if it has no copy. The result is
+  // valid until trim() or forget() is called. Throws UnreadableValue.
   const Content& load(const Entry& entry) { return *find_or_read(entry)->content; }
   // Loads the value for a command. Only these uses decide which copies are kept.
   void use(const Entry& entry);
@@ -85,6 +97,8 @@ class LoadedValues {
 
   std::uint64_t bytes() const { return recent_.bytes + frequent_.bytes + pinned_.bytes; }
   std::uint64_t frequent_bytes() const { return frequent_.bytes; }
+  // The bytes of the reads that were asked for and have not finished, even if nobody awaits them.
+  std::uint64_t reading_bytes() const { return reading_bytes_; }
   const Counts& counts() const { return counts_; }
 
  private:
@@ -102,6 +116,7 @@ class LoadedValues {
     std::uint32_t used_in_turn = 0;
     std::uint8_t uses = 0;
     bool is_frequent = false;
+    bool is_urgent = false;  // see ColdRead
     State state = State::kReading;
   };
   using CopyRef = std::list<Copy>::iterator;
@@ -120,6 +135,7 @@ class LoadedValues {
   void requeue(CopyRef copy);
   void drop(CopyRef copy);
 
+  static inline thread_local constinit bool is_disk_forbidden_ = false;
   Queue recent_;
   Queue frequent_;
   Queue pinned_;  // the copies that are held or being read
@@ -130,6 +146,7 @@ class LoadedValues {
   std::uint64_t generation_ = 0;        // see generation()
   std::uint64_t generation_bytes_ = 0;  // read in this generation
   std::vector<ColdRead> wanted_;
+  std::uint64_t reading_bytes_ = 0;
   DiskWait disk_wait_;
   std::vector<DamagedValue> damage_;
 };
@@ -152,7 +169,7 @@ class ValueHold {
   // The memory that the value is expected to take.
   static std::uint64_t bytes_of(const ColdValue& value);
 
-  void add(const ColdValue& value);
+  void add(const ColdValue& value, bool is_urgent = false);  // see ColdRead
   // Whether all reads have ended. Some may have failed; LoadedValues::load() then throws.
   bool is_complete() const;
   std::uint64_t bytes() const { return bytes_; }

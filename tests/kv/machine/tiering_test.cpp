@@ -221,5 +221,94 @@ TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
   }
 }
 
+class LoadedCopies : public testing::Test {
+ protected:
+  static constexpr int kKeys = 100;
+
+  LoadedCopies() {
+    for (int key = 0; key < kKeys; ++key)
+      machine.run({"SET", std::to_string(key), std::string(1000, 'x')});
+    machine.cool();
+  }
+  const Entry& entry(int key) { return *machine.state().keyspace(0).find(std::to_string(key)); }
+  // Reads each key in a turn of its own, and returns the number of reads of the disk.
+  std::uint64_t read(int first, int end) {
+    const std::uint64_t before = machine.file().reads;
+    const std::uint64_t copy = ValueHold::bytes_of(entry(0).cold());
+    for (int key = first; key < end; ++key) {
+      loaded.begin_turn({.recent_bytes = 5 * copy, .frequent_bytes = 20 * copy});
+      EXPECT_EQ(machine.read({"GETRANGE", std::to_string(key), "0", "0"}), Reply::bulk("x"));
+    }
+    return machine.file().reads - before;
+  }
+  void finish_reads() {
+    for (ColdRead& read : loaded.take_reads()) {
+      read.execute();
+      loaded.finish(std::move(read));
+    }
+  }
+
+  TieredMachine machine;
+  LoadedValues& loaded = machine.file().loaded_values();
+};
+
+TEST_F(LoadedCopies, HotSetLargerThanTheRecentCopies_StaysDuringRepeatedScans) {
+  EXPECT_EQ(read(0, 15) + read(0, 15), 30U);
+  EXPECT_EQ(read(0, 15), 0U);
+  for (int scan = 0; scan < 3; ++scan) EXPECT_EQ(read(15, kKeys), 85U);
+  EXPECT_EQ(read(0, 15), 0U);
+}
+
+TEST_F(LoadedCopies, HeldValue_IsReadOnceAndOutlastsTheLimits) {
+  std::uint64_t account = 0;
+  ValueHold first(&account), second(&account);
+  first.add(entry(0).cold());
+  second.add(entry(0).cold());
+  EXPECT_FALSE(first.is_complete());
+  finish_reads();
+  EXPECT_TRUE(first.is_complete() && second.is_complete());
+  EXPECT_EQ(machine.file().reads, 1U);
+  first = ValueHold();
+  read(1, kKeys);
+  EXPECT_EQ(read(0, 1), 0U);
+  second = ValueHold();
+  loaded.begin_turn({});
+  EXPECT_EQ(account + loaded.bytes(), 0U);
+}
+
+TEST_F(LoadedCopies, FailedFetch_IsReportedOnceWithoutAnotherRead) {
+  ValueHold hold;
+  hold.add(entry(0).cold());
+  machine.file().failing_read = 1;
+  finish_reads();
+  EXPECT_TRUE(hold.is_complete());
+  EXPECT_THAT(error_of(machine.read({"GET", "0"})), StartsWith("TRYAGAIN"));
+  EXPECT_EQ(machine.file().reads, 1U);
+  EXPECT_EQ(loaded.take_damage().size(), 1U);
+  EXPECT_EQ(read(0, 1), 1U);
+}
+
+TEST_F(LoadedCopies, ValueChangesWhileItIsFetched_TheOldOneIsDropped) {
+  ValueHold hold;
+  hold.add(entry(1).cold());
+  machine.run({"APPEND", "1", "y"});
+  EXPECT_TRUE(hold.is_complete());
+  finish_reads();
+  EXPECT_EQ(machine.read({"GETRANGE", "1", "-1", "-1"}), Reply::bulk("y"));
+  EXPECT_EQ(loaded.bytes(), 0U);
+}
+
+TEST_F(LoadedCopies, RecordIsCopiedToAnotherPlace_ItsCopyStays) {
+  read(0, 1);
+  machine.file().begin_emptying();
+  CoolingBatch batch;
+  while (!machine.state().cooler().collect_misplaced(false, UINT64_MAX, batch)) continue;
+  const std::uint32_t offset = entry(0).cold().place.offset();
+  ASSERT_TRUE(batch.write(machine.storage));
+  machine.state().cooler().finish(batch);
+  EXPECT_NE(entry(0).cold().place.offset(), offset);
+  EXPECT_EQ(read(0, 1), 0U);
+}
+
 }  // namespace
 }  // namespace holdfast::kv
