@@ -20,6 +20,7 @@ struct Piece {
   std::uint64_t least = 0, most = 0;
 };
 using Word = std::vector<Piece>;
+using Commands = std::vector<std::vector<Word>>;
 
 // Reads `N` or `LEAST-MOST`.
 Piece piece_with_range(Piece::Kind kind, std::string_view range) {
@@ -74,17 +75,22 @@ class CommandDialogue : public Dialogue {
   CommandDialogue(const Options& options, std::string_view text, Prng& prng)
       : text_(text), prng_(prng), only_listens_(options.only_listens) {
     for (const std::string& word : options.commands) {
-      if (word == ";") {
-        commands_.emplace_back();
+      if (word == "|") {
+        operations_.emplace_back(1);
+      } else if (word == ";") {
+        operations_.back().emplace_back();
       } else {
-        commands_.back().push_back(parse_word(word));
+        operations_.back().back().push_back(parse_word(word));
       }
     }
+    if (operations_.size() > 2) throw std::invalid_argument("the commands have more than one |");
+    if (operations_.size() == 1 && options.read_percent > 0)
+      throw std::invalid_argument("--reads needs commands of the form READ | WRITE");
   }
 
   void append_request(const Operation& operation, std::string& out) override {
     resp::ReplyWriter writer(out, resp::Protocol::kResp2);
-    for (const std::vector<Word>& command : commands_) {
+    for (const std::vector<Word>& command : commands_of(operation)) {
       const auto lists = static_cast<std::size_t>(std::ranges::count_if(command, stands_for_ids));
       writer.array(command.size() - lists + lists * ids_.size());
       for (const Word& word : command) {
@@ -107,7 +113,7 @@ class CommandDialogue : public Dialogue {
     for (; event == Event::kReply; event = parser_.next()) {
       if (unanswered_.empty()) return false;
       inspect(parser_.take(), unanswered_.front());
-      if (++replies_ < commands_.size()) continue;
+      if (++replies_ < commands_of(unanswered_.front().operation).size()) continue;
       replies_ = 0;
       answers.push_back(std::move(unanswered_.front()));
       unanswered_.pop_front();
@@ -116,6 +122,10 @@ class CommandDialogue : public Dialogue {
   }
 
  private:
+  const Commands& commands_of(const Operation& operation) const {
+    return operation.is_read ? operations_.front() : operations_.back();
+  }
+
   // Returns `word` with its placeholders filled in. The result is valid until the next call.
   std::string_view expand(const Word& word, const Operation& operation) {
     word_.clear();
@@ -163,7 +173,7 @@ class CommandDialogue : public Dialogue {
     if (error != nullptr && answer.error.empty()) answer.error = error->text;
   }
 
-  std::vector<std::vector<Word>> commands_{1};
+  std::vector<Commands> operations_{Commands(1)};  // the only one, or the read and the write
   std::string_view text_;
   Prng& prng_;
   bool only_listens_;

@@ -12,7 +12,7 @@
 
 namespace holdfast::bench {
 
-// A GET or SET of one key, or all of Options::commands. All such SETs write the same value.
+// A GET or SET of one key, or the words of Options::commands. All such SETs write the same value.
 struct Operation {
   bool is_read = false;
   std::uint64_t key = 0;

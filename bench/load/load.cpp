@@ -2,6 +2,8 @@
 
 #include <stdexcept>
 
+#include "load/zipf.hpp"
+
 namespace holdfast::bench {
 
 namespace {
@@ -104,9 +106,10 @@ std::optional<Operation> Load::next(std::uint64_t client, std::uint64_t number,
   const auto due = pace_->due(client, number, now);
   if (!due) return std::nullopt;
   ++requests_;
-  return Operation{.is_read = prng_.below(100) < options_.read_percent,
-                   .key = prng_.below(options_.keys),
-                   .due = *due};
+  return Operation{
+      .is_read = prng_.below(100) < options_.read_percent,
+      .key = options_.is_zipf ? scrambled_zipf(prng_, options_.keys) : prng_.below(options_.keys),
+      .due = *due};
 }
 
 std::vector<Answer>& Load::cleared_answers() {

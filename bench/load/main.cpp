@@ -41,9 +41,10 @@ void add_options(CLI::App& app, Options& options) {
       ->check(CLI::NonNegativeNumber);
   app.add_option("--seconds", options.seconds, "Duration of the load")->check(CLI::PositiveNumber);
   app.add_option("--keys", options.keys, "Number of keys")->check(CLI::PositiveNumber);
+  app.add_flag("--zipf", options.is_zipf, "Choose keys by YCSB's scrambled Zipf distribution");
   app.add_option("--value-bytes", options.value_bytes, "Size of each value")
       ->check(CLI::NonNegativeNumber);
-  app.add_option("--reads", options.read_percent, "Percentage of GETs")->check(CLI::Range(0, 100));
+  app.add_option("--reads", options.read_percent, "Percentage of reads")->check(CLI::Range(0, 100));
   app.add_flag("--fill", options.fill, "Only write every key once");
   app.add_option("--count", options.count, "End after this many operations instead of --seconds")
       ->excludes("--fill", "--rate");
@@ -51,8 +52,9 @@ void add_options(CLI::App& app, Options& options) {
                  "After --, the words of one operation, with ; between its commands. <key> is a "
                  "number below --keys that all of them share, <now> the time in microseconds, "
                  "<number:A-B> a random number, <text:N> or <text:A-B> random text of that "
-                 "length, and <ids> the ids in the connection's last reply to XREADGROUP")
-      ->excludes("--etcd", "--waitaof", "--reads", "--value-bytes");
+                 "length, and <ids> the ids in the connection's last reply to XREADGROUP. With "
+                 "READ | WRITE, --reads chooses one of two operations")
+      ->excludes("--etcd", "--waitaof", "--value-bytes");
   app.add_flag("--listen", options.only_listens,
                "Send the commands once on each connection, and discard all that arrives")
       ->needs("COMMANDS");

@@ -16,6 +16,7 @@ struct Options {
   double rate = 0;             // operations per second of all clients; zero: no limit
   double seconds = 5;
   std::uint64_t keys = 100'000;
+  bool is_zipf = false;  // keys follow YCSB's Zipf distribution, and not a uniform one
   std::size_t value_bytes = 100;
   unsigned read_percent = 0;
   bool waits_for_replica = false;     // send WAITAOF after the writes of each pipeline

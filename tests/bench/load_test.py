@@ -105,6 +105,19 @@ class HoldfastLoads(Loads):
         for word in ("<text:9-3>", "<text:99999999>", "<number:x>"):
             assert "is not a valid size or range" in self.commands("--count=1", f"ECHO {word}").stderr
 
+    def test_10_reads_choose_between_two_operations(self):
+        self.commands("--count=1000 --reads=90 --pipeline=4", "INCR reads | INCR writes ; INCR again")
+        reads, writes, again = map(int, self.ask("MGET reads writes again"))
+        assert (reads + writes, again) == (1000, writes)
+        assert 850 < reads < 950
+        assert "READ | WRITE" in self.commands("--count=1 --reads=90", "PING").stderr
+        assert "more than one |" in self.commands("--count=1", "PING | PING | PING").stderr
+
+    def test_11_zipf_gives_the_first_two_keys_their_shares(self):
+        self.commands("--count=20000 --keys=1000000 --zipf --pipeline=16", "ZINCRBY drawn 1 <key>")
+        _, first, _, second = self.ask("ZREVRANGE drawn 0 1 WITHSCORES")
+        assert (int(first) / 20000, int(second) / 20000) == pytest.approx((0.0378, 0.0190), rel=0.15)
+
 
 @pytest.mark.skipif(not shutil.which("etcd"), reason="etcd is not installed")
 class EtcdLoads(Loads):
