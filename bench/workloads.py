@@ -58,7 +58,7 @@ class Generator:
 
     def prepare(self, server: Server, workload: Workload) -> None:
         with server.connect() as client:
-            client.must("FLUSHALL", "SYNC")
+            client.must("FLUSHDB", "SYNC")
         for load in workload.before:
             self.run(server, load, "--fill")
 

@@ -22,8 +22,7 @@ Cooling::Cooling(const Config& config, std::uint64_t nonce, kv::StateMachine& ma
       tidied_{.files = files} {}
 
 bool Cooling::is_active() const {
-  return loaded_ != nullptr &&
-         (machine_.tiering().is_on || tidied_.files > 0 || machine_.cold_totals().keys > 0);
+  return loaded_ != nullptr && (has_cold_values_ || tidied_.files > 0 || machine_.tiering().is_on);
 }
 
 bool Cooling::is_eager() const {
@@ -65,7 +64,7 @@ bool Cooling::wants_cooling() const {
 }
 
 bool Cooling::may_warm() const {
-  return machine_.cold_totals().misplaced_memory > 0 &&
+  return has_cold_values_ && machine_.cold_totals().misplaced_memory > 0 &&
          (maxmemory_ == 0 || heap_bytes_ < maxmemory_);
 }
 
@@ -77,10 +76,12 @@ bool Cooling::may_step(const Pass& pass) {
 void Cooling::step(Instant now, const Situation& situation) {
   holds_entries_ = false;
   situation_ = situation;
+  const kv::ColdTotals totals = machine_.cold_totals();
+  has_cold_values_ = loaded_ != nullptr && totals.keys > 0;
   if (!is_active()) return;
-  limit_loaded_values();
+  limit_loaded_values(totals.coolable_memory);
   counts_at_step_ = loaded_->counts();
-  const bool has_coolable = machine_.cold_totals().coolable_memory > maxmemory_ / 32;
+  const bool has_coolable = totals.coolable_memory > maxmemory_ / 32;
   // A node that can't cool goes on as long as its process has memory, because it may reach
   // deletions that help.
   if (situation.are_files_lost || !can_cool())
@@ -102,13 +103,12 @@ void Cooling::step(Instant now, const Situation& situation) {
 // - Frequent copies may displace those values, up to a share of the room between 1/2 and 7/8. The
 //   share grows when copies become frequent, and shrinks when values are cooled.
 // - Recent copies get 1/32 of maxmemory, and beyond that only memory that nothing else uses.
-void Cooling::limit_loaded_values() {
+void Cooling::limit_loaded_values(std::uint64_t coolable) {
   constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
   if (is_eager()) return loaded_->begin_turn({});
   if (maxmemory_ == 0) return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0});
   const auto less = [](std::uint64_t all, std::uint64_t part) { return all - std::min(all, part); };
   const std::uint64_t recent_min = maxmemory_ / 32;
-  const std::uint64_t coolable = machine_.cold_totals().coolable_memory;
   const std::uint64_t copies = loaded_->bytes();
   const std::uint64_t room = less(target_bytes() + coolable + copies, heap_bytes_ + recent_min);
   const std::uint64_t unused = less(room, coolable);

@@ -53,7 +53,7 @@ class Cooling {
            loaded_->counts().blocking_bytes - counts_at_step_.blocking_bytes > batch_bytes();
   }
   // These are for FetchLimits.
-  bool has_cold_values() const { return is_active() && machine_.cold_totals().keys > 0; }
+  bool has_cold_values() const { return has_cold_values_; }
   std::uint64_t ahead_bytes() const;
   bool can_cool() const { return failure_.empty(); }
   // Returns true, once, if a new snapshot would allow cold files to be deleted.
@@ -83,7 +83,7 @@ class Cooling {
   bool wants_cooling() const;
   bool may_warm() const;
   static bool may_step(const Pass& pass);
-  void limit_loaded_values();
+  void limit_loaded_values(std::uint64_t coolable);
   void cool(Instant now);
   void move_misplaced(Instant now);
   void send(Pass& pass, bool empties_files);
@@ -105,6 +105,7 @@ class Cooling {
   result::ColdFilesTidied tidied_;
   Instant tidy_at_;      // Instant::max() while that job is under way
   std::string failure_;  // of the last batch that was to free memory
+  bool has_cold_values_ = false;
   bool holds_entries_ = false;
   bool wishes_snapshot_ = false;
 };

@@ -9,6 +9,7 @@ namespace holdfast::replica {
 // thread then hangs too, so another node becomes the leader.
 bool LogFetcher::must_wait(Instant now, kv::Args logged) {
   due_ = fetcher_.fetch(kv::parse_logged_call(logged));
+  hot_requests_ = due_.bytes() == 0 ? hot_requests_ + 1 : 0;
   if (due_.is_complete() || (wait_ends_ && now >= *wait_ends_)) {
     wait_ends_.reset();
   } else if (!wait_ends_) {
@@ -19,6 +20,7 @@ bool LogFetcher::must_wait(Instant now, kv::Args logged) {
 
 void LogFetcher::end_turn(std::span<const raft::Committed> committed) {
   constexpr std::size_t kExaminedMax = 4096;  // requests and entries; about a millisecond
+  constexpr std::uint64_t kHotRequestsMax = 1000;
   if (!machine_.is_inside_entry()) wait_ends_.reset();
   if (!wait_ends_ && due_.bytes() > 0) due_ = kv::ValueHold();
   const Place next{machine_.applied_index().next(), machine_.position_in_entry()};
@@ -29,7 +31,8 @@ void LogFetcher::end_turn(std::span<const raft::Committed> committed) {
     requests_ = {};
     payload_ = {};
   }
-  if (!is_needed()) return;
+  // Looking ahead parses each request once more, which does not pay while all of them are hot.
+  if (!is_needed() || hot_requests_ > kHotRequestsMax) return;
   for (std::size_t left = kExaminedMax; left > 0 && fetcher_.has_room_ahead(); --left) {
     if (!requests_.next(words_)) {
       if (!examine_next_entry(committed)) return;

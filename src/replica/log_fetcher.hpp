@@ -53,6 +53,7 @@ class LogFetcher {
   ValueFetcher fetcher_;
   kv::ValueHold due_;                 // the values of the request that is executed next
   std::optional<Instant> wait_ends_;  // nullopt unless that request has paused its entry
+  std::uint64_t hot_requests_ = 0;    // executed since the last one that needed a cold value
   std::deque<Fetched> ahead_;
   Index examined_;  // the entry in which the look-ahead is, or which it has finished
   Term examined_term_;

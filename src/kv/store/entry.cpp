@@ -68,23 +68,23 @@ const Value::Shared& Entry::long_string() const {
   return *bytes;
 }
 
-std::uint64_t memory_of(const Entry& entry) {
+std::uint64_t memory_of(const Entry& entry, std::size_t value_bytes) {
   const bool expires = entry.expires_ms() != 0;
   const std::uint64_t places = kInTablesBytes + (expires ? kInDeadlinesBytes : 0);
-  const std::size_t value = entry.value_bytes();
   if (!entry.is_cold() && std::holds_alternative<ShortString>(entry.content())) {
-    return places + EntryHandle::block_bytes(entry.key().size(), expires, value);
+    return places + EntryHandle::block_bytes(entry.key().size(), expires, value_bytes);
   }
   return places + EntryHandle::block_bytes(entry.key().size(), expires, std::nullopt) +
-         (entry.type() == Type::kString ? kLongStringHeadBytes + allocated_for(value) : value);
+         (entry.type() == Type::kString ? kLongStringHeadBytes + allocated_for(value_bytes)
+                                        : value_bytes);
 }
 
-std::uint64_t memory_beyond_stub(const Entry& entry) {
+std::uint64_t memory_beyond_stub(const Entry& entry, std::uint64_t memory) {
   const bool expires = entry.expires_ms() != 0;
   const std::uint64_t stub =
       kInTablesBytes + (expires ? kInDeadlinesBytes : 0) +
       EntryHandle::block_bytes(entry.key().size(), expires, std::nullopt, sizeof(ColdValue));
-  return std::max(memory_of(entry), stub) - stub;
+  return std::max(memory, stub) - stub;
 }
 
 // The sizes are those that the allocator would round up to anyway. So an entry needs no field for

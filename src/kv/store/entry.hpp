@@ -16,6 +16,13 @@
 
 namespace holdfast::kv {
 
+// The results of Entry::value_bytes(), value_weight() and count(). The count of a string is zero.
+struct ValueSize {
+  std::uint64_t bytes = 0;
+  std::uint64_t weight = 0;
+  std::uint64_t count = 0;
+};
+
 // A key with its value and metadata in one block of memory, which has only the parts that it needs:
 //
 // | bytes | part                                          |
@@ -89,6 +96,17 @@ class [[gnu::packed]] Entry {
   // REQUIRES: the value is a collection.
   std::uint64_t count() const {
     return is_cold_ ? cold().summary.count : count_in(stored_content());
+  }
+  // This is faster than the three functions above together.
+  ValueSize value_size() const {
+    if (is_cold_) return {value_bytes(), cold().summary.weight, cold().summary.count};
+    if (type() == Type::kString) {
+      const std::size_t length = view().size();
+      return {length, length};
+    }
+    return with_collection(stored_content(), [](const auto& value) {
+      return ValueSize{value.bytes(), value.weight(), value.count()};
+    });
   }
 
   bool is_cold() const { return is_cold_; }
@@ -166,9 +184,15 @@ std::string record_of(const Entry& entry);
 
 // An estimate of the memory of a key, with the allocator's rounding and its places in the tables.
 // It may differ between replicas. A cold value counts as if it were in memory.
-std::uint64_t memory_of(const Entry& entry);
-// The part of memory_of() that a stub saves, or would save.
-std::uint64_t memory_beyond_stub(const Entry& entry);
+std::uint64_t memory_of(const Entry& entry, std::size_t value_bytes);
+inline std::uint64_t memory_of(const Entry& entry) {
+  return memory_of(entry, entry.value_bytes());
+}
+// The part of `memory`, which is memory_of(entry), that a stub saves or would save.
+std::uint64_t memory_beyond_stub(const Entry& entry, std::uint64_t memory);
+inline std::uint64_t memory_beyond_stub(const Entry& entry) {
+  return memory_beyond_stub(entry, memory_of(entry));
+}
 
 // Tells who else may own the bytes of a long string while they are changed in place.
 enum class Sharing : std::uint8_t { kWithNobody, kWithJournal };
@@ -232,8 +256,8 @@ class EntryHandle {
   std::uint64_t compact_value(collection::Compaction& compaction, std::uint64_t position) const;
 
  private:
-  friend std::uint64_t memory_of(const Entry& entry);
-  friend std::uint64_t memory_beyond_stub(const Entry& entry);
+  friend std::uint64_t memory_of(const Entry& entry, std::size_t value_bytes);
+  friend std::uint64_t memory_beyond_stub(const Entry& entry, std::uint64_t memory);
 
   explicit EntryHandle(Entry* entry) : entry_(entry) {}
 

@@ -1,6 +1,7 @@
 #include "kv/store/key_tables.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "base/check.hpp"
 #include "kv/store/snapshot_chunk.hpp"
@@ -26,10 +27,48 @@ bool is_unswept(const Entry& entry) {
 
 // The memory of a small key besides its weight: its place in the tables, its deadlines, and the
 // empty structure of its type. The numbers are generous estimates, and part of the rules.
-std::uint64_t overhead_of(const Entry& entry) {
+std::uint64_t overhead_of(const Entry& entry, bool has_expiring_field) {
   constexpr std::uint64_t kExpiryBytes = 32, kFieldExpiryBytes = 80;
   return row_of(entry.type()).overhead_bytes + (entry.expires_ms() != 0 ? kExpiryBytes : 0) +
-         (field_expiry_ms(entry) != 0 ? kFieldExpiryBytes : 0);
+         (has_expiring_field ? kFieldExpiryBytes : 0);
+}
+
+// `memory` is memory_of(entry).
+ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule, const ValueSize& size,
+                          std::uint64_t memory) {
+  ColdTotals totals;
+  const bool is_covered = rule.covers(entry, size);
+  if (is_covered) totals.covered_weight = size.weight - sizeof(ColdValue);
+  if (entry.is_cold()) {
+    totals.keys = 1;
+    totals.saved_memory = memory_beyond_stub(entry, memory);
+    if (!is_covered && !rule.allows(entry, size)) totals.misplaced_memory = totals.saved_memory + 1;
+  } else if (is_covered) {
+    totals.coolable_memory = memory_beyond_stub(entry, memory);
+  }
+  return totals;
+}
+
+struct KeyHashes {
+  std::uint16_t slot = 0;
+  std::uint64_t position = 0;
+};
+
+// A request looks its key up several times: to estimate its work, to find a cold value, and to
+// execute. So each thread keeps the hashes of its last key.
+KeyHashes hashes_of(std::string_view key) {
+  struct LastKey {
+    std::array<char, 128> bytes{};
+    std::size_t size = SIZE_MAX;
+    KeyHashes hashes;
+  };
+  static thread_local constinit LastKey last;
+  if (key.size() == last.size && key == std::string_view(last.bytes.data(), last.size))
+    return last.hashes;
+  const KeyHashes hashes{key_slot(key), position_of(key)};
+  if (key.size() > last.bytes.size()) return hashes;
+  last.size = key.copy(last.bytes.data(), key.size());
+  return last.hashes = hashes;
 }
 
 }  // namespace
@@ -43,17 +82,7 @@ std::size_t snapshot_bytes_of(const Entry& entry) {
 }
 
 ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule) {
-  ColdTotals totals;
-  const bool is_covered = rule.covers(entry);
-  if (is_covered) totals.covered_weight = entry.value_weight() - sizeof(ColdValue);
-  if (entry.is_cold()) {
-    totals.keys = 1;
-    totals.saved_memory = memory_beyond_stub(entry);
-    if (!is_covered && !rule.allows(entry)) totals.misplaced_memory = totals.saved_memory + 1;
-  } else if (is_covered) {
-    totals.coolable_memory = memory_beyond_stub(entry);
-  }
-  return totals;
+  return cold_totals_of(entry, rule, entry.value_size(), memory_of(entry));
 }
 
 KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
@@ -69,6 +98,12 @@ KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
 
 const Entry* KeyTables::find(std::uint16_t number, std::string_view key) const {
   const auto at = slot(number).find(position_of(key), key);
+  return at == Table::end() ? nullptr : &**at;
+}
+
+const Entry* KeyTables::find(std::string_view key) const {
+  const auto [number, position] = hashes_of(key);
+  const auto at = slot(number).find(position, key);
   return at == Table::end() ? nullptr : &**at;
 }
 
@@ -117,35 +152,48 @@ std::size_t KeyTables::size_of(SlotSpan span) const {
 }
 
 void KeyTables::forget(std::uint16_t slot, const Entry& entry) {
+  const std::uint64_t field_expires_ms = field_expiry_ms(entry);
   deadlines_.remove(entry.expires_ms(), entry);
-  field_deadlines_.remove(field_expiry_ms(entry), entry);
+  field_deadlines_.remove(field_expires_ms, entry);
   if (is_unswept(entry)) unswept_.remove(1, entry);
-  totals_.bytes -= snapshot_bytes_of(entry);
-  totals_.weight -= weight_of(entry);
-  totals_.overhead -= overhead_of(entry);
-  const std::uint64_t memory = memory_of(entry);
-  totals_.memory -= memory;
-  slot_memory_[slot] -= memory;
-  totals_.expiring_fields -= expiring_fields(entry);
-  if (cold_rule_.is_on || entry.is_cold()) count_cold(slot, entry, -std::uint64_t{1});
+  count_sizes(slot, entry, field_expires_ms != 0, -std::uint64_t{1});
 }
 
 void KeyTables::remember(std::uint16_t slot, const Entry& entry) {
+  const std::uint64_t field_expires_ms = field_expiry_ms(entry);
   deadlines_.add(entry.expires_ms(), entry);
-  field_deadlines_.add(field_expiry_ms(entry), entry);
+  field_deadlines_.add(field_expires_ms, entry);
   if (is_unswept(entry)) unswept_.add(1, entry);
-  totals_.bytes += snapshot_bytes_of(entry);
-  totals_.weight += weight_of(entry);
-  totals_.overhead += overhead_of(entry);
-  const std::uint64_t memory = memory_of(entry);
-  totals_.memory += memory;
-  slot_memory_[slot] += memory;
-  totals_.expiring_fields += expiring_fields(entry);
-  if (cold_rule_.is_on || entry.is_cold()) count_cold(slot, entry, 1);
+  count_sizes(slot, entry, field_expires_ms != 0, 1);
 }
 
-void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, std::uint64_t factor) {
-  const ColdTotals own = cold_totals_of(entry, cold_rule_);
+void KeyTables::forget(const Entry& entry) {
+  forget(hashes_of(entry.key()).slot, entry);
+}
+
+void KeyTables::remember(const Entry& entry) {
+  remember(hashes_of(entry.key()).slot, entry);
+}
+
+// This is on the path of each write, so it measures the value only once. It adds what
+// snapshot_bytes_of() and weight_of() return.
+void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_expiring_field,
+                            std::uint64_t factor) {
+  const ValueSize size = entry.value_size();
+  const std::uint64_t key_bytes = kPairBytes + entry.key().size();
+  const std::uint64_t memory = memory_of(entry, size.bytes);
+  totals_.bytes += factor * (key_bytes + (entry.is_cold() ? kStubBytes : size.bytes));
+  totals_.weight += factor * (key_bytes + size.weight);
+  totals_.overhead += factor * overhead_of(entry, has_expiring_field);
+  totals_.memory += factor * memory;
+  slot_memory_[slot] += factor * memory;
+  totals_.expiring_fields += factor * expiring_fields(entry);
+  if (cold_rule_.is_on || entry.is_cold())
+    count_cold(slot, entry, cold_totals_of(entry, cold_rule_, size, memory), factor);
+}
+
+void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, const ColdTotals& own,
+                           std::uint64_t factor) {
   totals_.cold.add(own, factor);
   if (factor == 1 && !entry.is_cold()) warm_slots_.set(slot);
   if (own.covered_weight == 0) return;
@@ -161,7 +209,8 @@ void KeyTables::set_cold_rule(ColdRule rule) {
   totals_.cold = {};
   slot_tiered_memory_ = {};
   for (std::uint16_t slot = 0; slot < slots_.size(); ++slot)
-    slots_[slot].entries.for_each([&](const Entry& entry) { count_cold(slot, entry, 1); });
+    slots_[slot].entries.for_each(
+        [&](const Entry& entry) { count_cold(slot, entry, cold_totals_of(entry, cold_rule_), 1); });
 }
 
 void KeyTables::set_feed_streams(std::shared_ptr<const ColdRule::Names> names) {
@@ -172,7 +221,8 @@ void KeyTables::set_feed_streams(std::shared_ptr<const ColdRule::Names> names) {
   }
   const auto count_changed = [&](std::uint64_t factor) {
     for (const std::string& name : changed) {
-      if (const Entry* entry = find(name)) count_cold(key_slot(name), *entry, factor);
+      if (const Entry* entry = find(name))
+        count_cold(key_slot(name), *entry, cold_totals_of(*entry, cold_rule_), factor);
     }
   };
   count_changed(-std::uint64_t{1});
@@ -181,7 +231,8 @@ void KeyTables::set_feed_streams(std::shared_ptr<const ColdRule::Names> names) {
 }
 
 KeyTables::Location KeyTables::locate(std::string_view key) {
-  Location location{key_slot(key), position_of(key), std::nullopt};
+  const KeyHashes hashes = hashes_of(key);
+  Location location{hashes.slot, hashes.position, std::nullopt};
   const auto at = slot(location.slot).find(location.position, key);
   if (at != Table::end()) location.entry = at;
   return location;

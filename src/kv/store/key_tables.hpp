@@ -74,7 +74,7 @@ class KeyTables {
     return slots_.empty() ? kNoEntries : slots_[number & (slots_.size() - 1)].entries;
   }
   const Entry* find(std::uint16_t number, std::string_view key) const;
-  const Entry* find(std::string_view key) const { return find(key_slot(key), key); }
+  const Entry* find(std::string_view key) const;
   void prefetch(std::span<const std::string_view> keys) const;
   // If the keys were numbered slot by slot, returns the slot of the key with this number, and its
   // index within the slot. REQUIRES: number < totals().size.
@@ -110,8 +110,8 @@ class KeyTables {
   // To change an entry in place, call forget() before, and remember() and mark_changed() after it.
   void forget(std::uint16_t slot, const Entry& entry);
   void remember(std::uint16_t slot, const Entry& entry);
-  void forget(const Entry& entry) { forget(key_slot(entry.key()), entry); }
-  void remember(const Entry& entry) { remember(key_slot(entry.key()), entry); }
+  void forget(const Entry& entry);
+  void remember(const Entry& entry);
   void mark_changed(std::uint16_t slot) { digests_.mark_changed(slot); }
 
   bool compact_deadlines(Deadlines::Cursor& of_keys, Deadlines::Cursor& of_fields,
@@ -132,8 +132,11 @@ class KeyTables {
   SlotTable& for_insertion(std::uint16_t slot);
   // REQUIRES: the key is not there.
   const EntryHandle& add(std::uint16_t slot, std::uint64_t position, EntryHandle entry);
-  // `factor` is 1 for remember(), and -1 for forget().
-  void count_cold(std::uint16_t slot, const Entry& entry, std::uint64_t factor);
+  // In these functions, `factor` is 1 for remember(), and -1 for forget().
+  void count_sizes(std::uint16_t slot, const Entry& entry, bool has_expiring_field,
+                   std::uint64_t factor);
+  void count_cold(std::uint16_t slot, const Entry& entry, const ColdTotals& own,
+                  std::uint64_t factor);
   void set_feed_streams(std::shared_ptr<const ColdRule::Names> names);
   // Counts an entry that is inserted (change = 1) or erased (-1).
   void count(std::uint16_t slot, const Entry& entry, int change) {

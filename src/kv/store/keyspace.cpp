@@ -348,7 +348,7 @@ void Keyspace::note_cached_use(const Command& command, Args args, bool is_own) c
 
 const Entry* Keyspace::find(std::string_view key) const {
   count_work(Effort::kKeySearch, key.size());
-  const Entry* entry = tables().find(key_slot(key), key);
+  const Entry* entry = tables().find(key);
   return entry == nullptr || has_expired(*entry, expired_until_ms()) ? nullptr : entry;
 }
 

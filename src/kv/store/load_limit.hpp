@@ -2,6 +2,7 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -41,12 +42,16 @@ class LoadLimit {
   void add(std::uint64_t key, std::uint64_t weight) {
     if (bytes_ == 0) {
       first_key_ = key;
-    } else if (key == first_key_ || !later_keys_.insert(key).second) {
+    } else if (key == first_key_ || !add_later_key(key)) {
       return;
     } else if (bytes_ + weight > bytes_max_) {
       throw LoadLimitReached();
     }
     bytes_ += weight;
+  }
+  bool add_later_key(std::uint64_t key) {
+    if (!later_keys_) later_keys_ = std::make_unique<boost::unordered_flat_set<std::uint64_t>>();
+    return later_keys_->insert(key).second;
   }
 
   static inline thread_local constinit LoadLimit* current_ = nullptr;
@@ -55,7 +60,7 @@ class LoadLimit {
   std::uint64_t bytes_ = 0;
   // These are hashes of the counted keys. Most requests have one key, and so allocate nothing.
   std::uint64_t first_key_ = 0;
-  boost::unordered_flat_set<std::uint64_t> later_keys_;
+  std::unique_ptr<boost::unordered_flat_set<std::uint64_t>> later_keys_;
 };
 
 }  // namespace holdfast::kv

@@ -5,13 +5,6 @@
 
 namespace holdfast::kv {
 
-bool ColdRule::fits_into_record(const Entry& entry) {
-  if (entry.is_cold() || entry.type() == Type::kString) return true;
-  const auto* hash = entry.resident<collection::Hash>();
-  return entry.value_weight() <= kColdCollectionBytesMax &&
-         entry.count() <= ValueSummary::kCountMax && (hash == nullptr || hash->expiring() == 0);
-}
-
 bool ColdRule::is_indexed(const Entry& entry) const {
   if (entry.type() != Type::kHash && entry.type() != Type::kJson) return false;
   bool is_covered = false;

@@ -26,14 +26,17 @@ struct ColdRule {
   // Whether the value may be cold, however small it is. Hashes with expiring fields and keys that a
   // search index covers must stay in memory. So must the stream of a feed, because it is written
   // when its request can no longer be undone.
-  bool allows(const Entry& entry) const {
-    return is_on && fits_into_record(entry) && (indexed_prefixes.empty() || !is_indexed(entry)) &&
+  bool allows(const Entry& entry) const { return is_on && allows(entry, entry.value_size()); }
+  bool allows(const Entry& entry, const ValueSize& size) const {
+    return is_on && fits_into_record(entry, size) &&
+           (indexed_prefixes.empty() || !is_indexed(entry)) &&
            (entry.type() != Type::kStream || !feed_streams || !feed_streams->contains(entry.key()));
   }
   // Whether the value may be cold and is large enough to be worth it. The replicated memory limit
   // counts only the stub of such a value, even while the value is in memory.
-  bool covers(const Entry& entry) const {
-    return is_on && entry.value_weight() >= kColdBytesMin && allows(entry);
+  bool covers(const Entry& entry) const { return is_on && covers(entry, entry.value_size()); }
+  bool covers(const Entry& entry, const ValueSize& size) const {
+    return size.weight >= kColdBytesMin && allows(entry, size);
   }
   bool operator==(const ColdRule&) const = default;
 
@@ -43,7 +46,12 @@ struct ColdRule {
   std::shared_ptr<const Names> feed_streams = {};  // of all databases; may be null
 
  private:
-  static bool fits_into_record(const Entry& entry);
+  static bool fits_into_record(const Entry& entry, const ValueSize& size) {
+    if (entry.is_cold() || entry.type() == Type::kString) return true;
+    const auto* hash = entry.resident<collection::Hash>();
+    return size.weight <= kColdCollectionBytesMax && size.count <= ValueSummary::kCountMax &&
+           (hash == nullptr || hash->expiring() == 0);
+  }
   bool is_indexed(const Entry& entry) const;
 };
 

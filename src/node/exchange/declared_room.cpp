@@ -11,6 +11,9 @@
 namespace holdfast::node {
 namespace {
 
+// A check in each turn would cost a busy node a few percent of its time.
+constexpr Duration kRoomCheckPause = std::chrono::milliseconds(1);
+
 // The free space of a disk changes all the time, so a small difference is not worth a log entry.
 bool is_about(std::uint64_t declared, std::uint64_t present) {
   return std::max(declared, present) - std::min(declared, present) <= present / 32;
@@ -25,7 +28,9 @@ DeclaredRoom::DeclaredRoom(Context& node)
 
 void DeclaredRoom::write_missing() {
   const kv::Tiering& tiering = node_.replica.machine().tiering();
-  if (!tiering.is_on || !node_.raft().membership().contains(node_.options.id)) return;
+  if (!tiering.is_on || node_.now() < check_at_) return;
+  check_at_ = node_.now() + kRoomCheckPause;
+  if (!node_.raft().membership().contains(node_.options.id)) return;
   const auto& members = node_.raft().membership().members;
   const auto is_listed = [&](const raft::Member& one) { return tiering.members.contains(one.id); };
   const bool leads = node_.raft().is_leader();

@@ -15,6 +15,7 @@ class DeclaredRoom {
 
   Context& node_;
   const OwnWrites::TopicId topic_;
+  Instant check_at_;
 };
 
 }  // namespace holdfast::node
