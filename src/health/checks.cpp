@@ -12,6 +12,7 @@
 #include "health/service_checks.hpp"
 #include "health/store_checks.hpp"
 #include "health/text.hpp"
+#include "health/tiering.hpp"
 #include "health/verdict.hpp"
 
 namespace holdfast::health {
@@ -27,10 +28,6 @@ constexpr std::int64_t kCertificateWarningSeconds = 28 * 86'400;
 // A node's links are checked only after this uptime. Before that, the other members may not have
 // reported yet that they hear the node.
 constexpr std::uint64_t kSettledSeconds = 5;
-
-bool is_near(std::uint64_t amount, std::uint64_t limit) {
-  return limit != 0 && amount >= limit - limit / 10;
-}
 
 bool has_room(const Member& member) {
   return member.is_up && !(member.facts && member.facts->disk.is_full);
@@ -90,6 +87,7 @@ class Examination {
       ports(member.id, facts->security);
       audit_log(member.id, facts->disk.audit);
     }
+    check_tiering(view_, problems_);
     settings();
     std::ranges::move(drift_in(view_, true), std::back_inserter(problems_));
     builds();
@@ -296,28 +294,38 @@ class Examination {
         "waits for the disks of a majority.");
   }
 
+  // With data tiering, it is normal that values in use fill the memory. So only the data that can't
+  // be cold counts.
   void memory(NodeId id, const Facts& facts) {
     const MemoryFacts& used = facts.memory;
-    const std::uint64_t lasting =
-        used.used_bytes - std::min(used.used_bytes, used.evictable_bytes + used.buffer_bytes);
-    if (is_near(lasting, used.max_bytes)) {
-      const bool is_full = lasting >= used.max_bytes;
+    const TieringFacts& tiering = facts.tiering;
+    const std::uint64_t lasting = tiering.is_on ? tiering.pinned_bytes : used.lasting_bytes();
+    const std::uint64_t limit = tiering.is_on ? tiering.pinned_bytes_max : used.max_bytes;
+    if (is_near(lasting, limit)) {
+      const bool is_full = lasting >= limit;
+      const std::string usage =
+          tiering.is_on
+              ? fmt::format(
+                    "Node {} uses {} of memory for keys and for values that can't be cold, "
+                    "and has room for {}.",
+                    id.value(), size_text(lasting), size_text(limit))
+              : fmt::format("Node {} uses {} of memory, and its maxmemory is {}.", id.value(),
+                            size_text(used.used_bytes), size_text(limit));
       add("memory", is_full ? kCritical : kWarning, id,
-          fmt::format("Node {} uses {} of memory, and its maxmemory is {}. {}", id.value(),
-                      size_text(used.used_bytes), size_text(used.max_bytes),
-                      is_full ? "It refuses writes with OOM." : "It will soon refuse writes."),
-          fmt::format("Raise {} on all nodes{}.",
+          usage + (is_full ? " It refuses writes with OOM." : " It will soon refuse writes."),
+          fmt::format("Raise {} on all nodes{}.{}",
                       used.limit_bytes > used.max_bytes
                           ? "memory-limit, and maxmemory if it is set,"
                           : "maxmemory",
-                      or_delete_keys(facts)));
+                      or_delete_keys(facts), tiering_advice(facts)));
     }
     if (is_near(used.resident_bytes, used.machine_bytes)) {
       add("memory", kWarning, id,
           fmt::format("Node {} takes {} of the {} of memory that its machine or container has.",
                       id.value(), size_text(used.resident_bytes), size_text(used.machine_bytes)),
           "Delete keys or add memory, before the kernel kills the node. Set memory-limit to "
-          "auto, so that the node refuses writes in time.");
+          "auto, so that the node refuses writes in time." +
+              tiering_advice(facts));
     }
   }
 

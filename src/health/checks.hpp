@@ -19,18 +19,29 @@ inline constexpr std::uint64_t kBehindMsMax = 5000;
 // An import counts as stalled after this long without a write. A healthy one writes every second.
 inline constexpr std::uint64_t kImportSilentMsMax = 10'000;
 
+// Whether `amount` has reached 90 % of `limit`. A limit of zero means that there is none.
+inline bool is_near(std::uint64_t amount, std::uint64_t limit) {
+  return limit != 0 && amount >= limit - limit / 10;
+}
+
 // The names of all health checks. External programs rely on them, so they must not change.
 // docs/doctor.md explains each.
-inline constexpr auto kCheckNames = std::to_array<std::string_view>(
-    {"no_cluster",      "no_majority",    "cut_off",         "node_down",  "node_frozen",
-     "broken_link",     "behind",         "snapshot_failed", "disk_full",  "disk_low",
-     "disk_slow",       "memory",         "clients",         "clock",      "certificate",
-     "open_port",       "settings",       "builds",          "import",     "import_stalled",
-     "paused",          "address",        "backup",          "archive",    "shard_down",
-     "shard_not_added", "catalog_behind", "shard_clock",     "move_stuck", "slots_unserved",
-     "uneven",          "shared_machine", "lost_writes",     "busy",       "runaway_script",
-     "shard_stopped",   "index_memory",   "lost_files",      "old_shard",  "lease_lost",
-     "audit_log",       "index_backlog"});
+inline constexpr auto kCheckNames =
+    std::to_array<std::string_view>({"no_cluster",   "no_majority",     "cut_off",
+                                     "node_down",    "node_frozen",     "broken_link",
+                                     "behind",       "snapshot_failed", "disk_full",
+                                     "disk_low",     "disk_slow",       "memory",
+                                     "clients",      "clock",           "certificate",
+                                     "open_port",    "settings",        "builds",
+                                     "import",       "import_stalled",  "paused",
+                                     "address",      "backup",          "archive",
+                                     "shard_down",   "shard_not_added", "catalog_behind",
+                                     "shard_clock",  "move_stuck",      "slots_unserved",
+                                     "uneven",       "shared_machine",  "lost_writes",
+                                     "busy",         "runaway_script",  "shard_stopped",
+                                     "index_memory", "lost_files",      "old_shard",
+                                     "lease_lost",   "audit_log",       "index_backlog",
+                                     "working_set",  "cold_reads_slow", "disk_room"});
 
 // Returns the problems of the view's own Raft cluster (one shard), the critical ones first.
 std::vector<Problem> examine_cluster(const View& view);

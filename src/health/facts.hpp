@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -73,10 +74,38 @@ struct MemoryFacts {
   std::uint64_t machine_id = 0;   // equal for nodes that compete for the same memory
   std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory
 
+  // The part of `used_bytes` that counts against maxmemory, and that no eviction can free.
+  std::uint64_t lasting_bytes() const {
+    return used_bytes - std::min(used_bytes, evictable_bytes + buffer_bytes);
+  }
   double fragmentation() const {
     return used_bytes == 0 ? 0
                            : static_cast<double>(resident_bytes) / static_cast<double>(used_bytes);
   }
+};
+
+// The reads of cold values in the last minute.
+struct ColdReadFacts {
+  std::uint64_t per_minute = 0;
+  std::uint64_t per_mille = 0;  // their share of the values that commands have needed
+  std::uint64_t mean_us = 0;
+  // The number of minutes in a row in which both the rate and the share were high; at most five.
+  std::uint64_t busy_minutes = 0;
+};
+
+// See replica::TieringStatus. A limit of zero means that there is none.
+struct TieringFacts {
+  bool is_on = false;
+  std::uint64_t hot_bytes = 0;
+  std::uint64_t cold_bytes = 0;
+  std::uint64_t pinned_bytes = 0;
+  std::uint64_t pinned_bytes_max = 0;
+  std::uint64_t data_bytes = 0;
+  std::uint64_t data_bytes_max = 0;
+  ColdReadFacts reads = {};
+  // An estimate of the memory that tiering would free. It is made only while tiering is off and the
+  // memory is nearly full.
+  std::uint64_t coolable_bytes = 0;
 };
 
 // These are sums over all declared caches.
@@ -282,6 +311,10 @@ struct Facts {
   std::string busy = {};  // describes the long request that delays others; empty if none
   MoveFacts moves = {};
   IndexFacts indexes = {};
+  TieringFacts tiering = {};
+
+  // The size of the data, including the cold values, which a snapshot does not contain.
+  std::uint64_t whole_data_bytes() const { return load.data_bytes + tiering.cold_bytes; }
 };
 
 // Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
@@ -391,6 +424,18 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("refuses_deletes", facts.disk.refuses_deletes);
   visit("index_backlog", facts.indexes.backlog);
   visit("index_backlog_ms", facts.indexes.backlog_ms);
+  visit("data_tiering", facts.tiering.is_on);
+  visit("hot_bytes", facts.tiering.hot_bytes);
+  visit("cold_bytes", facts.tiering.cold_bytes);
+  visit("pinned_bytes", facts.tiering.pinned_bytes);
+  visit("pinned_bytes_max", facts.tiering.pinned_bytes_max);
+  visit("tiered_data_bytes", facts.tiering.data_bytes);
+  visit("tiered_data_bytes_max", facts.tiering.data_bytes_max);
+  visit("cold_reads_per_minute", facts.tiering.reads.per_minute);
+  visit("cold_reads_per_mille", facts.tiering.reads.per_mille);
+  visit("cold_read_us", facts.tiering.reads.mean_us);
+  visit("cold_busy_minutes", facts.tiering.reads.busy_minutes);
+  visit("coolable_bytes", facts.tiering.coolable_bytes);
 }
 
 struct Member {

@@ -238,7 +238,7 @@ void write_backups(Exposition& out, const BackupFacts& backups) {
 void write_memory(Exposition& out, const Sample& sample) {
   const Facts& own = sample.view.own();
   out.one("keys", "Keys in all databases.", own.load.keys);
-  out.one("data_bytes", "The size of the data in a snapshot, before compression.",
+  out.one("data_bytes", "The size of the data in a snapshot, uncompressed and without cold values.",
           own.load.data_bytes);
   out.one("memory_used_bytes", "Allocated memory, which maxmemory limits.", own.memory.used_bytes);
   out.one("memory_max_bytes", "The setting maxmemory; 0 means no limit.", own.memory.max_bytes);
@@ -253,6 +253,33 @@ void write_memory(Exposition& out, const Sample& sample) {
           seconds_of_us(sample.host.processor_us));
   out.one("process_start_time_seconds", "When the process started, in Unix time.",
           sample.host.started_unix_seconds);
+}
+
+void write_tiering(Exposition& out, const TieringFacts& tiering, const ColdSample& cold) {
+  out.one("data_tiering", "1 while data tiering is in effect.", tiering.is_on);
+  out.one("hot_bytes", "The memory of the values that may be cold, but are in memory.",
+          tiering.hot_bytes);
+  out.one("cold_bytes", "The memory that the cold values would take.", tiering.cold_bytes);
+  out.one("pinned_bytes", "With tiering, the memory of the data that can't be cold.",
+          tiering.pinned_bytes);
+  out.one("pinned_max_bytes", "The limit for that memory; 0 means none.", tiering.pinned_bytes_max);
+  out.one("tiered_data_bytes", "With tiering, the size of all data.", tiering.data_bytes);
+  out.one("tiered_data_max_bytes", "Its limit on the smallest disk; 0 means none.",
+          tiering.data_bytes_max);
+  out.one("cold_file_bytes", "The size of the cold files, with their garbage.", cold.file_bytes);
+  out.one("value_lookups_total", "With tiering, the values that commands have needed.",
+          cold.counts.lookups);
+  out.one("cold_reads_total", "Cold values that were read from the disk.", cold.counts.reads);
+  out.one("cold_blocking_reads_total", "Cold reads for which the node's thread has waited.",
+          cold.counts.blocking_reads);
+  out.one("cold_read_seconds_total", "The time of all cold reads.",
+          seconds_of_us(cold.counts.read_time.count()));
+  out.one("cold_damaged_keys", "Keys whose damaged values wait for a copy from another node.",
+          cold.damaged_keys);
+  out.one("cold_repaired_keys_total", "Keys whose damaged values were repaired.",
+          cold.repaired_keys);
+  out.one("cold_halted", "1 while this node applies no entries, because one needs a damaged value.",
+          cold.is_halted);
 }
 
 void write_caches(Exposition& out, const Sample& sample) {
@@ -345,6 +372,7 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
   write_storage(out, *sample);
   write_backups(out, sample->view.own().backups);
   write_memory(out, *sample);
+  write_tiering(out, sample->view.own().tiering, sample->cold);
   write_caches(out, *sample);
   write_indexes(out, *sample);
   write_scripts(out, *sample);

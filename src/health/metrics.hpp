@@ -11,6 +11,7 @@
 #include "base/time.hpp"
 #include "health/busy.hpp"
 #include "health/facts.hpp"
+#include "health/tiering.hpp"
 
 namespace holdfast::health {
 
@@ -108,6 +109,14 @@ struct IndexSample {
   std::uint64_t backlog_ms = 0;
 };
 
+struct ColdSample {
+  ColdReadCounts counts = {};
+  std::uint64_t file_bytes = 0;
+  std::uint64_t damaged_keys = 0;
+  std::uint64_t repaired_keys = 0;
+  bool is_halted = false;  // a committed entry needs a damaged value
+};
+
 struct ScriptSample {
   std::string script;
   std::string user;
@@ -126,6 +135,7 @@ struct Sample {
   std::vector<CacheSample> caches = {};
   std::vector<ScriptSample> scripts = {};
   std::vector<IndexSample> indexes = {};
+  ColdSample cold = {};
   // Whether a restore of a backup into the running store has finished.
   bool is_restored = false;
 };

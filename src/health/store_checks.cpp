@@ -71,9 +71,26 @@ void examine_lost_slots(const ShardFacts& shard, std::vector<Problem>& found) {
   }
 }
 
+// With data tiering, a shard's memory is full whatever data the shard has. So this replaces the
+// memory of each shard by the size of its data, as far as that is known.
+std::vector<ShardFacts> with_sizes_of_data(const View& view, const Facts& own) {
+  std::vector<ShardFacts> shards = own.shards;
+  for (ShardFacts& shard : shards) {
+    const auto told = std::ranges::find(view.other_shards, shard.shard, &ShardHealth::shard);
+    if (shard.shard == own.shard) {
+      shard.memory_bytes = own.whole_data_bytes();
+    } else if (told != view.other_shards.end() && told->data_bytes != 0) {
+      shard.memory_bytes = told->data_bytes;
+    }
+  }
+  return shards;
+}
+
 // Warns of uneven memory use, because a store is full as soon as one shard is. Shards without slots
 // are ignored, because they are empty on purpose.
-void examine_balance(const std::vector<ShardFacts>& shards, std::vector<Problem>& found) {
+void examine_balance(const View& view, const Facts& own, std::vector<Problem>& found) {
+  const std::vector<ShardFacts> shards =
+      own.tiering.is_on ? with_sizes_of_data(view, own) : own.shards;
   auto serving = shards | std::views::filter([](const ShardFacts& shard) {
                    return shard.is_up && shard.slots > 0;
                  });
@@ -85,9 +102,9 @@ void examine_balance(const std::vector<ShardFacts>& shards, std::vector<Problem>
       {"uneven",
        Problem::Severity::kWarning,
        {},
-       fmt::format("Shard {} uses {} of memory for {} slots, and shard {} only {} for {}.",
-                   most.shard, size_text(most.memory_bytes), most.slots, least.shard,
-                   size_text(least.memory_bytes), least.slots),
+       fmt::format("Shard {} uses {} of {} for {} slots, and shard {} only {} for {}.", most.shard,
+                   size_text(most.memory_bytes), own.tiering.is_on ? "memory and disk" : "memory",
+                   most.slots, least.shard, size_text(least.memory_bytes), least.slots),
        "Run `holdfast shard rebalance --by memory`."});
 }
 
@@ -198,7 +215,7 @@ std::vector<Problem> examine_store(const View& view) {
     examine_lost_slots(shard, found);
   }
   std::ranges::move(examine_moves(*own), std::back_inserter(found));
-  examine_balance(own->shards, found);
+  examine_balance(view, *own, found);
   return found;
 }
 

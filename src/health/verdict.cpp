@@ -89,7 +89,7 @@ ShardHealth judge_cluster(const View& view) {
   for (const Member& member : view.members) {
     if (member.id == view.observer) {
       shard.keys = view.own().load.keys;
-      shard.data_bytes = view.own().load.data_bytes;
+      shard.data_bytes = view.own().whole_data_bytes();
     }
     ShardHealth::Node node{.id = member.id, .address = member.address, .is_up = member.is_up};
     if (const Facts* facts = member.current()) {

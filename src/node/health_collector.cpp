@@ -111,6 +111,7 @@ void HealthCollector::end_turn(Instant now) {
   if (!status.is_loading) node_.activities.not_loading_at = now;
   if (!status.making_snapshot) node_.activities.not_saving_at = now;
   health::Facts facts = own_facts(status, host);
+  tiering_.update(now, node_.replica.machine(), status.tiering, facts.memory);
   node_.facts = Payload(health::encode(facts));
   if (facts.shard == 0) return node_.shard_health.clear();
   node_.shard_health = health::encode(health::judge_cluster(view_with(std::move(facts))));
@@ -200,6 +201,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   // A follower's indexes can also fall behind because it is slower than the nodes of the writers.
   const bool lags = !node_.raft().is_leader() && facts.indexes.backlog_ms >= health::kBehindMsMax;
   facts.indexes.is_rebuilding = lags || node_.replica.machine().indexer().is_rebuilding();
+  facts.tiering = tiering_.facts(node_.replica.machine(), status.tiering);
   facts.load.keys = status.keys;
   facts.load.data_bytes = status.state_bytes;
   facts.load.clients = statistics.clients;
@@ -443,6 +445,11 @@ health::Sample HealthCollector::sample(const Clients& clients) {
   for (const kv::ScriptGuard::Stops& one : node_.replica.machine().script_guard().stops())
     sample.scripts.push_back({one.script, one.user, one.count});
   sample.indexes = index_samples(node_.replica.machine());
+  sample.cold = {.counts = cold_read_counts(status.tiering),
+                 .file_bytes = status.tiering.file_bytes,
+                 .damaged_keys = status.tiering.damaged_keys,
+                 .repaired_keys = status.tiering.repaired_keys,
+                 .is_halted = status.tiering.halted_at != Index()};
   const kv::ImportState& import = node_.replica.machine().import_state();
   sample.is_restored = import.is_of_backup() && !import.is_active();
   sample.traffic.keys_expired = status.removals.keys_expired;

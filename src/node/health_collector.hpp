@@ -6,6 +6,7 @@
 #include "node/lease_watch.hpp"
 #include "node/lifecycle/shutdown.hpp"
 #include "node/script_watch.hpp"
+#include "node/tiering_watch.hpp"
 
 namespace holdfast::node {
 
@@ -47,6 +48,7 @@ class HealthCollector {
   BackupWatch backups_{node_};
   ScriptWatch scripts_{node_};
   LeaseWatch lease_{node_};
+  TieringWatch tiering_;
   // The last seen ImportState::stepped_ms, and the local time since which the import counts as
   // idle.
   std::pair<std::uint64_t, Instant> import_step_;

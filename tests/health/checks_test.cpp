@@ -93,6 +93,27 @@ std::vector<Fault> faults_of_one_node() {
          f.memory = {0, 0, 95, 100};
        },
        "container"},
+      {"memory",
+       [](Member&, Facts& f) {
+         f.tiering = {.is_on = true, .pinned_bytes = 9 * kGiB, .pinned_bytes_max = 10 * kGiB};
+       },
+       "9.0 GiB of memory for keys and for values that can't be cold"},
+      {"disk_room",
+       [](Member&, Facts& f) {
+         f.tiering = {.is_on = true, .data_bytes = 90 * kGiB, .data_bytes_max = 100 * kGiB};
+       },
+       "room for 100 GiB. Writes will soon"},
+      {"working_set",
+       [](Member&, Facts& f) {
+         f.tiering = {.is_on = true,
+                      .reads = {.per_minute = 12'000, .per_mille = 600, .busy_minutes = 5}};
+       },
+       "60 % of them from its disk, 200 a second"},
+      {"cold_reads_slow",
+       [](Member&, Facts& f) {
+         f.tiering = {.is_on = true, .reads = {.per_minute = 60, .mean_us = 25'000}};
+       },
+       "a cold value takes 25 ms"},
       {"clients", [](Member&, Facts& f) { f.load.clients = f.load.clients_max = 10; }, "most 10"},
       {"clock", [](Member&, Facts& f) { f.clock_ahead_ms = -600'000; }, "10 minutes behind"},
       {"clock", [](Member&, Facts& f) { f.clock_ahead_ms = INT64_MIN; }, "days behind"},
@@ -215,6 +236,50 @@ TEST(Checks, OneFault_IsTheOnlyProblemAlsoAfterEncoding) {
     checks.insert(fault.check);
   }
   EXPECT_EQ(checks, std::set(kCheckNames.begin(), kCheckNames.end()));
+}
+
+TEST(Checks, TieredNodeWithFullHeapAndFewSlowReads_HasNoProblem) {
+  View view = well_cluster(1);
+  Facts& facts = *view.members[0].facts;
+  facts.memory = {.used_bytes = 101, .max_bytes = 100, .evictable_bytes = 500};
+  facts.tiering = {.is_on = true,
+                   .pinned_bytes = 20,
+                   .pinned_bytes_max = 87,
+                   .data_bytes = 950,
+                   .data_bytes_max = 1000,
+                   .reads = {.per_minute = 59, .per_mille = 1000, .mean_us = 50'000}};
+  EXPECT_THAT(found_in(view), IsEmpty());
+}
+
+TEST(Checks, DataFillsTheDisks_IsOneCriticalProblemForAllMembers) {
+  View view = well_cluster(3);
+  for (Member& member : view.members)
+    member.facts->tiering = {.is_on = true, .data_bytes = kGiB, .data_bytes_max = kGiB};
+  ASSERT_THAT(found_in(view), ElementsAre("disk_room 0"));
+  EXPECT_EQ(examine(view)[0].severity, Problem::Severity::kCritical);
+}
+
+TEST(Checks, NearlyFullWithoutTiering_AdvisesItOnlyIfItFreesMuch) {
+  View view = well_cluster(1);
+  Facts& facts = *view.members[0].facts;
+  facts.memory = {.used_bytes = 19 * kGiB, .max_bytes = 20 * kGiB};
+  facts.tiering.coolable_bytes = 4 * kGiB;
+  EXPECT_FALSE(examine(view).at(0).advice.contains("tiering"));
+  facts.tiering.coolable_bytes = 15 * kGiB;
+  EXPECT_THAT(examine(view).at(0).advice, HasSubstr("data-tiering could free about 15 GiB"));
+}
+
+TEST(Checks, TieredShards_AreUnevenByTheirDataAndNotByTheirMemory) {
+  View view = well_cluster(1);
+  Facts& facts = *view.members[0].facts;
+  facts.shard = 1;
+  facts.tiering = {.is_on = true, .cold_bytes = 50 * kGiB};
+  facts.shards = {{.shard = 1, .slots = 9, .memory_bytes = 8 * kGiB, .nodes = 1, .is_up = true},
+                  {.shard = 2, .slots = 9, .memory_bytes = kGiB, .nodes = 1, .is_up = true}};
+  view.other_shards = {{.shard = 2, .serves = true, .data_bytes = 50 * kGiB}};
+  EXPECT_THAT(found_in(view), IsEmpty());
+  view.other_shards[0].data_bytes = 200 * kGiB;
+  EXPECT_THAT(found_in(view), ElementsAre("uneven 0"));
 }
 
 TEST(Serving, AllNodesRefuseReadsOrWrites_ReadinessAndVerdictAgree) {

@@ -1,0 +1,99 @@
+#include "node/tiering_watch.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include "kv/store/index_definitions.hpp"
+#include "kv/store/key_scan.hpp"
+
+namespace holdfast::node {
+namespace {
+
+constexpr std::uint64_t kSampledKeysPerStep = 32;
+constexpr std::uint64_t kSampledKeysMin = 128;
+// At this size the sums of the sample are halved, so that the estimate follows changes of the data.
+constexpr std::uint64_t kSampledKeysMax = 4096;
+
+// Returns null if the chosen key has expired. The choice goes by hash position, so it does not
+// depend on the layout of the tables. REQUIRES: the keyspace has keys.
+const kv::Entry* pick_entry(const kv::Keyspace& keyspace, Prng& prng) {
+  const std::uint16_t slot = keyspace.tables().slot_of(prng.below(keyspace.size())).first;
+  std::vector<kv::PositionedKey> keys;
+  kv::add_keys(keyspace, slot, prng.next() >> (64 - kv::kHashPositionBits), 1, keys);
+  if (keys.empty()) kv::add_keys(keyspace, slot, 0, 1, keys);
+  return keys.empty() ? nullptr : keyspace.find(keys.front().key);
+}
+
+// Returns the rule that the database would have with tiering.
+kv::ColdRule rule_with_tiering(const kv::StateMachine& machine, std::uint32_t database) {
+  kv::ColdRule rule{.is_on = true};
+  for (const auto& [name, defined] : machine.index_definitions().all()) {
+    if (name.first != database) continue;
+    for (const std::string& prefix : defined.definition->prefixes) rule.indexed_prefixes[prefix];
+  }
+  return rule;
+}
+
+}  // namespace
+
+health::ColdReadCounts cold_read_counts(const replica::TieringStatus& status) {
+  return {status.lookups, status.reads, status.blocking_reads, status.read_time};
+}
+
+// Each database gets its share of the picks: the keys of all databases are numbered in a row, and
+// the picks are evenly spaced in that row.
+void CoolableSample::step(const kv::StateMachine& machine) {
+  const std::uint64_t spacing = machine.key_count() / kSampledKeysPerStep + 1;
+  std::uint64_t next = prng_.below(spacing);
+  for (const kv::DatabaseCounts& database : machine.databases()) {
+    if (next < database.keys) {
+      const kv::ColdRule rule = rule_with_tiering(machine, database.number);
+      for (; next < database.keys; next += spacing, ++keys_) {
+        const kv::Entry* entry = pick_entry(machine.keyspace(database.number), prng_);
+        if (entry != nullptr && rule.covers(*entry))
+          coolable_bytes_ += kv::memory_beyond_stub(*entry);
+      }
+    }
+    next -= database.keys;
+  }
+  if (keys_ < kSampledKeysMax) return;
+  keys_ /= 2;
+  coolable_bytes_ /= 2;
+}
+
+std::uint64_t CoolableSample::bytes(const kv::StateMachine& machine) const {
+  if (keys_ < kSampledKeysMin) return 0;
+  return std::min(coolable_bytes_ / keys_ * machine.key_count(), machine.memory());
+}
+
+void TieringWatch::update(Instant now, const kv::StateMachine& machine,
+                          const replica::TieringStatus& status, const health::MemoryFacts& memory) {
+  reads_.add(now, cold_read_counts(status));
+  const bool is_nearly_full = health::is_near(memory.lasting_bytes(), memory.max_bytes) ||
+                              health::is_near(memory.resident_bytes, memory.machine_bytes);
+  if (is_nearly_full && !status.is_on) {
+    sample_.step(machine);
+  } else {
+    sample_ = {};
+  }
+}
+
+health::TieringFacts TieringWatch::facts(const kv::StateMachine& machine,
+                                         const replica::TieringStatus& status) const {
+  // Values may still be cold for a while after tiering was turned off.
+  if (!status.is_on) {
+    return {.cold_bytes = status.bytes,
+            .reads = reads_.facts(),
+            .coolable_bytes = sample_.bytes(machine)};
+  }
+  return {.is_on = true,
+          .hot_bytes = status.hot_bytes,
+          .cold_bytes = status.bytes,
+          .pinned_bytes = status.pinned_bytes,
+          .pinned_bytes_max = status.pinned_bytes_max,
+          .data_bytes = status.data_bytes,
+          .data_bytes_max = status.data_bytes_max,
+          .reads = reads_.facts()};
+}
+
+}  // namespace holdfast::node
