@@ -177,11 +177,37 @@ groups:
       - alert: HoldfastMemoryNearLimit
         expr: >
           (holdfast_memory_used_bytes - holdfast_memory_evictable_bytes) / (holdfast_memory_max_bytes > 0) >= 0.9
+          unless holdfast_data_tiering == 1
+          or holdfast_pinned_bytes / (holdfast_pinned_max_bytes > 0) >= 0.9
           or process_resident_memory_bytes / (holdfast_memory_machine_bytes > 0) >= 0.9
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory."
+      - alert: HoldfastDiskRoomLow
+        expr: >
+          max by (job, namespace, shard)
+          ((holdfast_tiered_data_bytes - holdfast_memory_evictable_bytes) / (holdfast_tiered_data_max_bytes > 0)) >= 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} takes {{ $value | humanizePercentage }} of the room on the smallest disk."
+      - alert: HoldfastWorkingSetTooLarge
+        expr: >
+          clamp_max(rate(holdfast_cold_reads_total[5m]) / rate(holdfast_value_lookups_total[5m]), 1) >= 0.333
+          and rate(holdfast_cold_reads_total[5m]) >= 100
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reads {{ $value | humanizePercentage }} of the values in use from its disk."
+      - alert: HoldfastColdReadsSlow
+        expr: >
+          rate(holdfast_cold_read_seconds_total[1m]) / rate(holdfast_cold_reads_total[1m]) >= 0.01
+          and rate(holdfast_cold_reads_total[1m]) >= 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow: reading a cold value takes {{ $value | humanizeDuration }}."
       - alert: HoldfastRefusals
         expr: >
           increase(holdfast_refusals_total{cause=~"memory|disk|import|no_majority|unknown_outcome|overload|max_clients"}[2m])

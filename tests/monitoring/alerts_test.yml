@@ -180,6 +180,68 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: "a"}
             exp_annotations: {summary: "a uses 95% of its memory."}
+  - name: MemoryNearLimit_QuietWhileHotValuesFillTheMemory_ThenFires
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_data_tiering{job="holdfast", instance="a"}', values: 1x20}
+      - {series: 'holdfast_memory_used_bytes{job="holdfast", instance="a"}', values: 99x20}
+      - {series: 'holdfast_memory_max_bytes{job="holdfast", instance="a"}', values: 100x20}
+      - {series: 'holdfast_memory_evictable_bytes{job="holdfast", instance="a"}', values: 0x20}
+      - {series: 'holdfast_pinned_bytes{job="holdfast", instance="a"}', values: 20x9 76x10}
+      - {series: 'holdfast_pinned_max_bytes{job="holdfast", instance="a"}', values: 80x20}
+    alert_rule_test:
+      - {alertname: HoldfastMemoryNearLimit, eval_time: 9m}
+      - alertname: HoldfastMemoryNearLimit
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "a uses 95% of its memory."}
+  - name: DiskRoomLow_QuietWhileKeysCanBeEvicted_ThenFiresOnce
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_tiered_data_bytes{job="holdfast", instance="a"}', values: 95x20}
+      - {series: 'holdfast_tiered_data_max_bytes{job="holdfast", instance="a"}', values: 100x20}
+      - {series: 'holdfast_memory_evictable_bytes{job="holdfast", instance="a"}', values: 50x9 0x10}
+      - {series: 'holdfast_tiered_data_bytes{job="holdfast", instance="b"}', values: 94x20}
+      - {series: 'holdfast_tiered_data_max_bytes{job="holdfast", instance="b"}', values: 0x9 100x10}
+      - {series: 'holdfast_memory_evictable_bytes{job="holdfast", instance="b"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: HoldfastDiskRoomLow, eval_time: 9m}
+      - alertname: HoldfastDiskRoomLow
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations: {summary: "The data of holdfast takes 95% of the room on the smallest disk."}
+  - name: WorkingSetTooLarge_QuietAfterAScanOrWithFewReads_FiresIfItLasts
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_value_lookups_total{job="holdfast", instance="a"}', values: 0+60000x40}
+      - {series: 'holdfast_cold_reads_total{job="holdfast", instance="a"}', values: 0+30000x40}
+      - {series: 'holdfast_value_lookups_total{job="holdfast", instance="scanned"}', values: 0+60000x40}
+      - {series: 'holdfast_cold_reads_total{job="holdfast", instance="scanned"}', values: 0+60000x20 1200000x19}
+      - {series: 'holdfast_value_lookups_total{job="holdfast", instance="quiet"}', values: 0+600x40}
+      - {series: 'holdfast_cold_reads_total{job="holdfast", instance="quiet"}', values: 0+600x40}
+    alert_rule_test:
+      - {alertname: HoldfastWorkingSetTooLarge, eval_time: 25m}
+      - alertname: HoldfastWorkingSetTooLarge
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "a reads 50% of the values in use from its disk."}
+  - name: ColdReadsSlow_QuietWhileTheyAreFastOrRare_ThenFires
+    interval: 15s
+    input_series:
+      - {series: 'holdfast_cold_reads_total{job="holdfast", instance="a"}', values: 0+100x80}
+      - {series: 'holdfast_cold_read_seconds_total{job="holdfast", instance="a"}', values: 0+0.1x39 4+25x40}
+      - {series: 'holdfast_cold_reads_total{job="holdfast", instance="quiet"}', values: 0+1x80}
+      - {series: 'holdfast_cold_read_seconds_total{job="holdfast", instance="quiet"}', values: 0+1x80}
+    alert_rule_test:
+      - {alertname: HoldfastColdReadsSlow, eval_time: 9m}
+      - alertname: HoldfastColdReadsSlow
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The disk of a is slow: reading a cold value takes 250ms."}
   - name: Refusals_QuietWhileABurstHasEnded_ThenFires
     interval: 1m
     input_series:

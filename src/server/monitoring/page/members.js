@@ -26,10 +26,29 @@ function diskParts(facts) {
   return [facts.disk_full ? `full, ${free}` : free, bar(1 - facts.disk_free_bytes / facts.disk_size_bytes)];
 }
 
+// With data tiering, the memory is meant to be nearly full, so a bar would only alarm.
 function memoryParts(facts) {
   const [used, limit] = facts.memory_max_bytes ? [facts.memory_used_bytes, facts.memory_max_bytes]
     : [facts.memory_resident_bytes, facts.memory_machine_bytes];
-  return limit ? [`${size(used)} of ${size(limit)}`, bar(used / limit)] : [size(used)];
+  return limit ? [`${size(used)} of ${size(limit)}`, facts.data_tiering ? "" : bar(used / limit)] : [size(used)];
+}
+
+function roomParts(used, limit) {
+  return limit ? [`${size(Math.max(limit - used, 0))} left of ${size(limit)}`, bar(used / limit)] : ["no limit"];
+}
+
+function coldReadText(facts) {
+  if (!facts.cold_reads_per_minute) return "none for a minute";
+  const share = facts.cold_reads_per_mille ? `${facts.cold_reads_per_mille / 10} %` : "below 0.1 %";
+  return `${share}, ${time(facts.cold_read_us)} each`;
+}
+
+function tieringRows(facts, row) {
+  return [
+    ...row("Values", [], `${size(facts.hot_bytes)} hot, ${size(facts.cold_bytes)} cold`),
+    ...row("Cold reads", ["working_set", "cold_reads_slow"], coldReadText(facts)),
+    ...row("RAM room", ["memory"], ...roomParts(facts.pinned_bytes, facts.pinned_bytes_max)),
+    ...row("Disk room", ["disk_room"], ...roomParts(facts.tiered_data_bytes, facts.tiered_data_bytes_max))];
 }
 
 function cacheParts(facts) {
@@ -59,6 +78,7 @@ function factList(facts, severity) {
       ...row("Lag", ["behind", "cut_off", "snapshot_failed"], lagText(facts)),
       ...row("Disk", ["lost_files", "disk_full", "disk_low"], ...diskParts(facts)),
       ...row("Memory", ["memory"], ...memoryParts(facts)),
+      ...facts.data_tiering ? tieringRows(facts, row) : [],
       ...facts.cache_budget_bytes ? row("Caches", [], ...cacheParts(facts)) : [],
       ...facts.indexes ? row("Indexes", ["index_memory", "index_backlog"], ...indexParts(facts)) : [],
       ...row("Sync", ["disk_slow"], syncText(facts)),
@@ -84,7 +104,9 @@ function silenceText(member) {
 
 function memberCard(member, status) {
   const own = status.problems.filter((problem) => problem.node === member.id);
-  const severity = (checks) => own.find((problem) => checks.includes(problem.check))?.severity ?? "";
+  // The room on the disks is the same for all members, so that problem names no node.
+  const shared = status.problems.filter((problem) => problem.check === "disk_room" && (problem.shard ?? 0) === member.facts?.shard);
+  const severity = (checks) => [...own, ...shared].find((problem) => checks.includes(problem.check))?.severity ?? "";
   const card = element("li", `member ${own[0]?.severity ?? ""} ${member.up ? "" : "absent"}`,
       element("h3", "", `Node ${member.id}`, roleTag(member), member.voter ? "" : element("span", "tag", "learner")),
       element("p", "address", member.address, member.id === status.seen_by ? " · this node" : ""),

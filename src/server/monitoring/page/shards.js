@@ -35,7 +35,7 @@ function shardNote(facts, status) {
 // yet, only the keys of database 0 are counted.
 function dataText(facts, status) {
   const amount = (keys, bytes) => `${count(keys)} ${keys === 1 ? "key" : "keys"}, ${size(bytes)}`;
-  if (status.shards.length === 0) return amount(facts.keys, facts.data_bytes);
+  if (status.shards.length === 0) return amount(facts.keys, facts.data_bytes + facts.cold_bytes);
   const up = status.shards.filter((shard) => shard.state !== "down");
   const sum = (part) => up.reduce((total, shard) => total + part(shard), 0);
   const keysOf = (shard) => shard.keys || (facts.shards.find((row) => row.shard === shard.shard)?.keys ?? 0);
