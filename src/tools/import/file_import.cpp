@@ -12,6 +12,7 @@
 #include "tools/import/import.hpp"
 #include "tools/import/input.hpp"
 #include "tools/import/repeated_documents.hpp"
+#include "tools/import/source_sizes.hpp"
 #include "tools/import/store_importer.hpp"
 #include "tools/import/users.hpp"
 
@@ -219,6 +220,8 @@ class Survey : Destination {
     check_limits(node, target_, largest_);
   }
   bool has_commands() const { return has_commands_; }
+  // The sizes cover only snapshots, because the effect of a command is not known.
+  SourceSizes take_sizes() { return std::move(sizes_); }
 
  private:
   // Makes one checking pass over the input. Returns false if it has skipped commands with an
@@ -233,6 +236,7 @@ class Survey : Destination {
     };
     if (is_snapshot(input)) {
       SnapshotReader snapshot(input, nullptr, note, largest_);
+      if (kept_bytes_max != SIZE_MAX) count_sizes_of(snapshot);  // a second pass adds no keys
       read_snapshot_at(snapshot, input, name, options_);
       lacks_checksum_ = !snapshot.has_checksum();
       if (!has_commands_after(environment_, snapshot, input, true)) return true;
@@ -248,6 +252,14 @@ class Survey : Destination {
     feed_all(input, commands);
     finish_commands(input, commands, true);
     return !commands.has_skipped();
+  }
+
+  void count_sizes_of(SnapshotReader& snapshot) {
+    snapshot.note_size = [this, now_ms = environment_.unix_ms()](
+                             std::uint64_t database, const StoredKey& key, const ValueSize& size) {
+      if (key.expires_ms == 0 || key.expires_ms > now_ms)
+        sizes_.add_key(database, key.name, key.expires_ms != 0, size);
+    };
   }
 
   void add(const Place& place, Args args) override {
@@ -270,6 +282,7 @@ class Survey : Destination {
   const Target& target_;
   const Options& options_;
   LargestParts largest_;
+  SourceSizes sizes_{options_};
   std::uint64_t unsupported_ = 0;
   bool has_commands_ = false;
   bool lacks_checksum_ = false;
@@ -305,6 +318,7 @@ class FileImport {
   const Options& options_;
   std::optional<Pass> pipe_;        // set if commands are streamed from a pipe
   std::optional<UserRules> users_;  // set if the input has users instead of data
+  std::optional<SourceSizes> sizes_;
   bool is_typed_ = false;
   bool has_commands_ = true;
 };
@@ -364,6 +378,7 @@ void FileImport::check(Cluster& cluster) {
   }
   cluster.run({}, [&](Cluster::Node& node) { survey.judge(node.link); });
   has_commands_ = is_typed_ || survey.has_commands();
+  sizes_ = survey.take_sizes();
 }
 
 void FileImport::send_file(const InputFile& file, StoreImporter& importer, Translator& translator,
@@ -400,6 +415,10 @@ int FileImport::send(Cluster& cluster) {
     return 0;
   }
   StoreImporter importer(environment_, cluster);
+  TargetShards& shards = importer.shards();
+  if (sizes_ && say_whether_it_fits(environment_, shards, sizes_->by_shard(shards)) &&
+      has_commands_)
+    environment_.notice("that estimate leaves out the commands that follow the snapshot");
   HeldDeadlines held(environment_, importer, target_);
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
@@ -473,14 +492,15 @@ int import_files(Environment& environment, std::vector<InputFile> files, Cluster
   return job.send(cluster);
 }
 
-void check_snapshot(Environment& environment, const File& file, Link& node, const Target& target,
-                    const Options& options) {
+SourceSizes check_snapshot(Environment& environment, const File& file, Link& node,
+                           const Target& target, const Options& options) {
   Pass pass(environment, file, "checking");
   if (!is_snapshot(pass.input()))
     throw Failure("the source has sent no snapshot in the RDB format");
   Survey survey(environment, target, options);
   survey.check(file, pass.input(), {});
   survey.judge(node);
+  return survey.take_sizes();
 }
 
 void load_snapshot(Environment& environment, const File& file, Translator& translator,

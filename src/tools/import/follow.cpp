@@ -159,8 +159,13 @@ void FollowedImport::begin() {
 void FollowedImport::maybe_begin(const Reports& reports) {
   const auto is_verified = [](const auto& report) { return report.verified.has_value(); };
   if (!std::ranges::all_of(reports, is_verified) || has_begun()) return;
-  for (std::size_t index = 0; index < reports.size(); ++index)
+  std::vector<NeededRoom> needed(shards_.size());
+  for (std::size_t index = 0; index < reports.size(); ++index) {
     source_.masters[index].about = *reports[index].verified;
+    for (std::size_t shard = 0; shard < needed.size(); ++shard)
+      needed[shard].add(reports[index].needed[shard]);
+  }
+  say_whether_it_fits(environment_, shards_, needed, kUntilItServes);
   begin();
 }
 

@@ -37,10 +37,11 @@ int import_files(Environment& environment, std::vector<InputFile> files, Cluster
                  const Options& options);
 
 // A snapshot from a server is read twice. First, check_snapshot() throws Failure if the snapshot
-// can't be imported. Then load_snapshot() sends the data, followed by a SELECT of the database in
-// which the replication stream begins.
-void check_snapshot(Environment& environment, const File& file, Link& node, const Target& target,
-                    const Options& options);
+// can't be imported, and returns its sizes. Then load_snapshot() sends the data, followed by a
+// SELECT of the database in which the replication stream begins.
+class SourceSizes;
+SourceSizes check_snapshot(Environment& environment, const File& file, Link& node,
+                           const Target& target, const Options& options);
 void load_snapshot(Environment& environment, const File& file, Translator& translator,
                    const Options& options);
 

@@ -59,7 +59,7 @@ class MasterFollower {
  private:
   bool has_begun() const { return writer_.has_value(); }
   void begin(const ImportRecords& begun);
-  Plan await_begin(const SourceInfo& about);
+  Plan await_begin(const SourceInfo& about, const SourceSizes& sizes);
   ImportRecords read_own_records();
   SourceInfo check_source();
   Position resumable_position(const SourceInfo& about) const;
@@ -97,8 +97,8 @@ void MasterFollower::begin(const ImportRecords& begun) {
                   options_.skips_failed_writes);
 }
 
-Plan MasterFollower::await_begin(const SourceInfo& about) {
-  board_.report(master_, {.verified = about});
+Plan MasterFollower::await_begin(const SourceInfo& about, const SourceSizes& sizes) {
+  board_.report(master_, {.verified = about, .needed = sizes.by_shard(shards_)});
   for (;; environment_.pause(10ms)) {
     const auto begun = board_.begun();
     if (!begun) continue;
@@ -245,10 +245,10 @@ bool MasterFollower::copy(ReplicaLink& replica, const Position& position) {
   const File snapshot = source_.receive_snapshot(replica);
   replica.start(position.offset);
   const Options options = with_indexes(snapshot);
-  shards_.home().run(kUntilItServes, [&](Cluster::Node& node) {
-    check_snapshot(environment_, snapshot, node.link, target_, options);
+  const SourceSizes sizes = shards_.home().run(kUntilItServes, [&](Cluster::Node& node) {
+    return check_snapshot(environment_, snapshot, node.link, target_, options);
   });
-  const bool may_be_late = !has_begun() && await_begin(about) != Plan::kReplace;
+  const bool may_be_late = !has_begun() && await_begin(about, sizes) != Plan::kReplace;
   const ImportRecords records = read_own_records();
   if (may_be_late && !records.front().masters[master_].newest().id.empty()) return false;
   writer_->begin_copy(position, options_.databases);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/import/evidence.hpp"
+#include "tools/import/source_sizes.hpp"
 
 namespace holdfast::tools::importing {
 
@@ -17,6 +18,7 @@ class FollowBoard {
   struct Report {
     // Set once the task has verified the master's first snapshot and is waiting for IMPORT BEGIN.
     std::optional<SourceInfo> verified = {};
+    std::vector<NeededRoom> needed = {};  // what that snapshot needs at each shard
     bool is_streaming = false;
     std::uint64_t offset = 0;
     ReplicaLink::Lag lag = {};

@@ -5,6 +5,7 @@
 #include "tools/import/evidence.hpp"
 #include "tools/import/import.hpp"
 #include "tools/import/source.hpp"
+#include "tools/import/source_sizes.hpp"
 #include "tools/import/store_importer.hpp"
 
 namespace holdfast::tools::importing {
@@ -131,6 +132,8 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
   Link node = connect(cluster);
   const Target target = examine_target(environment, node);
   StoreImporter importer(environment, cluster);
+  say_whether_it_fits(environment, importer.shards(),
+                      guess_needed_room(source, importer.shards(), options));
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
   const auto indexes =
       indexes_to_import(environment, masters.front().first, nullptr, options.databases, leave_out);

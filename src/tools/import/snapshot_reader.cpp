@@ -238,8 +238,10 @@ std::string SnapshotReader::read_key_metadata() {
 void SnapshotReader::read_value(unsigned type) {
   const ValueReader::Outcome outcome = values_.read(type, key_.version);
   if (sink_ != nullptr) sink_->end_key(key_);
+  const bool is_chosen = !only_database || *only_database == database_;
+  if (is_chosen && note_size && outcome.left_out.empty()) note_size(database_, key_, outcome.size);
   key_.expires_ms = 0;
-  if (only_database && *only_database != database_) return metadata_.clear();
+  if (!is_chosen) return metadata_.clear();
   largest_.note_key(key_.name);
   largest_.has_documents |= outcome.is_of_module;
   if (outcome.longest > largest_.longest_value) {

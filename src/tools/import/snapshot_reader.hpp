@@ -58,6 +58,8 @@ class SnapshotReader {
   // If set, keys of other databases are neither counted in LargestParts nor reported as
   // unsupported.
   std::optional<std::uint32_t> only_database;
+  // If set, this is called for each key that is imported.
+  std::function<void(std::uint64_t database, const StoredKey&, const ValueSize&)> note_size;
 
   // Reads up to the end of the checksum. REQUIRES: is_snapshot(input).
   void read(std::string_view file);

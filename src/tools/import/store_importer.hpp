@@ -13,6 +13,7 @@ class StoreImporter : public Destination {
  public:
   StoreImporter(Environment& environment, Cluster& cluster);
 
+  TargetShards& shards() { return shards_; }
   bool has_several_shards() const { return shards_.size() > 1; }
   int run(const std::function<void()>& produce);
   void add(const Place& place, Args args) override;

@@ -19,6 +19,15 @@ std::string type_byte(unsigned type) {
   return {static_cast<char>(type)};
 }
 
+// An item is an element, or a string of packed elements. A large sorted set has each member twice,
+// with its score: once ordered by score, and once by name.
+std::uint64_t estimated_item_bytes(kv::Type type, const kv::SkippedSizes& sizes) {
+  constexpr std::uint64_t kCellBytes = 6;
+  const std::uint64_t bytes = sizes.all + kCellBytes;
+  const bool is_element = sizes.longest_element > 0;
+  return type == kv::Type::kSortedSet && is_element ? 2 * (bytes + sizeof(double)) : bytes;
+}
+
 }  // namespace
 
 std::string_view RdbInput::fetch(std::uint64_t size) {
@@ -74,7 +83,7 @@ ValueReader::Outcome ValueReader::read(unsigned type, unsigned version) {
 
 void ValueReader::read_string() {
   const RdbInput::StringHead head = in_.string_head();
-  outcome_.longest = head.size;
+  outcome_.longest = outcome_.size.bytes = head.size;
   if (!take_ || head.stored <= part_bytes_) {
     in_.pass(head.stored);
     unpacked_ = head.size;
@@ -107,6 +116,8 @@ void ValueReader::read_string() {
 // number of items, and is then reused to count the items in the current part.
 void ValueReader::read_collection(kv::RdbHead head) {
   bool is_whole = true;
+  outcome_.size = {.type = kv::holdfast_type_of(head.type).value_or(kv::Type::kString),
+                   .has_field_expiries = rdb::has_field_expiries(head.type)};
   for (std::uint64_t left = std::exchange(head.count, 0); left > 0; --left, ++head.count) {
     if (head.count > 0 && is_part_full()) {
       is_whole = false;
@@ -115,6 +126,7 @@ void ValueReader::read_collection(kv::RdbHead head) {
     }
     const kv::SkippedSizes sizes = kv::read_rdb_item(head, in_, nullptr);
     unpacked_ += sizes.all;
+    outcome_.size.bytes += estimated_item_bytes(outcome_.size.type, sizes);
     outcome_.longest = std::max(outcome_.longest, sizes.longest_element);
   }
   if (kv::holdfast_type_of(head.type) != kv::Type::kStream) return give_items(head, is_whole);
@@ -160,6 +172,7 @@ void ValueReader::read_module_value() {
   }
   outcome_.is_of_module = true;
   unpacked_ = std::max(sizes->all, outcome_.longest);
+  outcome_.size = {.type = id.type().value_or(kv::Type::kJson), .bytes = unpacked_};
   give(head, true);
 }
 

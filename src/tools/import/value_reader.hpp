@@ -40,6 +40,13 @@ struct ValuePart {
   bool is_whole = true;
 };
 
+// What is known about a value's size without decoding the value.
+struct ValueSize {
+  kv::Type type = kv::Type::kString;
+  std::uint64_t bytes = 0;  // an estimate of its contents in Holdfast
+  bool has_field_expiries = false;
+};
+
 // Finds the end of a value without decoding it, and splits a large one into parts, each of which is
 // a valid value itself. The target joins them; see IMPORT APPEND.
 class ValueReader {
@@ -49,6 +56,7 @@ class ValueReader {
     std::uint64_t longest = 0;  // the size of a string, or of the longest element that was seen
     std::string left_out = {};  // describes what Holdfast can't store; empty if there is nothing
     bool is_of_module = false;
+    ValueSize size = {};
   };
 
   // Values are passed to `take` in parts of up to `part_bytes`, plus about one element. If `take`
