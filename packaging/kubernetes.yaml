@@ -180,7 +180,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-378ce26b
+  name: holdfast-members-4df3622b
   annotations: {argocd.argoproj.io/hook: Sync}  # otherwise Argo CD would miss the finished job
 spec:
   ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew

@@ -31,6 +31,10 @@ memory:
   maxmemory: 1300mb
 cpu: 500m            # what a pod requests
 
+# Moves values that are not in use to the volumes, so that storage.size limits the data; see docs/memory.md. The nodes
+# then fill their maxmemory. To turn it off, set this to false, and then run CONFIG SET data-tiering no.
+dataTiering: false
+
 # Further settings of docs/settings.md, such as {max-clients: 20000, redis-mode: standalone}.
 settings: {}
 
@@ -123,7 +127,13 @@ backup:
   keepDays: 14
   # An existing claim for the backups. By default the chart makes NAME-backups, and never deletes it.
   claimName: ""
-  size: 20Gi
+  size: 20Gi  # for keepDays backups, each with all data, including cold values
+  className: ""
+
+# The temporary files of the jobs that back up, rescue and restore. Without a size, they go to the disk of the job's
+# machine. With one, each job gets a volume while its pod exists. With dataTiering, allow twice the data of a shard.
+temporary:
+  size: ""
   className: ""
 
 # rescue.file and restore.file are each s3://BUCKET/PATH, or a file name on the backup volume.

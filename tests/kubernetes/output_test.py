@@ -71,6 +71,7 @@ def test_second_shard_restarts_no_node_that_has_a_shard_port():
 def test_wrong_values_are_refused():
     for value, named in (("replicas=2", "/replicas"), ("replica=5", "'replica'"), ("tls.secret=mine", "'secret'"),
                          ("settings.password=mine", "settings.password"), ("memory.maxmemory=3gb", "does not fit"),
+                         ("settings.data-tiering=true", "dataTiering"), ("dataTiering=on", "/dataTiering"),
                          ("settings.listen=[::]:7000", "ends with :6379"), ("archive.enabled=true", "bucket.url"),
                          ("podLabels.holdfast/store=x", "selects the nodes"), ("restore.shard=2", "several shards"),
                          ("restore.file=a,restore.until=10m ago", "a fixed time"), ("fullnameOverride=A", "a letter"),
@@ -166,6 +167,29 @@ def test_usual_values_reach_all_objects_and_pods(task):
         assert variable in container["env"] and mount in container["volumeMounts"]
         assert {"configMapRef": {"name": "more"}} in container["envFrom"]
         assert ({"secretRef": {"name": "aws"}} in container["envFrom"]) == (container["name"] in ("backup", "archive"))
+
+
+def test_data_tiering_reaches_the_nodes_of_all_shards():
+    for is_on in (False, True):
+        objects = render({"shards": 2, "dataTiering": is_on})
+        for name in ("db", "db-s2"):
+            (container,) = objects["StatefulSet", name]["spec"]["template"]["spec"]["containers"]
+            assert ({"name": "HOLDFAST_DATA_TIERING", "value": "yes"} in container["env"]) == is_on
+
+
+@pytest.mark.parametrize("task", ["rescue", "restore"])
+def test_large_store_meets_no_deadline_and_its_jobs_get_temporary_volumes(task):
+    objects = render({**ALL_OBJECTS, task: {"file": "x"}, "dataTiering": True,
+                      "temporary": {"size": "1Ti", "className": "fast"}})
+    assert not re.search("activeDeadlineSeconds|startupProbe", json.dumps(list(objects.values())))
+    claim = {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast",
+             "resources": {"requests": {"storage": "1Ti"}}}
+    for pod in pods_of(objects):
+        (volume,) = (one for one in pod["spec"]["volumes"] if one["name"] == "temporary")
+        if pod["spec"]["containers"][0]["name"] in ("backup", task):
+            assert volume == {"name": "temporary", "ephemeral": {"volumeClaimTemplate": {"spec": claim}}}
+        else:
+            assert volume == {"name": "temporary", "emptyDir": {}}
 
 
 def test_values_of_chart_0_5_0_give_the_same_objects(tmp_path):

@@ -77,7 +77,7 @@ class Installed:
     def test_CommentedConfiguration_NamesOnlySettingsThatExist(self, prefix, program):
         text = (prefix / "share/holdfast/holdfast.toml").read_text()
         named = {"--" + name for name in re.findall(r"^#?([a-z-]+) = ", text, re.MULTILINE)}
-        assert "--cluster" in named
+        assert {"--cluster", "--data-tiering"} <= named
         assert named <= options_in_help(program, "server")
 
     @only_files

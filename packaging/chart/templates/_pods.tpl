@@ -76,12 +76,21 @@ securityContext:
 {{- end }}
 {{- end }}
 
+{{/* Arguments: (list CONTEXT TEMPORARY). The temporary folder gets a volume of its own if TEMPORARY has a size. */}}
 {{- define "holdfast.volumes" -}}
+{{- if (last .).size -}}
+- name: temporary
+  ephemeral:
+    volumeClaimTemplate:
+      spec:
+        {{- include "holdfast.claim" (last .) | nindent 8 }}
+{{- else -}}
 - {name: temporary, emptyDir: {}}
-{{- with include "holdfast.tlsSecret" . }}
+{{- end }}
+{{- with include "holdfast.tlsSecret" (first .) }}
 - {name: tls, secret: {secretName: {{ . }}, defaultMode: 288}}  # 0440
 {{- end }}
-{{- range .Values.extraVolumes }}
+{{- range (first .).Values.extraVolumes }}
 - {{ toJson . }}
 {{- end }}
 {{- end }}
@@ -94,6 +103,7 @@ The template of a pod that runs a tool. It takes a map with `root`, `name` and a
   labels         a map of further labels
   env            a list of further variables
   usesBucket     whether it gets the variables of the bucket
+  copiesData     whether its temporary files can be as large as the data
   claims         for each folder, the name of the claim to mount there
   resources      as YAML; by default those of a small tool
 */}}
@@ -145,5 +155,5 @@ spec:
     {{- range $folder, $claim := .claims }}
     - {name: {{ base $folder }}, persistentVolumeClaim: {claimName: {{ $claim }}}}
     {{- end }}
-    {{- include "holdfast.volumes" $root | nindent 4 }}
+    {{- include "holdfast.volumes" (list $root (and .copiesData $root.Values.temporary | default dict)) | nindent 4 }}
 {{- end }}

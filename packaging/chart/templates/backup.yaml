@@ -52,7 +52,7 @@ spec:
     spec:
       backoffLimit: 3
       template:
-        {{- $tool := dict "root" . "name" "backup" "resources" $resources }}
+        {{- $tool := dict "root" . "name" "backup" "copiesData" true "resources" $resources }}
         {{- if $url }}
         {{- $tool = merge $tool (dict "usesBucket" true "env" (list (dict "name" "BUCKET" "value" $url))
             "script" `exec holdfast backup "$BUCKET/backups/$(date -u +%Y-%m-%dT%H%M%SZ).backup"`) }}
@@ -105,7 +105,7 @@ spec:
     {{- $endpoints = append $endpoints (include "holdfast.pods" (list . $.Values.replicas)) }}
     {{- end }}
     {{- $tool := dict "root" . "name" "rescue" "endpoints" (join "," $endpoints) "resources" (include "holdfast.resources" .)
-        "script" `exec holdfast backup "$FILE" --without-quorum --partial` }}
+        "copiesData" true "script" `exec holdfast backup "$FILE" --without-quorum --partial` }}
     {{- include "holdfast.tool" (merge $tool (include "holdfast.file" (list . $rescue) | fromYaml)) | nindent 4 }}
 {{- end }}
 

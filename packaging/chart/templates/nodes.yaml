@@ -160,9 +160,12 @@ spec:
             {{- with include "holdfast.maxmemory" . }}
             - {name: HOLDFAST_MAXMEMORY, value: {{ . }}}
             {{- end }}
+            {{- if .Values.dataTiering }}
+            - {name: HOLDFAST_DATA_TIERING, value: "yes"}
+            {{- end }}
             {{- range $key, $value := merge (omit .Values.settings "listen" "peer-listen" "http-listen") $defaults }}
-            {{- if regexMatch "^(maxmemory|memory-limit|shard|password|.*cluster-secret|tls-.*-file)$" $key }}
-            {{- fail (print "settings." $key " is set by the values memory, shards, secretName or tls") }}
+            {{- if regexMatch "^(maxmemory|memory-limit|data-tiering|shard|password|.*cluster-secret|tls-.*-file)$" $key }}
+            {{- fail (print "settings." $key " is set by the values memory, dataTiering, shards, secretName or tls") }}
             {{- else if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}
             {{- else if kindIs "float64" $value }}{{ $value = int64 $value }}
             {{- end }}
@@ -198,7 +201,7 @@ spec:
             - {name: data, mountPath: /var/lib/holdfast}
             {{- include "holdfast.mounts" . | nindent 12 }}
       volumes:
-        {{- include "holdfast.volumes" . | nindent 8 }}
+        {{- include "holdfast.volumes" (list . dict) | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -43,7 +43,7 @@ spec:
     {{- $script = print $script ` --until="$UNTIL"` }}
     {{- $_ := set $tool "env" (append $tool.env (dict "name" "UNTIL" "value" $until)) }}
     {{- end }}
-    {{- include "holdfast.tool" (merge $tool (dict "root" $ "name" "restore" "script" $script "endpoints" "none"
+    {{- include "holdfast.tool" (merge $tool (dict "root" $ "name" "restore" "script" $script "endpoints" "none" "copiesData" true
         "claims" (dict "/var/lib/holdfast" $claim) "resources" (include "holdfast.resources" $))) | nindent 4 }}
 {{- end }}
 {{- end }}
