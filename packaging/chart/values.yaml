@@ -31,7 +31,7 @@ memory:
   maxmemory: 1300mb
 cpu: 500m            # what a pod requests
 
-# Moves values that are not in use to the volumes, so that storage.size limits the data; see docs/memory.md. The nodes
+# Moves values that are not in use to the volumes, so that storage.size limits the data; see docs/tiering.md. The nodes
 # then fill their maxmemory. To turn it off, set this to false, and then run CONFIG SET data-tiering no.
 dataTiering: false
 

@@ -107,7 +107,7 @@ std::string tiering_advice(const Facts& facts) {
   if (bytes == 0 || bytes < facts.memory.used_bytes / 4) return "";
   return fmt::format(
       " The setting data-tiering could free about {}, by moving values that are not in use to the "
-      "disk. See \"Data tiering\" in docs/memory.md.",
+      "disk. See docs/tiering.md.",
       size_text(bytes));
 }
 
