@@ -316,7 +316,7 @@ constexpr Setting kMemoryRows[] = {
      },
      .help = "When the memory gets short, move values that are not in use to the data folder. All "
              "keys stay in memory. Needs --memory-limit or --maxmemory. Only CONFIG SET turns it off",
-     .see = "memory.md#data-tiering"},
+     .see = "tiering.md"},
     {.name = kv::kPolicySetting, .type = kChoice, .field = at<&Options::maxmemory_policy>,
      .choices = kv::kMemoryPolicies, .owner = Owner::kCluster,
      .feature = kv::feature::kCaches, .changes = kAnyTime,

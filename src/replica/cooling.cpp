@@ -102,22 +102,22 @@ void Cooling::step(Instant now, const Situation& situation) {
 // The loaded copies share their room with the values that could be cooled:
 // - Frequent copies may displace those values, up to a share of the room between 1/2 and 7/8. The
 //   share grows when copies become frequent, and shrinks when values are cooled.
-// - Recent copies get 1/32 of maxmemory, and beyond that only memory that nothing else uses.
+// - Recent copies get only memory that nothing else uses.
+// Each kind gets at least 1/32 of maxmemory.
 void Cooling::limit_loaded_values(std::uint64_t coolable) {
   constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
   if (is_eager()) return loaded_->begin_turn({});
   if (maxmemory_ == 0) return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0});
   const auto less = [](std::uint64_t all, std::uint64_t part) { return all - std::min(all, part); };
-  const std::uint64_t recent_min = maxmemory_ / 32;
+  const std::uint64_t least = maxmemory_ / 32;
   const std::uint64_t copies = loaded_->bytes();
-  const std::uint64_t room = less(target_bytes() + coolable + copies, heap_bytes_ + recent_min);
+  const std::uint64_t room = less(target_bytes() + coolable + copies, heap_bytes_ + least);
   const std::uint64_t unused = less(room, coolable);
   frequent_share_ += loaded_->counts().promoted_bytes - counts_at_step_.promoted_bytes;
   frequent_share_ = std::clamp(frequent_share_, room / 2, room - room / 8);
-  loaded_->begin_turn(
-      {.recent_bytes = std::max(recent_min, less(unused, loaded_->frequent_bytes())),
-       .frequent_bytes = std::max(frequent_share_, unused),
-       .used_twice_bytes = std::max(room / 4, unused)});
+  loaded_->begin_turn({.recent_bytes = std::max(least, less(unused, loaded_->frequent_bytes())),
+                       .frequent_bytes = std::max({frequent_share_, unused, least}),
+                       .used_twice_bytes = std::max(room / 4, unused)});
   heap_bytes_ = less(heap_bytes_, copies - loaded_->bytes());
 }
 

@@ -128,16 +128,17 @@ def test_ScriptReadsThousandsOfUndeclaredColdKeys_CausesNoElection(start, faults
 
 
 def test_PassOverAllKeysAndBackup_LeaveTheHotKeysInMemory(start, tmp_path):
-    cluster = start(1)
-    node, hot = cluster[1], COLD[:600]
+    cluster = start(1, "--memory-limit=256mb")
+    node, hot, others = cluster[1], COLD[:1500], range(1500, 50_000)
+    load(node, others[len(KEYS) - len(hot):])
     for _ in range(4):
         assert wrong_among(node, hot) == {}
     with node.connect(binary=True) as client:
-        for batch in in_batches(KEYS[600:]):
+        for batch in in_batches(others):
             assert client.must_all([read_of(number) for number in batch]) == [reply_of(number) for number in batch]
     cluster.tool.must("backup", tmp_path / "backup")
     reads, lookups = figure(node, "cold_reads"), figure(node, "value_lookups")
     assert wrong_among(node, hot) == {}
     assert figure(node, "cold_reads") == reads
     assert figure(node, "value_lookups") == lookups + len(hot)
-    assert figure(node, "cold_read_usec") > 0
+    assert reads > len(others) // 2 and figure(node, "cold_read_usec") > 0
