@@ -35,7 +35,9 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
   folder.remove_unused();
   scan(folder, job.scanned_bytes, tidied.warnings);
   choose_files_to_empty(folder, job.is_disk_full);
+  std::uint64_t live_bytes = 0;
   for (const auto& [id, file] : folder.files()) {
+    live_bytes += file->live_bytes();
     const bool is_empty = file->live_bytes() == 0;
     tidied.has_files_to_empty |= file->is_being_emptied() && !is_empty;
     if (!is_empty || !listed.contains(id)) continue;
@@ -44,6 +46,7 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
   }
   tidied.files = folder.files().size();
   tidied.bytes = folder.bytes();
+  tidied.is_behind = tidied.bytes > live_bytes / 5 * 7 + folder.options().file_bytes;
   return tidied;
 }
 
@@ -63,7 +66,7 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, bool is_disk_full) {
   }
   const std::uint64_t garbage_max = is_disk_full ? bytes / 32 : bytes / 4 + small_bytes;
   // Emptying files needs a walk through all keys, so each round frees more than the minimum.
-  const std::uint64_t goal = garbage > garbage_max ? garbage_max - garbage_max / 4 : garbage;
+  const std::uint64_t goal = garbage > garbage_max ? garbage_max - garbage_max / 16 : garbage;
   const std::uint64_t room = folder.free_bytes() / 2;
   std::ranges::stable_sort(files, std::greater(), garbage_share);
   for (OpenColdFile* file : files) {

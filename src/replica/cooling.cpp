@@ -7,6 +7,7 @@ namespace holdfast::replica {
 namespace {
 
 constexpr std::size_t kBatchesUnderWayMax = 4;
+constexpr int kHurriedStepsMax = 4;  // in one turn
 constexpr Duration kPauseAfterCoolingPass = std::chrono::milliseconds(10);
 constexpr Duration kPauseAfterMovingStep = std::chrono::milliseconds(1);
 
@@ -134,20 +135,30 @@ void Cooling::cool(Instant now) {
   if (has_ended || cooling_.batch.bytes >= batch_bytes()) send(cooling_, false);
 }
 
-// A damaged value stays in its file, so a pass may achieve nothing. The pause after it keeps such
-// passes from taking much of the node's time.
+// A damaged value stays in its file, so a pass may achieve nothing. The pause after such a pass keeps
+// it from taking much of the node's time.
+//
+// While compaction is behind, it gets twice as much of the disk as cooling does. That slows the
+// writes, which wait for cooling, to the rate at which their garbage is removed.
 void Cooling::move_misplaced(Instant now) {
   if (now < moving_.next_step || !may_step(moving_)) return;
   if (!moving_.is_running) {
     if (!std::exchange(tidied_.has_files_to_empty, false) && !may_warm()) return;
     moving_.began = now;
+    moving_.has_written = false;
   }
-  const bool has_ended =
-      machine_.cooler().collect_misplaced(may_warm(), batch_bytes(), moving_.batch);
-  moving_.is_running = !has_ended;
-  const Duration pause = std::min<Duration>(now - moving_.began, config_.tiering.tidy_interval);
-  moving_.next_step = now + (has_ended ? pause + kPauseAfterCoolingPass : kPauseAfterMovingStep);
-  if (has_ended || moving_.batch.bytes >= batch_bytes()) send(moving_, true);
+  const bool hurries = tidied_.is_behind && !may_warm();
+  const std::uint64_t bytes = batch_bytes() * (hurries ? 2 : 1);
+  bool has_ended = false;
+  for (int steps = hurries ? kHurriedStepsMax : 1; steps > 0 && !has_ended; --steps) {
+    has_ended = machine_.cooler().collect_misplaced(may_warm(), bytes, moving_.batch);
+    moving_.is_running = !has_ended;
+    if (has_ended || moving_.batch.bytes >= bytes) send(moving_, true);
+    if (!may_step(moving_)) break;
+  }
+  const Duration took = std::min<Duration>(now - moving_.began, config_.tiering.tidy_interval);
+  const Duration pause = kPauseAfterCoolingPass + (moving_.has_written ? Duration() : took);
+  moving_.next_step = now + (has_ended ? pause : kPauseAfterMovingStep);
 }
 
 void Cooling::send(Pass& pass, bool empties_files) {
@@ -164,6 +175,9 @@ void Cooling::on(Instant now, result::ColdValuesWritten& written) {
   pass.bytes_under_way -= written.job.batch.bytes;
   tidied_.files = std::max<std::size_t>(tidied_.files, 1);
   if (!written.failure) {
+    pass.has_written |= !std::ranges::all_of(written.job.batch.items, [](const auto& item) {
+      return item.read_failure.has_value();
+    });
     if (!written.job.empties_files) {
       failure_.clear();
       frequent_share_ -= std::min(frequent_share_, written.job.batch.bytes / 2);

@@ -71,6 +71,7 @@ class Cooling {
     std::size_t batches_under_way = 0;
     std::uint64_t bytes_under_way = 0;
     bool is_running = false;
+    bool has_written = false;  // a value of this pass
     Instant began = {};
     Instant next_step = {};
   };

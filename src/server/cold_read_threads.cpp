@@ -1,8 +1,11 @@
 #include "server/cold_read_threads.hpp"
 
+#include <algorithm>
 #include <condition_variable>
 #include <deque>
+#include <iterator>
 #include <mutex>
+#include <span>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -11,6 +14,32 @@
 #include "server/net/event_loop.hpp"
 
 namespace holdfast::server {
+
+namespace {
+
+constexpr std::size_t kGroupMax = 16;
+constexpr Duration kFastRead = std::chrono::microseconds(800);
+
+// Announces the reads to the kernel first, so that the disk works on all of them at once. Returns
+// the longest time for which one has blocked the thread.
+Duration execute(std::span<kv::ColdRead> group) {
+  const Instant began = now();
+  for (const kv::ColdRead& read : group) {
+    const kv::ColdPlace& place = read.value.place;
+    if (group.size() > 1) place.file()->expect_read(place.offset(), place.length());
+  }
+  Duration longest{};
+  Instant last = now();
+  for (kv::ColdRead& read : group) {
+    read.execute();
+    const Instant end = now();
+    longest = std::max(longest, end - std::exchange(last, end));
+    read.took = end - began;
+  }
+  return longest;
+}
+
+}  // namespace
 
 struct ColdReadThreads::Pool : std::enable_shared_from_this<Pool> {
   // Enough for 64,000 reads a second on a disk that takes a millisecond for each.
@@ -31,6 +60,7 @@ struct ColdReadThreads::Pool : std::enable_shared_from_this<Pool> {
   std::vector<kv::ColdRead> done;
   std::deque<Sleeper> threads;
   std::vector<Sleeper*> idle;  // the last one is woken first, because its caches are warm
+  bool is_disk_fast = false;  // as of the last read
   bool is_waking = false;      // a thread was woken or started, but does not run yet
 };
 
@@ -58,6 +88,7 @@ void ColdReadThreads::Pool::maybe_wake_thread(std::unique_lock<std::mutex>& lock
 
 void ColdReadThreads::Pool::work(Sleeper& self) {
   disable_thread_cache();
+  std::vector<kv::ColdRead> group;
   std::unique_lock lock(mutex);
   is_waking = false;
   while (wake) {
@@ -67,16 +98,19 @@ void ColdReadThreads::Pool::work(Sleeper& self) {
       is_waking = false;
       continue;
     }
-    kv::ColdRead read = std::move(waiting.front());
-    waiting.pop_front();
-    urgent -= read.is_urgent ? 1 : 0;
+    const std::size_t count = std::min(waiting.size(), is_disk_fast ? kGroupMax : 1);
+    const auto end = waiting.begin() + static_cast<std::ptrdiff_t>(count);
+    group.assign(std::move_iterator(waiting.begin()), std::move_iterator(end));
+    waiting.erase(waiting.begin(), end);
+    urgent -= std::min(urgent, count);
     maybe_wake_thread(lock);
-    const Instant began = now();
-    read.execute();
-    read.took = now() - began;
+    const Duration longest = execute(group);
     lock.lock();
-    done.push_back(std::move(read));
-    if (done.size() == 1 && wake) wake();
+    is_disk_fast = longest < kFastRead;
+    const bool is_first = done.empty();
+    std::ranges::move(group, std::back_inserter(done));
+    group.clear();
+    if (is_first && wake) wake();
   }
 }
 
