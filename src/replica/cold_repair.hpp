@@ -33,6 +33,7 @@ class ColdRepair {
   bool is_halted() const { return halt_.has_value(); }
   // The next attempt to apply an entry must wait until this time.
   Instant retry_at() const { return halt_ ? halt_->retry_at : Instant(); }
+  bool is_idle() const { return damaged_.empty() && halted_peers_.empty() && !halt_; }
   bool has_damage() const { return !damaged_.empty(); }
 
   // To be called in each turn in which the node has its keys.

@@ -22,10 +22,6 @@ Cooling::Cooling(const Config& config, std::uint64_t nonce, kv::StateMachine& ma
       loaded_(std::move(loaded)),
       tidied_{.files = files} {}
 
-bool Cooling::is_active() const {
-  return loaded_ != nullptr && (has_cold_values_ || tidied_.files > 0 || machine_.tiering().is_on);
-}
-
 bool Cooling::is_eager() const {
   return config_.tiering.eagerness != TieringConfig::Eagerness::kUnderPressure;
 }
@@ -108,6 +104,7 @@ void Cooling::step(Instant now, const Situation& situation) {
 void Cooling::limit_loaded_values(std::uint64_t coolable) {
   constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
   if (is_eager()) return loaded_->begin_turn({});
+  if (!has_cold_values_ && loaded_->bytes() == 0) return;
   if (maxmemory_ == 0) return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0});
   const auto less = [](std::uint64_t all, std::uint64_t part) { return all - std::min(all, part); };
   const std::uint64_t least = maxmemory_ / 32;
@@ -135,8 +132,8 @@ void Cooling::cool(Instant now) {
   if (has_ended || cooling_.batch.bytes >= batch_bytes()) send(cooling_, false);
 }
 
-// A damaged value stays in its file, so a pass may achieve nothing. The pause after such a pass keeps
-// it from taking much of the node's time.
+// A damaged value stays in its file, so a pass may achieve nothing. The pause after such a pass
+// keeps it from taking much of the node's time.
 //
 // While compaction is behind, it gets twice as much of the disk as cooling does. That slows the
 // writes, which wait for cooling, to the rate at which their garbage is removed.
@@ -175,9 +172,8 @@ void Cooling::on(Instant now, result::ColdValuesWritten& written) {
   pass.bytes_under_way -= written.job.batch.bytes;
   tidied_.files = std::max<std::size_t>(tidied_.files, 1);
   if (!written.failure) {
-    pass.has_written |= !std::ranges::all_of(written.job.batch.items, [](const auto& item) {
-      return item.read_failure.has_value();
-    });
+    pass.has_written |= !std::ranges::all_of(
+        written.job.batch.items, [](const auto& item) { return item.read_failure.has_value(); });
     if (!written.job.empties_files) {
       failure_.clear();
       frequent_share_ -= std::min(frequent_share_, written.job.batch.bytes / 2);

@@ -43,6 +43,11 @@ class Cooling {
   void snapshot_changed() { tidy_at_ = Instant(); }
   Instant next_deadline() const;
 
+  // Whether tiering is on, or this node still has cold values or files.
+  bool is_active() const {
+    return loaded_ != nullptr &&
+           (has_cold_values_ || tidied_.files > 0 || machine_.tiering().is_on);
+  }
   // Whether no entry may be applied until more values are cold. It changes only in step().
   bool holds_entries() const { return holds_entries_; }
   bool holds_reads() const { return holds_entries_ && is_at_once() && can_cool(); }
@@ -76,7 +81,6 @@ class Cooling {
     Instant next_step = {};
   };
 
-  bool is_active() const;
   bool is_eager() const;
   bool is_at_once() const { return config_.tiering.eagerness == TieringConfig::Eagerness::kAtOnce; }
   std::uint64_t target_bytes() const { return maxmemory_ - maxmemory_ / 8; }

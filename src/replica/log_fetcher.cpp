@@ -7,9 +7,10 @@ namespace holdfast::replica {
 // The values are looked up again after each wait, because others may have become cold meanwhile.
 // If the disk hangs, the request is executed after Config::request_timeout all the same. The node's
 // thread then hangs too, so another node becomes the leader.
-bool LogFetcher::must_wait(Instant now, kv::Args logged) {
-  due_ = fetcher_.fetch(kv::parse_logged_call(logged));
-  hot_requests_ = due_.bytes() == 0 ? hot_requests_ + 1 : 0;
+bool LogFetcher::must_wait(Instant now, const kv::Call& request) {
+  const bool is_hot = !fetcher_.needs_cold_values(request);
+  hot_requests_ = is_hot ? hot_requests_ + 1 : 0;
+  if (!is_hot || due_.bytes() > 0) due_ = fetcher_.fetch(request);
   if (due_.is_complete() || (wait_ends_ && now >= *wait_ends_)) {
     wait_ends_.reset();
   } else if (!wait_ends_) {
@@ -21,6 +22,10 @@ bool LogFetcher::must_wait(Instant now, kv::Args logged) {
 void LogFetcher::end_turn(std::span<const raft::Committed> committed) {
   constexpr std::size_t kExaminedMax = 4096;  // requests and entries; about a millisecond
   constexpr std::uint64_t kHotRequestsMax = 1000;
+  if (!is_needed() && !wait_ends_ && due_.bytes() == 0 && ahead_.empty()) {
+    examined_ = Index();
+    return;
+  }
   if (!machine_.is_inside_entry()) wait_ends_.reset();
   if (!wait_ends_ && due_.bytes() > 0) due_ = kv::ValueHold();
   const Place next{machine_.applied_index().next(), machine_.position_in_entry()};

@@ -29,7 +29,7 @@ class LogFetcher {
 
   bool is_needed() const { return fetcher_.is_needed(); }
   // Called before a request is executed. Returns true if its entry must pause until resume_at().
-  bool must_wait(Instant now, kv::Args logged);
+  bool must_wait(Instant now, const kv::Call& request);
   // When entries may be applied again, unless the values arrive earlier. The time may be past.
   Instant resume_at() const { return wait_ends_ && !due_.is_complete() ? *wait_ends_ : Instant(); }
   // Releases the values of executed requests, and fetches those of later ones. `committed` are the

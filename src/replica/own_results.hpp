@@ -34,8 +34,8 @@ class OwnResults final : public kv::ApplyEvents {
   void batch_begins(NodeId source) override {
     if (source == self_) writes_.batch_begins();
   }
-  bool wants_pause_before(kv::Args logged) override {
-    return wants_pause() || (fetcher_ != nullptr && fetcher_->must_wait(now_, logged));
+  bool wants_pause_before(const kv::Call& request) override {
+    return wants_pause() || (fetcher_ != nullptr && fetcher_->must_wait(now_, request));
   }
   // Whether no further request may be executed in this turn.
   bool wants_pause() {

@@ -144,7 +144,9 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
     cluster_time_ms_ = std::max(cluster_time_ms_, unapplied_freshness_->cluster_ms);
     unapplied_freshness_.reset();
   }
-  for (Read& read : std::exchange(ready_, {})) answer(read, state, {}, {});
+  if (!ready_.empty()) {
+    for (Read& read : std::exchange(ready_, {})) answer(read, state, {}, {});
+  }
   while (!groups_.empty()) {
     Group& group = groups_.front();
     const bool is_applied = group.index <= state.applied_index();
@@ -154,7 +156,7 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
     answer(group, state);
     groups_.pop_front();
   }
-  put_first(passed_over_);
+  if (!passed_over_.empty()) put_first(passed_over_);
   if (!busy_.empty()) fetch_for_waiting();
 }
 
@@ -256,12 +258,12 @@ kv::Call ReadQueue::parse(const Read& read) {
 // does the read of a client that was woken, because it must come before the next change.
 bool ReadQueue::maybe_await_values(Read& read, const kv::Call& call) {
   constexpr std::uint8_t kFetchesMax = 4;
-  if (read.was_woken || read.fetches == kFetchesMax) return false;
+  if (read.was_woken || read.fetches == kFetchesMax || !fetcher_.needs_cold_values(call))
+    return false;
   if (read.fetches == 0 && fetcher_.is_full() && fetcher_.lacks_values(call)) {
     read.values.reset();  // see fetch_for_waiting()
   } else {
     kv::ValueHold values = fetcher_.fetch(call);
-    if (values.bytes() == 0) return false;
     read.values = std::make_unique<kv::ValueHold>(std::move(values));
     if (read.values->is_complete()) return false;
     ++read.fetches;
@@ -274,6 +276,7 @@ bool ReadQueue::maybe_await_values(Read& read, const kv::Call& call) {
 
 // If a wait times out, the later reads of that client are refused too if their values are late.
 void ReadQueue::resume_fetches(Instant now) {
+  if (busy_.empty()) return;
   std::vector<Read> resumed;
   for (auto at = busy_.begin(); at != busy_.end();) {
     const std::optional<Instant> until = at->second.awaits_values_until;

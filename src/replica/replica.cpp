@@ -402,8 +402,10 @@ Output Replica::take_output(Instant now) {
   if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads(now);
   s.output.delayed_searches = s.reads.take_delayed_searches();
   s.disk.maybe_refuse_reads(now, s.reads);
-  if (s.snapshots.has_keys()) s.repair.step(now);
-  s.snapshots.serve_halted_peers(s.repair.halted_peers());
+  if (s.cooling.is_active() || !s.repair.is_idle()) {
+    if (s.snapshots.has_keys()) s.repair.step(now);
+    s.snapshots.serve_halted_peers(s.repair.halted_peers());
+  }
   s.snapshots.step(now, s.disk.is_full());
   s.change_members();
   s.notice_membership();

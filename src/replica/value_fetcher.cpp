@@ -2,6 +2,12 @@
 
 namespace holdfast::replica {
 
+bool ValueFetcher::needs_cold_values(const kv::Call& call) const {
+  bool needs = false;
+  machine_.for_each_cold_value(call, 0, [&](const kv::Entry& /*entry*/) { needs = true; });
+  return needs;
+}
+
 bool ValueFetcher::lacks_values(const kv::Call& call) const {
   if (!is_needed()) return false;
   bool lacks = false;

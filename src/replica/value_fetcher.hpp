@@ -29,6 +29,8 @@ class ValueFetcher {
   ValueFetcher& operator=(const ValueFetcher&) = delete;
 
   bool is_needed() const { return limits_.has_cold_values; }
+  // Whether the request needs any cold value, even one that has a copy.
+  bool needs_cold_values(const kv::Call& call) const;
   // Whether the request would have to wait for the disk.
   bool lacks_values(const kv::Call& call) const;
   // Fetches the values of a request that is to be executed next, up to the limit for a request.

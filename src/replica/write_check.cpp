@@ -8,11 +8,7 @@
 namespace holdfast::replica {
 
 void WriteCheck::add(const kv::Call& write) {
-  if (!fetcher_.is_needed()) return;
-  bool needs_values = false;
-  machine_.for_each_cold_value(write, limits_.request_bytes_max,
-                               [&](const kv::Entry& /*entry*/) { needs_values = true; });
-  if (!needs_values) return;
+  if (!fetcher_.needs_cold_values(write)) return;
   waiting_.push_back({writes_.last_added(), kv::ValueHold()});
   writes_.hold_from(waiting_.front().write);
 }

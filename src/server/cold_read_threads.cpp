@@ -60,7 +60,7 @@ struct ColdReadThreads::Pool : std::enable_shared_from_this<Pool> {
   std::vector<kv::ColdRead> done;
   std::deque<Sleeper> threads;
   std::vector<Sleeper*> idle;  // the last one is woken first, because its caches are warm
-  bool is_disk_fast = false;  // as of the last read
+  bool is_disk_fast = false;   // as of the last read
   bool is_waking = false;      // a thread was woken or started, but does not run yet
 };
 

@@ -12,7 +12,7 @@ namespace holdfast::server {
 //
 // A read takes microseconds if the page cache has the record, and waking a thread for it would take
 // longer. So only one thread at a time is being woken. If it still finds reads waiting, it wakes
-// the next one.
+// the next one. While the disk is fast, a thread also takes several reads at once.
 class ColdReadThreads {
  public:
   // `wake` is called on one of the threads when take_done() has new results, but not after the

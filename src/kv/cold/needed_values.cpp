@@ -25,7 +25,7 @@ void for_each_needed(const Command& command, const Keyspace& keyspace, const Fee
                      Args args, const Visit& visit) {
   const bool ignores_values = command.has(flag::kIgnoresValues);
   if (ignores_values && (feeds == nullptr || feeds->empty())) return;
-  for_each_key(command.keys, args, [&](std::size_t at) {
+  const auto visit_key = [&](std::size_t at) {
     const Use use = command.keys.use_at(at, args);
     if (use == Use::kCreate || use == Use::kOverwrite || use == Use::kDelete) return;
     const Entry* entry = keyspace.tables().find(args[at]);
@@ -33,7 +33,9 @@ void for_each_needed(const Command& command, const Keyspace& keyspace, const Fee
     if (ignores_values && !may_go_to_feed(command, *entry, feeds)) return;
     entry->set_used(true);
     visit(*entry, use);
-  });
+  };
+  if (command.keys.has_only_one()) return visit_key(1);
+  for_each_key(command.keys, args, visit_key);
 }
 
 // Loads the cold ones among these values, and calls loaded(entry, use) for each.

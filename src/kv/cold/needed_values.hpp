@@ -13,6 +13,13 @@
 
 namespace holdfast::kv {
 
+// Whether a command that is a whole request must be given to the next two functions. As long as no
+// value is cold, they only count for the LoadLimit, which always allows one value.
+inline bool may_need_loading(const Command& command, const Databases& databases) {
+  return !command.keys.has_only_one() || command.has(flag::kKeyPatterns) ||
+         databases.has_cold_values();
+}
+
 // Both functions may throw UnreadableValue or LoadLimitReached. `keyspace` is one of `databases`.
 // REQUIRES: no other command is using a loaded value, because older ones are dropped.
 void load_needed_values(const Command& command, const Databases& databases,

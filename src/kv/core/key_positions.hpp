@@ -69,6 +69,10 @@ struct Keys {
   bool may_store = false;         // another key may follow the word STORE or STOREDIST
   Use (*use_in)(Args args) = {};  // for a command whose calls mostly do less than `use` says
 
+  // Whether the first argument is the only key.
+  constexpr bool has_only_one() const {
+    return first == 1 && last == 1 && count_at == 0 && after.empty() && !may_store;
+  }
   constexpr Use use_at(std::size_t position) const {
     return position == static_cast<std::size_t>(first) ? use : later_use.value_or(use);
   }

@@ -43,10 +43,12 @@ struct State {
   void apply(const RaiseRules& batch, ApplyEvents& events);
   void apply(const Evict& batch, ApplyEvents& events);
   void apply(const Renumber& batch, ApplyEvents& events);
-  Reply execute(const CommandBatch& batch, Execution& execution);  // the request in `args`
+  Reply execute(const CommandBatch& batch, const Call& call, Execution& execution);
   Reply execute(const Call& call, Execution& execution);
-  // Returns nullopt, and sets `halt`, if the request needs a value that this node can't read.
-  std::optional<Reply> try_execute(const CommandBatch& batch, Execution& execution);
+  // Executes the request and reports its reply. Returns false, and sets `halt`, if the request
+  // needs a value that this node can't read.
+  bool try_execute(const CommandBatch& batch, const Call& call, Execution& execution,
+                   std::uint64_t seq);
   Reply read(const Call& call, const ReadContext& context, std::uint64_t work_max,
              DetachedRead& detached);
   Reply execute_in_slot(const Call& call, Execution& execution);

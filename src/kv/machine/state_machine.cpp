@@ -49,10 +49,9 @@ MemoryBudget tiered(MemoryBudget budget) {
 
 }  // namespace
 
-Reply State::execute(const CommandBatch& batch, Execution& execution) {
+Reply State::execute(const CommandBatch& batch, const Call& call, Execution& execution) {
   // The batch was validated before it was proposed, so another node knows the command. If this
   // node doesn't, the command needs newer rules, and the nodes that know it refuse it as well.
-  const Call call = parse_logged_call(args);
   if (!is_in_force(call, rules)) return not_in_force(args[0]);
   execution.database = call.database;
   execution.limits = call.limits;
@@ -87,13 +86,15 @@ Reply State::execute(const CommandBatch& batch, Execution& execution) {
 // replicas. So it is undone, and executed again when the value is repaired. The undo leaves the
 // scripts that the request has cached, and the ACK in its session. That is harmless, because the
 // next attempt would make the same changes.
-std::optional<Reply> State::try_execute(const CommandBatch& batch, Execution& execution) {
+bool State::try_execute(const CommandBatch& batch, const Call& call, Execution& execution,
+                        std::uint64_t seq) {
   const std::uint64_t changes_before = databases.changes();
   const std::uint64_t work_before = work_done;
   const std::uint64_t draws_before = execution.draws;
   const auto catalog_version_before = shards.catalog_version;
   try {
-    return execute(batch, execution);
+    notifier.events->applied(batch.source, batch.epoch, seq, execute(batch, call, execution));
+    return true;
   } catch (const UnreadableValue&) {
     const bool can_undo = journal.is_open();
     if (can_undo) journal.undo();
@@ -103,7 +104,7 @@ std::optional<Reply> State::try_execute(const CommandBatch& batch, Execution& ex
     work_done = work_before;
     execution.draws = draws_before;
     shards.catalog_version = catalog_version_before;
-    return std::nullopt;
+    return false;
   }
 }
 
@@ -165,14 +166,14 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
     if (batch.first_seq + i < source.next_seq) continue;
     const std::uint64_t revision = databases.revision();
     const std::uint64_t expiries = databases.expiries();
-    const bool may_go_on = work_done < work_end && !events.wants_pause_before(args);
+    const Call call = parse_logged_call(args);
+    const bool may_go_on = work_done < work_end && !events.wants_pause_before(call);
     if (may_go_on) events.executing();
-    std::optional<Reply> reply = may_go_on ? try_execute(batch, execution) : std::nullopt;
-    if (!reply) {
+    if (!may_go_on || !try_execute(batch, call, execution, source.next_seq)) {
       pause = {.draws = execution.draws, .command = i, .command_offset = offset};
       return;
     }
-    events.applied(batch.source, batch.epoch, source.next_seq++, std::move(*reply));
+    ++source.next_seq;
     if (databases.revision() != revision) {
       ++changes;
       keep_up_with_expiries(expiries);

@@ -54,7 +54,8 @@ Reply State::read(const Call& call, const ReadContext& context, std::uint64_t wo
                         .slots = guard ? &*guard : nullptr,
                         .sender = sender_name(call)};
   const Activity::Request shown(reading.guard.activity(), command);
-  if (const Keyspace& keyspace = reading.databases[call.database]; keyspace.is_tiered())
+  if (const Keyspace& keyspace = reading.databases[call.database];
+      keyspace.is_tiered() && may_need_loading(*command, databases))
     load_needed_values(*command, databases, keyspace, words);
   if (reads_indexes(*command)) return read_indexes(indexer, call, reading, work_max, detached);
   if (command->has(flag::kTransaction)) return read_transaction(call, reading);
@@ -90,6 +91,11 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
 // The LoadLimit refuses a request beyond `bytes_max`, so its further values are not needed.
 void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max,
                                        absl::FunctionRef<void(const Entry&)> visit) const {
+  // Most requests have one key, and it is hot.
+  if (call.is_valid() && call.row->keys.has_only_one()) {
+    const Entry* entry = keyspace(call.database).tables().find(call.args[1]);
+    if (entry == nullptr || !entry->is_cold()) return;
+  }
   std::uint64_t bytes = 0;
   const Entry* last = nullptr;
   const auto visit_within_limit = [&](const Entry& entry) {

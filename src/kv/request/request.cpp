@@ -211,7 +211,8 @@ Reply execute_tiered_request(const Command& command, Execution& execution, Args 
   const MemoryBudget& memory = execution.memory;
   const LoadLimit limit(memory.is_tiered ? memory.request_bytes_max : 0);
   try {
-    warm_needed_values(command, execution.databases, execution.keyspace(), execution.feeds, args);
+    if (may_need_loading(command, execution.databases))
+      warm_needed_values(command, execution.databases, execution.keyspace(), execution.feeds, args);
     return execution.executor.write(command, execution, args);
   } catch (const LoadLimitReached&) {
     if (execution.journal.is_open()) execution.journal.undo();

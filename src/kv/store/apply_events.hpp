@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "kv/core/command.hpp"
+#include "kv/core/call.hpp"
 #include "kv/store/notifier.hpp"
 
 namespace holdfast::kv {
@@ -28,7 +28,7 @@ class ApplyEvents {
   // The requests of a batch from this node follow, or the rest of them after a pause.
   virtual void batch_begins(NodeId /*source*/) {}
   // Asked before each request. If it is true, StateMachine::apply() pauses.
-  virtual bool wants_pause_before(Args /*logged*/) { return false; }
+  virtual bool wants_pause_before(const Call& /*request*/) { return false; }
   // A request is about to be executed. Its result is reported next.
   virtual void executing() {}
   virtual void applied(NodeId source, Index epoch, std::uint64_t seq, Reply reply) = 0;

@@ -99,6 +99,7 @@ class Databases {
   std::uint64_t pinned_footprint() const {
     return footprint() - (tiering_.is_on ? cold().covered_weight : 0);
   }
+  bool has_cold_values() const { return cold().keys > 0; }
   ColdTotals cold() const {
     ColdTotals sum = resting_.cold;
     for (const std::uint32_t number : active_) sum.add(keyspaces_[number].cold(), 1);

@@ -188,8 +188,11 @@ void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_exp
   totals_.memory += factor * memory;
   slot_memory_[slot] += factor * memory;
   totals_.expiring_fields += factor * expiring_fields(entry);
-  if (cold_rule_.is_on || entry.is_cold())
+  if (entry.is_cold() || (cold_rule_.is_on && size.weight >= kColdBytesMin)) {
     count_cold(slot, entry, cold_totals_of(entry, cold_rule_, size, memory), factor);
+  } else if (cold_rule_.is_on && factor == 1) {
+    warm_slots_.set(slot);  // tests cool even tiny values
+  }
 }
 
 void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, const ColdTotals& own,
@@ -197,7 +200,7 @@ void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, const ColdTot
   totals_.cold.add(own, factor);
   if (factor == 1 && !entry.is_cold()) warm_slots_.set(slot);
   if (own.covered_weight == 0) return;
-  slot_tiered_memory_.resize(kSlotCount);
+  if (slot_tiered_memory_.empty()) slot_tiered_memory_.resize(kSlotCount);
   slot_tiered_memory_[slot] += factor * (own.saved_memory + own.coolable_memory);
 }
 

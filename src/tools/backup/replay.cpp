@@ -43,7 +43,7 @@ class OneRequest final : public IgnoredReplies {
 
  private:
   void applied(NodeId, Index, std::uint64_t, kv::Reply) override { is_done_ = true; }
-  bool wants_pause_before(kv::Args /*logged*/) override { return is_done_; }
+  bool wants_pause_before(const kv::Call& /*request*/) override { return is_done_; }
   void changed(const kv::Origin&, std::optional<std::string_view> key) override {
     changed_keys.insert(key ? in_quotes(*key) : "all keys");
   }
