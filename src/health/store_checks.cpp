@@ -71,7 +71,7 @@ void examine_lost_slots(const ShardFacts& shard, std::vector<Problem>& found) {
   }
 }
 
-// With data tiering, a shard's memory is full whatever data the shard has. So this replaces the
+// With data tiering, a shard's memory is nearly full however much data it has. So this replaces the
 // memory of each shard by the size of its data, as far as that is known.
 std::vector<ShardFacts> with_sizes_of_data(const View& view, const Facts& own) {
   std::vector<ShardFacts> shards = own.shards;

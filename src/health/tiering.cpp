@@ -59,7 +59,7 @@ void ColdReadMeter::add(Instant now, const ColdReadCounts& counts) {
   if (!readings_.empty()) {
     const Reading last = readings_.back();
     if (now - last.at < kReadingInterval) return;
-    // Begin again if the counters have, so that no difference is negative.
+    // Start over if the counters were reset, so that no difference is negative.
     if (counts.reads < last.counts.reads || counts.lookups < last.counts.lookups) readings_.clear();
   }
   readings_.push_back({now, counts});

@@ -235,8 +235,9 @@ void Node::end_work() {
   node_.environment.end_work();
 }
 
-// Each read of a cold value begins work anew, wherever in a turn it happens. So the peers hear from
-// this node for as long as its disk returns values, however many a script needs.
+// Each blocking read of a cold value calls begin_work() again, which restarts its time limit. So
+// the peers hear from this node for as long as its disk returns values, however many a script
+// needs.
 Duration Node::wait_for_disk(absl::FunctionRef<void()> read) {
   const bool was_working = is_working_;
   const Instant began = node_.now();

@@ -211,7 +211,7 @@ struct ColdFilesTidied {
   std::size_t files = 0;
   std::uint64_t bytes = 0;
   bool has_files_to_empty = false;
-  bool is_behind = false;  // garbage piles up faster than files are emptied
+  bool is_behind = false;  // the files exceed 1.4 times their live values, plus one file
   // These two are about the files that only the newest snapshot still needs.
   std::uint64_t bytes_kept_by_snapshot = 0;
   bool snapshot_lists_suspect_file = false;

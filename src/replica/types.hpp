@@ -183,7 +183,7 @@ struct TieringStatus {
   std::uint64_t files = 0;
   std::uint64_t file_bytes = 0;
   // The next four count since this node's start.
-  std::uint64_t lookups = 0;         // values that commands have needed since any is cold
+  std::uint64_t lookups = 0;         // values that commands have needed, hot or cold
   std::uint64_t reads = 0;           // cold values read from the disk
   std::uint64_t blocking_reads = 0;  // those of `reads` for which the node's thread has waited
   Duration read_time = {};           // the sum over `reads`

@@ -14,7 +14,7 @@ struct FetchLimits {
   std::uint64_t reading_bytes = 0;      // see kv::LoadedValues, as of the beginning of the turn
 };
 
-// Has the cold values that requests declare read in the background, so that the node's thread need
+// Starts background reads of the cold values that requests declare, so that the node's thread need
 // not wait for the disk when it executes them. It limits the memory of the values that it holds.
 // Each queue of requests has a fetcher of its own, so that one can't starve another.
 // REQUIRES: the object outlives the holds that it returns.

@@ -19,7 +19,7 @@ class WriteCheck {
         writes_(writes),
         fetcher_(machine, limits, ValueFetcher::For::kWrites) {}
 
-  // Has the write that was added to the queue last checked by a later step().
+  // A later step() checks this write. REQUIRES: it is the last one that was added to the queue.
   void add(const kv::Call& write);
   void step();
 

@@ -13,8 +13,9 @@
 
 namespace holdfast::kv {
 
-// Whether a command that is a whole request must be given to the next two functions. As long as no
-// value is cold, they only count for the LoadLimit, which always allows one value.
+// Whether the next two functions must be called for a command that is a whole request. While no
+// value is cold, only their counting for the LoadLimit can change a reply, and that limit always
+// allows one value. So replicas agree, although the result differs between them.
 inline bool may_need_loading(const Command& command, const Databases& databases) {
   return !command.keys.has_only_one() || command.has(flag::kKeyPatterns) ||
          databases.has_cold_values();

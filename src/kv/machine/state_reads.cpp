@@ -144,7 +144,7 @@ std::uint64_t StateMachine::available(const Awaited& awaited) const {
   }
 }
 
-// A few estimates need the value itself. If it is on the disk, the sizes in the stubs must do.
+// A few estimates need the value itself. If it is on the disk, the stubs' sizes are used instead.
 std::uint64_t StateMachine::estimate_work(const Call& call) const {
   if (!call.is_valid() || !call.row->work.may_be_long()) return 0;
   const Keyspace& keys = keyspace(call.database);

@@ -32,8 +32,8 @@ class SlotCopier {
   void note_change(std::optional<std::string_view> key, ChangedBytes bytes);
   bool was_flushed() const { return was_flushed_; }
 
-  // Has the cold values of the next `bytes` read in the background. Returns true when they are
-  // there, so that next_chunk() need not wait for the disk.
+  // Starts background reads of the cold values in the next `bytes`. Returns true when they have
+  // ended, so that next_chunk() need not wait for the disk.
   bool fetch_values(const Keyspace& keyspace, std::size_t bytes);
   // Returns the next records, up to a total size of about `bytes`. The result is empty only if the
   // current round is complete, or if FLUSHDB or FLUSHALL has emptied the database.

@@ -105,7 +105,7 @@ class Databases {
     for (const std::uint32_t number : active_) sum.add(keyspaces_[number].cold(), 1);
     return sum;
   }
-  // With data tiering, counts the values that commands need. This is no part of the state.
+  // With data tiering, counts the values that commands need. The count is not replicated.
   void count_lookup() const { ++lookups_; }
   std::uint64_t take_lookups() { return std::exchange(lookups_, 0); }
   // See StoredKeys::changes().

@@ -114,7 +114,8 @@ class [[gnu::packed]] Entry {
   // Whether a command has used the value since the Cooler last looked at it.
   bool was_used() const { return was_used_; }
   void set_used(bool was_used) const { was_used_ = was_used; }
-  // When a command last used the cold value, or zero; see LoadedValues. REQUIRES: is_cold().
+  // The generation in which a command last used the cold value while it had no frequent copy, or
+  // zero; see LoadedValues::generation(). REQUIRES: is_cold().
   static constexpr std::uint16_t kGenerationMax = (1 << 12) - 1;
   std::uint16_t read_generation() const { return short_bytes_; }
   void set_read_generation(std::uint16_t number) const { short_bytes_ = number & kGenerationMax; }
@@ -154,8 +155,8 @@ class [[gnu::packed]] Entry {
   const Content& loaded_content() const;
   const Value::Shared& long_string() const;
 
-  mutable std::uint16_t short_bytes_ : 12 =
-      0;  // the length of a short string, or read_generation()
+  // This is the length of a short string, or the read_generation() of a cold value.
+  mutable std::uint16_t short_bytes_ : 12 = 0;
   bool is_short_ : 1 = false;
   bool has_expiry_ : 1 = false;
   bool is_cold_ : 1 = false;

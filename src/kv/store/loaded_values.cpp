@@ -80,8 +80,8 @@ void LoadedValues::use(const Entry& entry) {
   requeue(copy);
 }
 
-// Generations measure time by the bytes that are read. The remembered ones together read as much as
-// the frequent copies may take. They are numbered from 1, and the numbers wrap around.
+// Generations measure time in bytes read: kGenerationsRemembered of them pass while as many bytes
+// are read as the frequent copies may take. They are numbered from 1, and the numbers wrap around.
 std::uint16_t LoadedValues::generation() const {
   return static_cast<std::uint16_t>(generation_ % Entry::kGenerationMax + 1);
 }

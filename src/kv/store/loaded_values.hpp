@@ -151,7 +151,7 @@ class LoadedValues {
   std::vector<DamagedValue> damage_;
 };
 
-// Has cold values read in the background, and keeps their copies in memory for as long as it
+// Asks for background reads of cold values, and keeps their copies in memory for as long as it
 // exists. REQUIRES: their LoadedValues outlives it.
 class ValueHold {
  public:

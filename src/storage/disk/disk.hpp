@@ -41,8 +41,8 @@ class File {
 
   // Returns `size` bytes, or fewer at the end of the file.
   [[nodiscard]] virtual IoResult<std::string> read(std::uint64_t offset, std::size_t size) = 0;
-  // These are hints. The first says that no more than the requested bytes are worth reading. The
-  // second begins to read them into the page cache, and does not wait.
+  // These are hints. expect_random_reads() turns the kernel's read-ahead off. expect_read() begins
+  // to read a range into the page cache, and does not wait.
   virtual void expect_random_reads() {}
   virtual void expect_read(std::uint64_t /*offset*/, std::size_t /*size*/) {}
   // Writes all of `bytes`. After an error, any part of them may have been written.

@@ -57,7 +57,7 @@ class PosixFile final : public File {
 
   IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
     // A long read allocates no more memory than the file has bytes, whatever `size` is. A short one
-    // saves that system call.
+    // skips the system call that asks for the file's size.
     if (size > kShortReadBytesMax) {
       const auto end = this->size();
       if (!end) return std::unexpected(end.error());
