@@ -18,6 +18,7 @@ namespace holdfast::server {
 namespace {
 
 constexpr std::size_t kGroupMax = 16;
+constexpr std::uint64_t kGroupBytesMax = 128 << 10;
 constexpr Duration kFastRead = std::chrono::microseconds(800);
 
 // Announces the reads to the kernel first, so that the disk works on all of them at once. Returns
@@ -51,6 +52,7 @@ struct ColdReadThreads::Pool : std::enable_shared_from_this<Pool> {
   };
 
   void maybe_wake_thread(std::unique_lock<std::mutex>& lock);
+  std::size_t next_group_size() const;
   void work(Sleeper& self);
 
   std::mutex mutex;
@@ -86,6 +88,18 @@ void ColdReadThreads::Pool::maybe_wake_thread(std::unique_lock<std::mutex>& lock
   lock.unlock();
 }
 
+// A group is reported as a whole. So it is small, and urgent reads don't share it with others.
+std::size_t ColdReadThreads::Pool::next_group_size() const {
+  const std::size_t most = std::min(urgent > 0 ? urgent : waiting.size(), kGroupMax);
+  std::size_t count = 1;
+  std::uint64_t bytes = waiting.front().value.place.length();
+  for (; is_disk_fast && count < most; ++count) {
+    bytes += waiting[count].value.place.length();
+    if (bytes > kGroupBytesMax) break;
+  }
+  return count;
+}
+
 void ColdReadThreads::Pool::work(Sleeper& self) {
   disable_thread_cache();
   std::vector<kv::ColdRead> group;
@@ -98,7 +112,7 @@ void ColdReadThreads::Pool::work(Sleeper& self) {
       is_waking = false;
       continue;
     }
-    const std::size_t count = std::min(waiting.size(), is_disk_fast ? kGroupMax : 1);
+    const std::size_t count = next_group_size();
     const auto end = waiting.begin() + static_cast<std::ptrdiff_t>(count);
     group.assign(std::move_iterator(waiting.begin()), std::move_iterator(end));
     waiting.erase(waiting.begin(), end);

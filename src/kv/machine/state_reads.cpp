@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <utility>
 
 #include "base/check.hpp"
@@ -92,15 +93,17 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
 void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max,
                                        absl::FunctionRef<void(const Entry&)> visit) const {
   // Most requests have one key, and it is hot.
-  if (call.is_valid() && call.row->keys.has_only_one()) {
+  const bool has_one_key = call.is_valid() && call.row->keys.has_only_one();
+  if (has_one_key) {
     const Entry* entry = keyspace(call.database).tables().find(call.args[1]);
     if (entry == nullptr || !entry->is_cold()) return;
   }
   std::uint64_t bytes = 0;
-  const Entry* last = nullptr;
+  boost::unordered_flat_set<const Entry*> visited;
   const auto visit_within_limit = [&](const Entry& entry) {
-    if (std::exchange(last, &entry) == &entry) return;
-    if (bytes_max == 0 || bytes <= bytes_max) visit(entry);
+    if (bytes_max != 0 && bytes > bytes_max) return;
+    if (!has_one_key && !visited.insert(&entry).second) return;
+    visit(entry);
     bytes += entry.value_weight();
   };
   const auto visit_command = [&](const Call& one) {

@@ -221,6 +221,17 @@ TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
   }
 }
 
+TEST(Tiering, RequestNamesKeysRepeatedly_EachColdValueCountsOnceForTheLimit) {
+  TieredMachine machine;
+  for (const char* key : {"a", "b", "c"}) machine.run({"SET", key, std::string(1000, 'x')});
+  machine.cool();
+  const Words words{"MGET", "a", "b", "a", "b", "a", "c"};
+  std::string visited;
+  machine.state().for_each_cold_value(parse_logged_call(views(words)), 3000,
+                                      [&](const Entry& entry) { visited += entry.key(); });
+  EXPECT_EQ(visited, "abc");
+}
+
 class LoadedCopies : public testing::Test {
  protected:
   static constexpr int kKeys = 100;
