@@ -264,7 +264,8 @@ class LoadedCopies : public testing::Test {
 };
 
 TEST_F(LoadedCopies, HotSetLargerThanTheRecentCopies_StaysDuringRepeatedScans) {
-  EXPECT_EQ(read(0, 15) + read(0, 15), 30U);
+  EXPECT_EQ(read(0, 15), 15U);
+  EXPECT_EQ(read(0, 15), 10U);  // five are still recent, and the others return as frequent ones
   EXPECT_EQ(read(0, 15), 0U);
   for (int scan = 0; scan < 3; ++scan) EXPECT_EQ(read(15, kKeys), 85U);
   EXPECT_EQ(read(0, 15), 0U);
