@@ -225,7 +225,7 @@ class MoreThanMemory:
         refused = faulty.run(*command)
         assert refused.returncode == 1 and "has 40 MiB free" in refused.stderr and "TMPDIR" in refused.stderr
         tool.run(*command)
-        assert sorted(path.name for path in tmp_path.iterdir()) == ["archive", "free", "saved"]
+        assert sorted(path.name for path in tmp_path.iterdir()) == ["archive", "saved"]
 
         target = cleanup.push(Cluster(tool.program, 1, SMALL))
         tool.run("restore", "archive", "--id=1", "--data", target[1].data)

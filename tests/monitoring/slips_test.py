@@ -164,7 +164,7 @@ class Writes:
             source.suspend()
             wait_until("the metric", lambda: metrics(node)['holdfast_problems{check="import_stalled"}'])
             assert "import --end" in await_problem(shape, "import_stalled", "source is gone")["advice"]
-            node.ask("CONFIG", "SET", "maxmemory", 4096)
+            node.ask("CONFIG", "SET", "maxmemory", 1)  # with data tiering, only the one key counts against it
             assert "delete" not in await_problem(shape, "memory")["advice"].lower()
 
 

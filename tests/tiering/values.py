@@ -40,6 +40,8 @@ def in_batches(numbers, size=250):
 
 
 def load(node, numbers, version=0):
+    if "--data-tiering=yes" in node.options:  # it takes effect when all members have written it to the log
+        await_figure(node, "data_tiering", bool)
     with node.connect(binary=True) as client:
         for batch in in_batches(numbers):
             client.must_all([write_of(number, version) for number in batch])
