@@ -199,6 +199,7 @@ bool ValueHold::is_complete() const {
   return complete_ == copies_.size();
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only a lack of memory can throw, which is fatal.
 void ValueHold::swap(ValueHold& other) noexcept {
   std::swap(loaded_, other.loaded_);
   std::swap(account_, other.account_);
