@@ -40,7 +40,7 @@ struct ValuePart {
   bool is_whole = true;
 };
 
-// What is known about a value's size without decoding the value.
+// This describes a value's size, as far as that is known without decoding the value.
 struct ValueSize {
   kv::Type type = kv::Type::kString;
   std::uint64_t bytes = 0;  // an estimate of its contents in Holdfast
