@@ -144,6 +144,16 @@ class RunningStore:
         tool.run("restore", "saved", at(target))
         assert exported(tool, at(target)) == exported(tool, at(cluster)) and not memory(target[1], "data_tiering")
 
+    def test_LargeKeysAreCooledBetweenChunks_RestoreDoesNotBlockTheNode(self, tool, new_cluster):
+        cluster, target = new_cluster(), new_cluster(*EAGER)
+        words = [f"{n:0100}" for n in range(7000)]
+        cluster[1].connect().must_all([("HSET", key, *words) for key in range(12)])
+        tool.run("backup", "saved", at(cluster))
+        tool.run("restore", "saved", at(target))
+        assert memory(target[1], "cold_reads") > 0 and memory(target[1], "cold_blocking_reads") == 0
+        for key in range(12):
+            assert target[1].ask("HMGET", key, *words[::2]) == words[1::2]
+
     def test_BackupIsRestoredIntoAFolder_ConfigSetEndsTiering(self, tool, new_cluster, holdfast, cleanup):
         cluster, target = new_cluster(*EAGER), cleanup.push(Cluster(holdfast, 1, ["--data-tiering=no"]))
         fill(cluster)

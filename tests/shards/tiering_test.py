@@ -148,6 +148,8 @@ class Moves:
         with repeating(write, 0.02):
             store.move(key_slot(b"a"), 2, "--max-rate=2mb")
         count = next(turns)
+        assert any(number(node, "cold_reads") for node in store[2])
+        assert [number(node, "cold_blocking_reads") for node in store[2]] == [0, 0, 0]
         for index, name in enumerate(names):
             own = list(range(index, count, len(names)))
             assert json.loads(client.must("JSON.GET", name + "j"))[1:] == own

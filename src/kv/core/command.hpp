@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -152,6 +154,7 @@ using WriteHandler = Reply (*)(Execution& execution, Args args);
 // For commands that use scripts. `execution` is null if the command is executed as a read. A script
 // must not change anything then.
 using ScriptHandler = Reply (*)(const Reading& reading, Execution* execution, Args args);
+using StagedKeyVisitor = absl::FunctionRef<void(std::uint32_t database, std::string_view key)>;
 
 // A row of a command table: everything that code outside the command's file knows about it.
 // Dispatch, rights, limits, COMMAND and docs/commands.md are all made from these rows.
@@ -172,6 +175,8 @@ struct Command {
   // How a call waits; nullopt if it does not, or is malformed. `words` end with `args`, and are
   // sent again for each try; the function may rewrite them.
   std::optional<Waiting> (*waits)(const Keyspace&, Args args, std::span<std::string> words) = {};
+  // For a chunk of a move or a restore: visits the keys from earlier chunks whose values it needs.
+  void (*for_each_staged_key)(Args args, StagedKeyVisitor visit) = {};
   // Whether a call names a database from `count` on, and has no error that Redis reports earlier.
   bool (*names_database_from)(Args args, std::uint32_t count) = {};
   // The error that a call with flag::kSplits gets whatever its keys hold, if there is one.

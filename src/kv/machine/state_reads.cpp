@@ -111,6 +111,12 @@ void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max
     for_each_needed_cold(*one.row, keyspace(one.database), state_->feeds, one.args,
                          visit_within_limit);
   };
+  if (call.is_valid() && call.row->for_each_staged_key != nullptr) {
+    call.row->for_each_staged_key(call.args, [&](std::uint32_t database, std::string_view key) {
+      const Entry* entry = keyspace(database).tables().find(key);
+      if (entry != nullptr && entry->is_cold()) visit_within_limit(*entry);
+    });
+  }
   if (!call.has(flag::kTransaction)) return visit_command(call);
   const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
   for (const Args words : transaction.commands) visit_command(parse_logged_call(words));

@@ -207,17 +207,24 @@ Reply take_chunk(Execution& execution, ChunkId id, MovedRevisions revisions, con
   return took_chunk(execution);
 }
 
-void warm_changed_keys(Databases& databases, std::string_view records) {
+void for_each_changed_key(std::string_view records, StagedKeyVisitor visit) {
   for (Reader in(records); !in.at_end();) {
     const MoveRecord record = MoveRecord::decode(in);
     const bool replaces_key = record.kind == MoveRecord::Kind::kPair && record.pair.piece == 0;
-    if (in.ok() && record.writes_key() && !replaces_key)
-      warm_staged_key(databases, 0, record.pair.key);
+    if (in.ok() && record.writes_key() && !replaces_key) visit(0, record.pair.key);
   }
 }
 
+void for_each_key_of_chunk(Args args, StagedKeyVisitor visit) {
+  if (const auto stage = decode_move<StageMove>(args)) for_each_changed_key(stage->records, visit);
+}
+
 Reply apply_move(Execution& execution, const StageMove& stage) {
-  if (execution.databases.cold().keys > 0) warm_changed_keys(execution.databases, stage.records);
+  if (execution.databases.has_cold_values()) {
+    for_each_changed_key(stage.records, [&](std::uint32_t database, std::string_view key) {
+      warm_staged_key(execution.databases, database, key);
+    });
+  }
   execution.work_done += stage.records.size();
   return take_chunk(execution, stage.id, stage.revisions, [&](const Incoming& step) {
     for (Reader in(stage.records); !in.at_end();) {
@@ -400,7 +407,8 @@ constexpr Command kMoveCommands[] = {
     {.name = HoldMoves::kName, .arity = 2, .flags = kEndsMove, .run = do_hold_moves,
      .checked_as = &kHoldMovesRight},
     {.name = BeginMove::kName, .arity = 9, .flags = flag::kAlone, .run = changing_slots<BeginMove>},
-    {.name = StageMove::kName, .arity = 7, .flags = flag::kAlone, .run = changing_slots<StageMove>},
+    {.name = StageMove::kName, .arity = 7, .flags = flag::kAlone, .run = changing_slots<StageMove>,
+     .for_each_staged_key = for_each_key_of_chunk},
     {.name = SealMove::kName, .arity = 8, .flags = flag::kAlone, .run = changing_slots<SealMove>},
     {.name = DropMove::kName, .arity = 3, .flags = kEndsMove, .run = changing_slots<DropMove>},
     {.name = AcceptLoss::kName, .arity = 1, .flags = kEndsMove, .run = changing_slots<AcceptLoss>,

@@ -22,6 +22,7 @@
 #include "kv/state/script_guard.hpp"
 #include "kv/state/sessions.hpp"
 #include "kv/store/feed_writer.hpp"
+#include "kv/store/feeds.hpp"
 #include "kv/store/moving_keys.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 #include "resp/errors.hpp"
@@ -218,15 +219,15 @@ bool load_restored_record(Execution& execution, Reader& in) {
   return false;
 }
 
-// Reads one record, and warms the cold values that load_restored_record() will need for it.
-void warm_restored_record(Databases& databases, Reader& in) {
+// Reads one record, and visits the keys whose values load_restored_record() will need for it.
+void for_each_key_of_record(Reader& in, StagedKeyVisitor visit) {
   switch (RestoreRecord{in.u8()}) {
     case RestoreRecord::kPair: {
       const std::uint32_t database = in.u32();
       const std::uint8_t type = in.u8();
       if (database >= kDatabasesMax || type >= kTypeCount) break;
       const Pair pair = get_pair(Type{type}, in);
-      if (pair.piece > 0) warm_staged_key(databases, database, pair.key);
+      if (pair.piece > 0) visit(database, pair.key);
       return;
     }
     case RestoreRecord::kScript:
@@ -236,7 +237,10 @@ void warm_restored_record(Databases& databases, Reader& in) {
       get_session(in);
       return;
     case RestoreRecord::kFeeds:
-      return warm_staged_streams(databases, in.bytes());
+      if (Feeds feeds; feeds.restore(in.bytes())) {
+        for (const Feed& feed : feeds) visit(feed.database, feed.stream);
+      }
+      return;
     case RestoreRecord::kSwap:
       in.u32();
       in.u64();
@@ -246,6 +250,11 @@ void warm_restored_record(Databases& databases, Reader& in) {
       return;
   }
   in.fail();
+}
+
+void for_each_key_of_load(Args args, StagedKeyVisitor visit) {
+  const std::string records = joined_arguments(args.subspan(5));
+  for (Reader in(records); in.ok() && !in.at_end();) for_each_key_of_record(in, visit);
 }
 
 // IMPORT LOAD attempt checksum-before checksum-after bytes …
@@ -264,11 +273,12 @@ Reply do_import_load(Execution& execution, Args args) {
   if (state.offset != before) return restore_is_over();
   if (execution.memory.is_set() && fill_of(execution) > execution.memory.footprint_max)
     return out_of_room(execution);
-  const std::string records = joined_arguments(args.subspan(5));
-  if (execution.databases.cold().keys > 0) {
-    for (Reader in(records); in.ok() && !in.at_end();)
-      warm_restored_record(execution.databases, in);
+  if (execution.databases.has_cold_values()) {
+    for_each_key_of_load(args, [&](std::uint32_t database, std::string_view key) {
+      warm_staged_key(execution.databases, database, key);
+    });
   }
+  const std::string records = joined_arguments(args.subspan(5));
   execution.work_done += records.size();
   for (Reader in(records); !in.at_end(); ++state.writes) {
     execution.work_done += kRecordWork;
@@ -364,6 +374,7 @@ constexpr Command kRestoreCommands[] = {
      .summary = "For `holdfast restore`: sets users, functions and settings, and opens the store."},
     {.name = "import|load", .arity = -6, .flags = kOfRestore,
      .audit = audit::kImportChunk, .run = do_import_load,
+     .for_each_staged_key = for_each_key_of_load,
      .since = "0.5.0", .syntax = "attempt checksum-before checksum-after bytes [bytes ...]",
      .summary = "For `holdfast restore`: takes the next records of a backup."},
     {.name = "import|prepare", .arity = 5, .flags = kOfRestore, .audit = audit::kImport,
