@@ -123,8 +123,10 @@ void Cooling::cool(Instant now) {
   if (now < cooling_.next_step || !may_step(cooling_) || !wants_cooling()) return;
   const kv::CoolingChoice eager{
       .weight_min = 0, .spares_used = false, .sparing_seed = sparing_seed_};
-  // If the heap keeps growing, the staged values are too few, and others must go as well.
-  const kv::CoolingChoice usual{.prefers_staged = heap_bytes_ < maxmemory_ - maxmemory_ / 32};
+  // Other values must go if the heap would be nearly full even without those that have arrived.
+  const std::uint64_t nearly_full = maxmemory_ - maxmemory_ / 32;
+  const kv::CoolingChoice usual{.arrived_bytes_min =
+                                    heap_bytes_ - std::min(heap_bytes_, nearly_full)};
   const bool has_ended =
       machine_.cooler().collect_unused(is_eager() ? eager : usual, batch_bytes(), cooling_.batch);
   cooling_.is_running = !has_ended;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/checksum.hpp"
-#include "kv/store/moving_keys.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -71,34 +70,29 @@ bool Cooler::has_candidates() const {
          });
 }
 
-bool Cooler::is_among(Slots slots, const Keyspace& keyspace, std::uint32_t slot) {
-  if (slots == Slots::kAll) return true;
-  return keyspace.tables().warm_slots()[slot] &&
-         (slots == Slots::kWarm || keyspace.is_hidden(static_cast<std::uint16_t>(slot)));
-}
-
-// Only database 0 has slots that move.
-bool Cooler::has_staged_candidates() const {
-  const Keyspace& keyspace = std::as_const(databases_)[0];
-  if (hidden_size(keyspace) == 0) return false;
-  for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    if (is_among(Slots::kWarmAndHidden, keyspace, slot)) return true;
+// The result may be too high, because it includes the cold values of the same slots.
+std::uint64_t Cooler::arrived_memory() const {
+  std::uint64_t sum = 0;
+  for (const Keyspace& keyspace : std::as_const(databases_)) {
+    const KeyTables& tables = keyspace.tables();
+    if (keyspace.size() == 0 || tables.arrived_slots().none()) continue;
+    for (std::uint16_t slot = 0; slot < kSlotCount; ++slot)
+      sum += tables.arrived_slots()[slot] ? tables.tiered_memory_of_slot(slot) : 0;
   }
-  return false;
+  return sum;
 }
 
 bool Cooler::collect_unused(const CoolingChoice& choice, std::uint64_t bytes, CoolingBatch& batch) {
-  const bool takes_staged = choice.prefers_staged && has_staged_candidates();
-  const bool spares_used = choice.spares_used && !takes_staged;
+  const bool takes_arrived = arrived_memory() > choice.arrived_bytes_min;
   const auto visit = [&](Keyspace& keyspace, std::uint16_t slot, const EntryHandle& entry) {
     if (!is_candidate(keyspace, *entry, choice)) return false;
     // The next pass must visit this slot again, because writing the batch may fail.
     keyspace.stored().tables().warm_slots().set(slot);
-    if (!spares_used || !entry->was_used()) add_to_batch(batch, keyspace, *entry);
-    entry->set_used(false);
+    if (!choice.spares_used || !entry->was_used()) add_to_batch(batch, keyspace, *entry);
+    if (!takes_arrived) entry->set_used(false);
     return batch.bytes >= bytes;
   };
-  if (takes_staged) return walk(staged_, Slots::kWarmAndHidden, visit);
+  if (takes_arrived) return walk(arrived_, Slots::kArrived, visit);
   return walk(unused_, Slots::kWarm, visit);
 }
 
@@ -128,17 +122,18 @@ bool Cooler::walk(Cursor& cursor, Slots slots, Visit visit) {
   for (; cursor.database < databases_.count(); cursor = {.database = cursor.database + 1}) {
     if (std::as_const(databases_)[cursor.database].size() == 0) continue;
     Keyspace& keyspace = databases_[cursor.database];
-    auto& warm = keyspace.stored().tables().warm_slots();
+    KeyTables& tables = keyspace.stored().tables();
+    auto& chosen = slots == Slots::kArrived ? tables.arrived_slots() : tables.warm_slots();
     while (cursor.slot < kSlotCount) {
       const bool begins_slot = cursor.position == 0 && cursor.visited == 0;
       if (begins_slot && slots != Slots::kAll) {
-        while (cursor.slot < kSlotCount && !is_among(slots, keyspace, cursor.slot)) ++cursor.slot;
+        while (cursor.slot < kSlotCount && !chosen[cursor.slot]) ++cursor.slot;
         if (cursor.slot == kSlotCount) break;
-        warm.reset(cursor.slot);
+        chosen.reset(cursor.slot);
       }
       if (!walk_part(keyspace, cursor, effort, visit)) continue;
       // The table may change before the next step, so this pass may miss some of its entries.
-      if (slots != Slots::kAll && cursor.slot < kSlotCount) warm.set(cursor.slot);
+      if (slots == Slots::kWarm && cursor.slot < kSlotCount) chosen.set(cursor.slot);
       return false;
     }
   }

@@ -39,8 +39,9 @@ struct CoolingChoice {
   std::uint64_t weight_min = kColdBytesMin;
   // A value that was used since the last pass stays in memory until the next pass.
   bool spares_used = true;
-  // The values that a move of slots has brought are taken first, so that they displace no others.
-  bool prefers_staged = false;
+  // If the values that a move or a restore has brought take more memory than this, only they are
+  // taken. So they displace no others.
+  std::uint64_t arrived_bytes_min = UINT64_MAX;
   // For tests: unless this is zero, it selects a quarter of the keys, which stay in memory.
   std::uint64_t sparing_seed = 0;
 };
@@ -86,16 +87,15 @@ class Cooler {
   };
   // Returns whether the batch is full.
   using Visit = absl::FunctionRef<bool(Keyspace&, std::uint16_t slot, const EntryHandle&)>;
-  enum class Slots : std::uint8_t { kAll, kWarm, kWarmAndHidden };
+  enum class Slots : std::uint8_t { kAll, kWarm, kArrived };
 
-  static bool is_among(Slots slots, const Keyspace& keyspace, std::uint32_t slot);
-  bool has_staged_candidates() const;
+  std::uint64_t arrived_memory() const;
   bool walk(Cursor& cursor, Slots slots, Visit visit);
   static bool walk_part(Keyspace& keyspace, Cursor& cursor, std::uint64_t& effort, Visit visit);
 
   Databases& databases_;
   Cursor unused_;
-  Cursor staged_;
+  Cursor arrived_;
   Cursor misplaced_;
 };
 

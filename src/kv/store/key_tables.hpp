@@ -102,6 +102,9 @@ class KeyTables {
   // The slots that may have values which could be cooled. The Cooler clears their bits.
   const std::bitset<kSlotCount>& warm_slots() const { return warm_slots_; }
   std::bitset<kSlotCount>& warm_slots() { return warm_slots_; }
+  // The slots to which a move or a restore has brought values since the Cooler last took such ones.
+  const std::bitset<kSlotCount>& arrived_slots() const { return arrived_slots_; }
+  std::bitset<kSlotCount>& arrived_slots() { return arrived_slots_; }
 
   Location locate(std::string_view key);
   const EntryHandle& insert(const Location& location, EntryHandle entry);
@@ -155,6 +158,7 @@ class KeyTables {
   SlotDigests digests_;
   ColdRule cold_rule_;
   std::bitset<kSlotCount> warm_slots_;
+  std::bitset<kSlotCount> arrived_slots_;
   // The number of keys in each block of slots. slot_of() would be slow without it.
   std::array<std::uint32_t, kSlotCount / kBlockSlots> block_sizes_{};
 };

@@ -9,6 +9,15 @@
 #include "kv/store/snapshot_chunk.hpp"
 
 namespace holdfast::kv {
+namespace {
+
+// The arrival of a value is not a use of it, so it is cooled before the values that clients use.
+void note_staged(Keyspace& keyspace, std::uint16_t slot, const Entry& entry) {
+  entry.set_used(false);
+  keyspace.stored().tables().arrived_slots().set(slot);
+}
+
+}  // namespace
 
 std::uint64_t memory_of_slot(const Keyspace& keyspace, std::uint16_t slot) {
   const std::size_t indexed = keyspace.cache_index().size() > 0 ? keyspace.size_of_slot(slot) : 0;
@@ -59,7 +68,7 @@ bool stage_key(Keyspace& keyspace, const Pair& pair) {
     entry->set_revision(pair.revision);
     const auto location = keyspace.stored().tables().locate(pair.key);
     if (location.entry) keyspace.stored().detach(location, keyspace.garbage());
-    keyspace.stored().attach(location, std::move(entry));
+    note_staged(keyspace, location.slot, *keyspace.stored().attach(location, std::move(entry)));
     return true;
   }
   return change_staged_key(keyspace, pair, [&](const EntryHandle& entry) {
@@ -80,6 +89,7 @@ bool change_staged_key(Keyspace& keyspace, const Pair& pair,
     entry->set_revision(pair.revision);
     return true;
   });
+  note_staged(keyspace, location.slot, *entry);
   return fits;
 }
 

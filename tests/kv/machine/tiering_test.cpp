@@ -8,6 +8,8 @@
 #include "kv/random_changes.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
+#include "kv/store/moving_keys.hpp"
+#include "kv/store/snapshot_chunk.hpp"
 
 // Compares a state machine whose values are cold with one that has them in memory.
 
@@ -70,6 +72,29 @@ class TieredMachine : public Machine {
 
   MemoryStorage storage;
 };
+
+TEST(Cooling, ValuesHaveArrived_OnlyTheirUnusedOnesAreTakenUnlessTheyAreFew) {
+  TieredMachine machine;
+  const std::string value(4096, 'x');
+  machine.run({"SET", "{a}old", value});
+  for (const std::string_view key : {"{a}arrived", "{a}used"})
+    stage_key(machine.state().keyspace_to_change(0), {.key = key, .value = value, .revision = 1});
+  machine.run({"APPEND", "{a}used", "y"});
+  const auto taken_in_a_pass = [&](std::uint64_t arrived_bytes_min) {
+    CoolingBatch batch;
+    const CoolingChoice choice{.arrived_bytes_min = arrived_bytes_min};
+    while (!machine.state().cooler().collect_unused(choice, UINT64_MAX, batch)) continue;
+    EXPECT_TRUE(batch.write(machine.storage));
+    machine.state().cooler().finish(batch);
+    std::vector<std::string> keys;
+    for (const CoolingBatch::Item& item : batch.items) keys.push_back(item.key);
+    return keys;
+  };
+  EXPECT_THAT(taken_in_a_pass(0), testing::ElementsAre("{a}arrived"));
+  stage_key(machine.state().keyspace_to_change(0), {.key = "{b}", .value = value, .revision = 1});
+  EXPECT_THAT(taken_in_a_pass(1 << 20), testing::ElementsAre("{b}"));
+  EXPECT_THAT(taken_in_a_pass(1 << 20), testing::UnorderedElementsAre("{a}old", "{a}used"));
+}
 
 Words as_script(const std::vector<Words>& commands) {
   Words words{"EVAL",
