@@ -24,11 +24,22 @@ void SlotCopier::note_change(std::optional<std::string_view> key, ChangedBytes b
   large_.note_change(*key, bytes);
 }
 
+// A chunk ends before a key that was cooled during the wait, unless that is its first key. So the
+// first key is fetched again. The number of tries is limited, because clients may keep changing it.
 bool SlotCopier::fetch_values(const Keyspace& keyspace, std::size_t bytes) {
   constexpr std::size_t kKeysMax = 256;
-  if (fetched_) return fetched_->is_complete();
+  constexpr int kRefetchesMax = 3;
+  if (fetched_) {
+    if (!fetched_->is_complete()) return false;
+    const Entry* first = due_.empty() ? nullptr : keyspace.tables().find(due_.front());
+    if (!awaits_disk(first) || refetches_ == kRefetchesMax) return true;
+    ++refetches_;
+    fetched_->add(first->cold());
+    return false;
+  }
   if (keyspace.cold().keys == 0 || was_flushed_ || large_.is_sending()) return true;
   ValueHold& values = fetched_.emplace();
+  refetches_ = 0;
   std::uint64_t weight = 0;
   for (std::size_t at = 0; at < kKeysMax && weight < bytes; ++at) {
     if (at == due_.size() && !find_more_keys(keyspace)) break;

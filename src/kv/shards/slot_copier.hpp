@@ -74,6 +74,7 @@ class SlotCopier {
   std::set<std::string, std::less<>> changed_;
   std::optional<Unfinished> unfinished_;
   std::optional<ValueHold> fetched_;  // see fetch_values()
+  int refetches_ = 0;
   LargeKeys large_;
   std::set<std::string> sent_scripts_;  // SHA-1 hashes
   bool was_flushed_ = false;

@@ -6,6 +6,7 @@
 #include "kv/cold/cooler.hpp"
 #include "kv/machine/inline_chunk.hpp"
 #include "kv/random_changes.hpp"
+#include "kv/shards/slot_copier.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
 #include "kv/store/moving_keys.hpp"
@@ -333,6 +334,20 @@ TEST_F(LoadedCopies, ValueChangesWhileItIsFetched_TheOldOneIsDropped) {
   finish_reads();
   EXPECT_EQ(machine.read({"GETRANGE", "1", "-1", "-1"}), Reply::bulk("y"));
   EXPECT_EQ(loaded.bytes(), 0U);
+}
+
+TEST_F(LoadedCopies, KeysAreCooledWhileAMoveAwaitsOthers_ItsChunkDoesNotBlock) {
+  for (int key = 1; key < kKeys; ++key) machine.run({"APPEND", std::to_string(key), "y"});
+  const std::uint64_t blocking_reads = loaded.counts().blocking_reads;
+  const Keyspace& keyspace = machine.state().keyspace(0);
+  SlotCopier copier(SlotSpan(), kRules);
+  EXPECT_FALSE(copier.fetch_values(keyspace, 1 << 20));
+  machine.cool();
+  do {
+    finish_reads();
+  } while (!copier.fetch_values(keyspace, 1 << 20));
+  EXPECT_NE(copier.next_chunk(keyspace, machine.state().kept_scripts(), 1 << 20), "");
+  EXPECT_EQ(loaded.counts().blocking_reads, blocking_reads);
 }
 
 TEST_F(LoadedCopies, RecordIsCopiedToAnotherPlace_ItsCopyStays) {
