@@ -68,7 +68,8 @@ bool stage_key(Keyspace& keyspace, const Pair& pair) {
     entry->set_revision(pair.revision);
     const auto location = keyspace.stored().tables().locate(pair.key);
     if (location.entry) keyspace.stored().detach(location, keyspace.garbage());
-    note_staged(keyspace, location.slot, *keyspace.stored().attach(location, std::move(entry)));
+    const EntryHandle& staged = keyspace.stored().attach(location, std::move(entry));
+    note_staged(keyspace, location.slot, *staged);
     return true;
   }
   return change_staged_key(keyspace, pair, [&](const EntryHandle& entry) {
