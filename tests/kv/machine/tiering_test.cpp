@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "kv/cold/cooler.hpp"
 #include "kv/machine/inline_chunk.hpp"
@@ -87,8 +88,8 @@ TEST(Cooling, ValuesHaveArrived_OnlyTheirUnusedOnesAreTakenUnlessTheyAreFew) {
     while (!machine.state().cooler().collect_unused(choice, UINT64_MAX, batch)) continue;
     EXPECT_TRUE(batch.write(machine.storage));
     machine.state().cooler().finish(batch);
-    std::vector<std::string> keys;
-    for (const CoolingBatch::Item& item : batch.items) keys.push_back(item.key);
+    std::multiset<std::string> keys;
+    for (const CoolingBatch::Item& item : batch.items) keys.insert(item.key);
     return keys;
   };
   EXPECT_THAT(taken_in_a_pass(0), testing::ElementsAre("{a}arrived"));
