@@ -191,6 +191,7 @@ void PipelineClient::take(const resp::Value& reply) {
   Request request = std::move(outstanding_.front());
   outstanding_.pop_front();
   if (error != nullptr) {
+    const bool still_watches = request.purpose == Purpose::kReadWatched && !watched_.empty();
     watched_.clear();
     // The transaction was refused because of an error in a queued command, or because an earlier
     // WATCH was not answered.
@@ -199,6 +200,11 @@ void PipelineClient::take(const resp::Value& reply) {
       why = request.queued_error.empty() ? resp::error_text(resp::ErrorCode::kTryAgain, {why})
                                          : request.queued_error;
     take_error(std::move(request), why);
+    // The key would otherwise belong to the next transaction, which may be for another slot.
+    if (still_watches && stream_ != 0 && !moved_to_) {
+      outstanding_.push_back({.purpose = Purpose::kWatch, .command = {"UNWATCH"}});
+      return send_outstanding();
+    }
   } else {
     take_answer(request, reply);
   }
