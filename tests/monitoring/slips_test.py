@@ -119,6 +119,7 @@ class Certificates:
         # The originals are shared with the nodes that have the same id in other shards.
         own, new, name = shutil.copytree(certs, tmp_path / "own"), tmp_path / "new", f"node-{node.id}"
         restart(node, f"--tls-cert-file={own}/{name}.crt", f"--tls-key-file={own}/{name}.key")
+        await_doctor(shape, code=0)  # a node that is starting must not find a file half written
 
         holdfast.must("certs", new)
         authorities = certs / "ca.crt"
