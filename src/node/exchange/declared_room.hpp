@@ -1,5 +1,6 @@
 #pragma once
 
+#include "base/running_median.hpp"
 #include "node/core/context.hpp"
 
 namespace holdfast::node {
@@ -11,11 +12,14 @@ class DeclaredRoom {
   explicit DeclaredRoom(Context& node);
 
  private:
+  kv::MemberRoom steady_room();
   void write_missing();
 
   Context& node_;
   const OwnWrites::TopicId topic_;
   Instant check_at_;
+  Instant sample_at_;
+  RunningMedian disk_bytes_;
 };
 
 }  // namespace holdfast::node
