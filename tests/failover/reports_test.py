@@ -4,9 +4,8 @@ would then block a connection that heartbeats and votes need."""
 import json
 import struct
 
-from harness import Cluster, wait_until
+from harness import Cluster, Proxy, wait_until
 from harness.marks import shapeless
-from moving_in.servers import Proxy
 
 PACKET_BYTES = 1200  # this fits the smallest MTU of IPv6
 REPORT = 23

@@ -11,10 +11,11 @@ from .node import Node
 from .ports import HOST, free_port, free_ports
 from .process import Process
 from .program import ROOT, Program
+from .proxy import Proxy
 from .server import Redis, Server
 from .shapes import Shape
 from .store import Store
 from .waiting import repeating, wait_until
 
-__all__ = ["HOST", "ROOT", "STEADY", "Client", "Cluster", "Error", "Faults", "Node", "Process", "Program", "Redis",
-           "Server", "Shape", "Store", "ask", "encode", "free_port", "free_ports", "repeating", "wait_until"]
+__all__ = ["HOST", "ROOT", "STEADY", "Client", "Cluster", "Error", "Faults", "Node", "Process", "Program", "Proxy",
+           "Redis", "Server", "Shape", "Store", "ask", "encode", "free_port", "free_ports", "repeating", "wait_until"]

@@ -4,10 +4,10 @@ import subprocess
 
 import pytest
 
-from harness import HOST, free_port, wait_until
+from harness import HOST, Proxy, free_port, wait_until
 from harness.marks import shapeless
 from moving_in.redis_cluster import slot_of
-from moving_in.servers import Proxy, Sentinel
+from moving_in.servers import Sentinel
 from moving_in.target import switch_over
 
 pytestmark = shapeless("the tool finds the servers of its source in the same way for any store")

@@ -6,9 +6,9 @@ import threading
 
 import pytest
 
-from harness import wait_until
+from harness import Proxy, wait_until
 from moving_in.redis_cluster import slot_of
-from moving_in.servers import Proxy, Source
+from moving_in.servers import Source
 
 
 def start_over_option(output):

@@ -4,10 +4,9 @@ import re
 
 import pytest
 
-from harness import Store, wait_until
+from harness import Proxy, Store, wait_until
 from harness.marks import shapeless
 from moving_in.redis_cluster import slot_of, writing_to_all
-from moving_in.servers import Proxy
 from moving_in.target import output_of, switch_over
 from moving_in.workload import LIBRARY, await_more
 

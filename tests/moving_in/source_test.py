@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from harness import HOST, free_port, wait_until
+from harness import HOST, Proxy, free_port, wait_until
 from harness.marks import shapeless
-from moving_in.servers import Proxy, Sentinel, Source
+from moving_in.servers import Sentinel, Source
 from moving_in.workload import LIBRARY
 
 

@@ -4,9 +4,8 @@ import threading
 
 import pytest
 
-from harness import wait_until
+from harness import Proxy, wait_until
 from harness.marks import not_in, started_with
-from moving_in.servers import Proxy
 
 
 @pytest.fixture(autouse=True)
