@@ -22,6 +22,11 @@ Cooling::Cooling(const Config& config, std::uint64_t nonce, kv::StateMachine& ma
       loaded_(std::move(loaded)),
       tidied_{.files = files} {}
 
+std::uint64_t Cooling::loading_bytes_max(const TieringConfig& config, std::uint64_t maxmemory) {
+  if (maxmemory == 0) return config.loading_bytes_max;
+  return std::min(config.loading_bytes_max, maxmemory - maxmemory / 4);
+}
+
 bool Cooling::is_eager() const {
   return config_.tiering.eagerness != TieringConfig::Eagerness::kUnderPressure;
 }

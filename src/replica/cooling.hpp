@@ -29,9 +29,7 @@ class Cooling {
           std::shared_ptr<kv::LoadedValues> loaded, std::size_t files);
 
   // Returns the memory that the keys may take while a snapshot is loaded.
-  static std::uint64_t loading_bytes_max(std::uint64_t maxmemory) {
-    return maxmemory == 0 ? UINT64_MAX : maxmemory - maxmemory / 4;
-  }
+  static std::uint64_t loading_bytes_max(const TieringConfig& config, std::uint64_t maxmemory);
 
   // `heap_bytes` is called only if there is tiering. To be called in each turn, before step().
   void set_memory(const MemoryLimits& limits, const std::function<std::uint64_t()>& heap_bytes);

@@ -66,7 +66,7 @@ void Replica::set_memory(const MemoryLimits& limits,
   s.evictor.limit().set_limits(s.now, limits);
   s.evictor.limit().set_can_cool(s.cooling.can_cool());
   s.cooling.set_memory(limits, heap_bytes);
-  s.snapshots.set_loading_bytes_max(Cooling::loading_bytes_max(limits.maxmemory));
+  s.snapshots.set_loading_bytes_max(Cooling::loading_bytes_max(s.config.tiering, limits.maxmemory));
   s.fetch_limits.request_bytes_max = limits.request_bytes_max;
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
   if (auto error = s.machine.limit_indexes(limits.heap_bytes_max, heap_bytes); !error.empty())

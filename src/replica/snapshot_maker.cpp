@@ -42,7 +42,8 @@ bool SnapshotMaker::is_due(Instant now, const raft::Core& core,
                            const kv::StateMachine& machine) const {
   if (making_ || machine.is_inside_entry()) return false;
   if (replaces_ && now >= not_before_ && machine.applied_index() >= core.snapshot().index) {
-    return true;
+    // Restored nodes recognize each other by their backup, so it stays until the cluster has begun.
+    return !core.membership_at(machine.applied_index()).members.empty();
   }
   if (machine.applied_index() <= core.snapshot().index) return false;
   if (!waiting_.empty()) return true;

@@ -277,7 +277,7 @@ SnapshotWorker::Outcome SnapshotWorker::give_up_receiving(const std::string& rea
 }
 
 std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError>
-SnapshotWorker::load_newest() {
+SnapshotWorker::load_newest(bool has_cluster) {
   if (auto opened = cold_.load(); !opened) return std::unexpected(opened.error());
   const auto newest = store_.newest();
   if (!newest) {
@@ -285,9 +285,13 @@ SnapshotWorker::load_newest() {
     return std::nullopt;
   }
   const bool had_files = !cold_.files().empty();
-  StateLoader loader(limits_,
-                     {&cold_, cold_options_.memory_bytes_max, cold_options_.cools_without_tiering,
-                      cold_options_.cools_under_old_rules});
+  // A member that has never had cold files may still go back to a release without data tiering.
+  const bool may_go_back = has_cluster && !had_files;
+  StateLoader loader(
+      limits_, {.storage = &cold_,
+                .memory_bytes_max = cold_options_.memory_bytes_max,
+                .cools_without_tiering = cold_options_.cools_without_tiering,
+                .cools_under_old_rules = cold_options_.cools_without_tiering && !may_go_back});
   auto header = storage::read_snapshot(*disk_, newest->path,
                                        [&](std::string_view chunk) { return loader.add(chunk); });
   if (loader.is_newer) return std::unexpected(needs_newer_version(newest->path));

@@ -19,10 +19,9 @@ namespace holdfast::replica {
 struct ColdOptions {
   std::uint64_t file_bytes = ColdFolder::Options().file_bytes;
   std::uint64_t seed = 0;  // must be new at each start
-  // These three are as in kv::ColdLoading.
+  // These two are as in kv::ColdLoading.
   std::uint64_t memory_bytes_max = UINT64_MAX;
   bool cools_without_tiering = false;
-  bool cools_under_old_rules = false;
 };
 
 // Runs the jobs of a replica, one after another. The server does that on a thread of its own,
@@ -48,7 +47,9 @@ class SnapshotWorker {
 
   // Reads the newest snapshot and builds the state from which the node starts. Returns nothing if
   // there is no snapshot. Deletes the cold files of this node that the snapshot does not list.
-  std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError> load_newest();
+  // `has_cluster` is false for a restored backup with which no cluster has begun yet.
+  std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError> load_newest(
+      bool has_cluster);
   ColdFolder& cold_folder() { return cold_; }
 
  private:

@@ -67,12 +67,11 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
                                 .reuses_segments = true,
                                 .reaches = needs_log ? known.stored : Index(),
                                 .check_folder = check_folder};
-  const replica::ColdOptions cold{
-      .file_bytes = options.replica.tiering.file_bytes,
-      .seed = new_directory,
-      .memory_bytes_max = replica::Cooling::loading_bytes_max(options.maxmemory),
-      .cools_without_tiering = options.data_tiering == "yes",
-      .cools_under_old_rules = options.data_tiering == "yes" && !known.committed.index};
+  const replica::ColdOptions cold{.file_bytes = options.replica.tiering.file_bytes,
+                                  .seed = new_directory,
+                                  .memory_bytes_max = replica::Cooling::loading_bytes_max(
+                                      options.replica.tiering, options.maxmemory),
+                                  .cools_without_tiering = options.data_tiering == "yes"};
   auto stored =
       replica::open_persistent_state(disk, options.data, log, options.replica.limits, cold);
   if (!stored) return refuse(stored.error());
