@@ -45,9 +45,10 @@ struct Endpoint {
 };
 
 struct ClusterOptions {
-  std::size_t nodes = 3;   // their ids are 1 to `nodes`
-  std::size_t spares = 0;  // the last `spares` nodes wait to be added to the cluster
-  bool restored = false;   // the others begin with the data of a backup
+  std::size_t nodes = 3;          // their ids are 1 to `nodes`
+  std::size_t spares = 0;         // the last `spares` nodes wait to be added to the cluster
+  bool restored = false;          // the others begin with the data of a backup
+  std::uint32_t backup_keys = 0;  // the number of keys in that backup; no client uses them
   std::uint64_t seed = 1;
   StartProgram start;  // start_node(…), or a function that starts the Raft core alone
   NetworkConditions conditions;

@@ -1,9 +1,12 @@
 // The part of Cluster about membership: nodes that are added, removed, or lose their data.
 
 #include <algorithm>
+#include <array>
 #include <span>
 
 #include "base/check.hpp"
+#include "kv/core/batch.hpp"
+#include "kv/store/tiering.hpp"
 #include "sim/cluster.hpp"
 #include "storage/restore.hpp"
 #include "storage/snapshot/snapshot_file.hpp"
@@ -36,11 +39,35 @@ class IgnoredReplies final : public kv::ApplyEvents {
   void opened(NodeId, std::uint64_t, Index) override {}
 };
 
-// The backup of another cluster, which had no keys.
-std::string make_backup() {
+// Returns the log entry at kBackupEnd, which sets `keys` values that are large enough to be cooled.
+std::string make_entry(std::uint32_t keys) {
+  if (keys == 0) return "";
+  constexpr NodeId kSource(1000);
+  const std::string value(2 * kv::kColdBytesMin, 'v');
+  std::string commands;
+  for (std::uint32_t number = 0; number < keys; ++number) {
+    const std::string key = "backup:" + std::to_string(number);
+    commands += kv::encoded_command(std::to_array<std::string_view>({"SET", key, value}));
+  }
+  std::string entry;
+  Writer out(entry);
+  kv::put_entry_header({}, out);
+  kv::put_batch(kv::OpenEpoch{.source = kSource}, out);
+  kv::put_batch(kv::CommandBatch{.source = kSource,
+                                 .epoch = kBackupEnd.index,
+                                 .first_seq = 1,
+                                 .value_bytes_max = UINT32_MAX,
+                                 .count = keys,
+                                 .commands = commands},
+                out);
+  return entry;
+}
+
+// Returns the backup of another cluster.
+std::string make_backup(std::string_view entry) {
   kv::StateMachine state;
   IgnoredReplies ignored;
-  state.apply(kBackupEnd.index, "", ignored);
+  state.apply(kBackupEnd.index, entry, ignored);
   storage::SnapshotEncoder encoder({.number = 4712, .meta = {kBackupEnd, {}}});
   std::string file = encoder.header();
   state.begin_snapshot();
@@ -57,7 +84,9 @@ std::string make_backup() {
 void Cluster::restore_backup(NodeId id) {
   const std::string path = "/backup";
   VirtualDisk& disk = process(id).disk();
-  CHECK(storage::create_durably(disk, path, make_backup()));
+  const std::string entry = make_entry(options_.backup_keys);
+  monitor_.set_backup_entry(entry);
+  CHECK(storage::create_durably(disk, path, make_backup(entry)));
   CHECK(storage::restore_backup(disk, path, kFolder, storage::new_identity(id, next_seed())));
 }
 

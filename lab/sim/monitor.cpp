@@ -4,6 +4,7 @@
 #include <ranges>
 #include <stdexcept>
 
+#include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "kv/core/rules.hpp"
 
@@ -37,7 +38,10 @@ void Monitor::booted(NodeId id, const raft::Restored& restored) {
   if (has_given_up_) return;
   // A cluster that has committed nothing can only have a snapshot from a backup.
   const raft::Position backup = restored.snapshot.last;
-  if (committed_.empty()) committed_.assign(backup.index.value(), {.term = backup.term});
+  if (committed_.empty() && backup.index) {
+    committed_.assign(backup.index.value(), {.term = backup.term});
+    if (refusals_ != nullptr) CHECK(!refusals_->apply(backup.index, backup_entry_));
+  }
   Node& node = nodes_[id];
   require(restored.hard_state.term >= node.durable.term, "a durable term was forgotten", id);
   const bool same_term = restored.hard_state.term == node.durable.term;

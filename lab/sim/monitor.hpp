@@ -53,6 +53,8 @@ class Monitor {
   void check_refusals(const kv::Limits& limits, Counters& counters) {
     refusals_ = std::make_unique<RefusalCheck>(limits, counters);
   }
+  // Sets the payload of the only log entry that the backup of a restored cluster has applied.
+  void set_backup_entry(std::string payload) { backup_entry_ = std::move(payload); }
   // The node starts again with another disk, so it has lost its term, votes and entries, or some of
   // them.
   void disk_replaced(NodeId id);
@@ -146,6 +148,7 @@ class Monitor {
   std::map<std::tuple<std::uint64_t, Index, Term>, EntrySummary> entries_;  // by cluster first
   std::map<Index, std::uint64_t> digests_;
   std::unique_ptr<RefusalCheck> refusals_;
+  std::string backup_entry_;
 };
 
 }  // namespace holdfast::sim

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <charconv>
 #include <utility>
+#include <variant>
+
+#include "sim/monitor.hpp"
 
 namespace holdfast::sim {
 
@@ -37,6 +40,11 @@ class NodeProgram final : public Program {
     node_.disk_room_changed(room, room == storage::DiskRoom::kLost ? "deleted" : "no space");
   }
   void snapshot_done(replica::SnapshotResult result) override {
+    // After a restart, the other restored nodes would take the new snapshot for another backup.
+    if (std::holds_alternative<replica::result::SnapshotMade>(result) &&
+        core().membership().members.empty()) {
+      throw Monitor::Violation("a node replaced its backup before its cluster began");
+    }
     node_.snapshot_done(std::move(result));
   }
   void end_turn() override { node_.end_turn(); }
@@ -85,6 +93,10 @@ std::expected<StartedProgram, node::StartError> start(node::Options options, con
   if (!recovered) return std::unexpected(recovered.error());
   replica::PersistentState& stored = recovered->stored;
   boot.restored(stored.restored);
+  if (stored.initial.has_cooled) {
+    stored.notes.emplace_back(stored.restored.has_cluster() ? "cooled the values of a snapshot"
+                                                            : "cooled the values of a backup");
+  }
   auto program = std::make_unique<NodeProgram>(std::move(options), boot, *recovered);
   return StartedProgram{.folder = std::move(recovered->folder),
                         .wal = std::move(stored.wal),

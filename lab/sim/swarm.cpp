@@ -29,6 +29,7 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "keys that fit stayed",
     "writes refused by a small maxmemory",
     "start: restored log",
+    "start: cooled the values of a snapshot",
     "stop: fdatasync /data/log/",
     "stop: /data/log/",
     "stop: clean",

@@ -20,6 +20,7 @@ ClusterOptions cluster_options(const Plan& plan, Place place, Observer* observer
   // A node may exceed its limit on pending bytes by this much, because an empty queue accepts a
   // write of any size, and replies do not count towards the limit.
   constexpr std::size_t kPendingSlack = 1 << 20;
+  constexpr std::uint32_t kBackupKeys = 10;  // more than a node may keep in memory while it loads
   const auto command_line = [&plan, &changes, place](NodeId id) {
     node::Options options;
     options.replica = plan.replica;
@@ -39,6 +40,7 @@ ClusterOptions cluster_options(const Plan& plan, Place place, Observer* observer
   return {.nodes = plan.nodes + plan.spares,
           .spares = plan.spares,
           .restored = plan.restored && place.site == 1,
+          .backup_keys = plan.has_tiering ? kBackupKeys : 0,
           .seed = plan.seed,
           .start = start_node(command_line, place.site),
           .conditions = {},

@@ -309,6 +309,10 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "a follower deletes a cold file that the snapshot in transfer needs"},
     {Bug::kColdChecksumSkipped, "cold-checksum-skipped",
      "the checksum of a cold record is not compared"},
+    {Bug::kCooledBeforeUpgrade, "cooled-before-upgrade",
+     "a node cools values at its start, although it may still go back to an earlier release"},
+    {Bug::kBackupReplacedEarly, "backup-replaced-early",
+     "a restored node makes a snapshot before its cluster has begun"},
 });
 
 }  // namespace

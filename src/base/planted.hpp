@@ -187,6 +187,8 @@ enum class Bug : std::uint8_t {
   kUsedColdFileDeleted,
   kExpectedColdFileDeleted,
   kColdChecksumSkipped,
+  kCooledBeforeUpgrade,
+  kBackupReplacedEarly,
 };
 
 struct PlantedBug {

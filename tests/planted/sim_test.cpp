@@ -205,6 +205,8 @@ constexpr auto kHuntsInTiering = std::to_array<Hunt>({
     {Bug::kListedColdFileDeleted, 100},
     {Bug::kUsedColdFileDeleted, 100},
     {Bug::kExpectedColdFileDeleted, 500},
+    {Bug::kCooledBeforeUpgrade, 500},
+    {Bug::kBackupReplacedEarly, 100},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInTiering, testing::ValuesIn(kHuntsInTiering),
