@@ -43,11 +43,15 @@ class Port {
 
   void exchange(std::string_view request, std::size_t cut) {
     tcp::socket client(io_);
-    client.connect(address_);
+    ErrorCode error;
+    do {
+      client.close();
+      client.connect(address_, error);
+    } while (error == asio::error::interrupted);  // by libFuzzer's timer
+    CHECK(!error);
     client.set_option(tcp::no_delay(true));
     // Close with a reset, so that the port does not stay in TIME_WAIT.
     client.set_option(tcp::socket::linger(true, 0));
-    ErrorCode error;
     for (const std::string_view piece : {request.substr(0, cut), request.substr(cut)}) {
       asio::write(client, asio::buffer(piece), error);
       io_.poll();

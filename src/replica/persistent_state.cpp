@@ -24,11 +24,11 @@ std::expected<PersistentState, Error> open_log_and_snapshots(storage::Disk& disk
   if (!opened) return std::unexpected(opened.error());
   auto store = storage::SnapshotStore::open(disk, dir);
   if (!store) return std::unexpected(store.error());
-  if (const auto snapshot = store->newest()) opened->restored.snapshot = snapshot->meta;
   SnapshotWorker worker(disk, dir, std::move(*store), limits, options.identity.directory, cold);
-  auto newest = worker.load_newest(opened->restored.has_cluster());
+  auto newest = worker.load_newest();
   if (!newest) return std::unexpected(newest.error());
   if (*newest) {
+    opened->restored.snapshot = std::move((*newest)->meta);
     initial.state = std::move((*newest)->state);
     initial.snapshot = (*newest)->id;
     initial.has_cooled = (*newest)->has_cooled;
