@@ -63,7 +63,7 @@ std::string make_entry(std::uint32_t keys) {
   return entry;
 }
 
-// Returns the backup of another cluster.
+// Returns the backup of another cluster that has applied only `entry`.
 std::string make_backup(std::string_view entry) {
   kv::StateMachine state;
   IgnoredReplies ignored;

@@ -53,7 +53,7 @@ class Monitor {
   void check_refusals(const kv::Limits& limits, Counters& counters) {
     refusals_ = std::make_unique<RefusalCheck>(limits, counters);
   }
-  // Sets the payload of the only log entry that the backup of a restored cluster has applied.
+  // Sets the payload of the log entry that produced the state in a restored cluster's backup.
   void set_backup_entry(std::string payload) { backup_entry_ = std::move(payload); }
   // The node starts again with another disk, so it has lost its term, votes and entries, or some of
   // them.

@@ -37,12 +37,14 @@ class NodeProgram final : public Program {
   void link_reset(NodeId peer) override { node_.peer_link_reset(peer); }
   void persisted(Ticket ticket) override { node_.log_persisted(ticket); }
   void disk_room_changed(storage::DiskRoom room) override {
+    has_lost_files_ |= room == storage::DiskRoom::kLost;
     node_.disk_room_changed(room, room == storage::DiskRoom::kLost ? "deleted" : "no space");
   }
   void snapshot_done(replica::SnapshotResult result) override {
-    // After a restart, the other restored nodes would take the new snapshot for another backup.
+    // If this node restarted, the other restored nodes would mistake its new snapshot for a
+    // different backup, and refuse the node.
     if (std::holds_alternative<replica::result::SnapshotMade>(result) &&
-        core().membership().members.empty()) {
+        core().membership().members.empty() && !has_lost_files_) {
       throw Monitor::Violation("a node replaced its backup before its cluster began");
     }
     node_.snapshot_done(std::move(result));
@@ -60,6 +62,7 @@ class NodeProgram final : public Program {
  private:
   node::Options options_;
   node::Node node_;
+  bool has_lost_files_ = false;
 };
 
 // Gives a joining node the answer that its node::Joiner has got; see Operator.

@@ -30,6 +30,7 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "writes refused by a small maxmemory",
     "start: restored log",
     "start: cooled the values of a snapshot",
+    "start: cooled the values of a backup",
     "stop: fdatasync /data/log/",
     "stop: /data/log/",
     "stop: clean",

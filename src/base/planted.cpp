@@ -310,7 +310,7 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
     {Bug::kColdChecksumSkipped, "cold-checksum-skipped",
      "the checksum of a cold record is not compared"},
     {Bug::kCooledBeforeUpgrade, "cooled-before-upgrade",
-     "a node cools values at its start, although it may still go back to an earlier release"},
+     "a node cools values at its start, although a downgrade must still be possible"},
     {Bug::kBackupReplacedEarly, "backup-replaced-early",
      "a restored node makes a snapshot before its cluster has begun"},
 });

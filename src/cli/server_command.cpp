@@ -134,7 +134,7 @@ void start_logging(const Options& options) {
 // Writes the waiting lines, and ends the process. If that takes longer than a second, nobody reads
 // them. Static objects are not destroyed; see server::ReadThreads.
 [[noreturn]] void finish_logging_and_exit(int exit_code) {
-  // This keeps the loggers, so that neither of the threads that use them now destroys one.
+  // Hold both loggers, so that no other thread destroys one by dropping the last reference.
   const auto loggers = std::pair(spdlog::default_logger(), spdlog::get(server::kUnfilteredLogger));
   std::promise<void> written;
   auto is_written = written.get_future();

@@ -27,6 +27,13 @@ Duration time_for(std::size_t bytes) {
   return Duration(std::chrono::seconds(1)) * bytes / kCopiedPerSecond;
 }
 
+// Until this is true, a restored node that starts tells the others the number of its snapshot, so
+// that they can check that all have the same backup. A new snapshot would have another number.
+bool has_cluster_on_disk(const raft::Core& core) {
+  const Index saved = core.snapshot().index;
+  return core.durable_index() > saved || !core.membership_at(saved).members.empty();
+}
+
 }  // namespace
 
 void SnapshotMaker::applying_took(Duration time) {
@@ -42,12 +49,14 @@ bool SnapshotMaker::is_due(Instant now, const raft::Core& core,
                            const kv::StateMachine& machine) const {
   if (making_ || machine.is_inside_entry()) return false;
   if (replaces_ && now >= not_before_ && machine.applied_index() >= core.snapshot().index) {
-    // Restored nodes recognize each other by their backup, so it stays until the cluster has begun.
-    return !core.membership_at(machine.applied_index()).members.empty();
+    return are_files_lost_ || has_cluster_on_disk(core);
   }
   if (machine.applied_index() <= core.snapshot().index) return false;
   if (!waiting_.empty()) return true;
-  return now >= not_before_ && has_outgrown(machine, 1);
+  // A node with less memory could not load a snapshot whose rules have no data tiering.
+  const bool is_outdated = machine.tiering().is_on && core.snapshot().index &&
+                           !kv::has(saved_rules_, kv::feature::kTiering);
+  return now >= not_before_ && (is_outdated || has_outgrown(machine, 1));
 }
 
 // Whether the log has more than `times` the bytes or the work that make a snapshot due.
@@ -180,6 +189,7 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
   work_at_begin_ = std::exchange(work_, 0);
   changes_at_begin_ = machine.change_count();
   state_bytes_at_begin_ = machine.state_bytes();
+  rules_at_begin_ = machine.rules();
   number_ = prng_.next();
   for (Waiting& waiting : waiting_) waiting.has_begun = true;
   // The file will replace the log up to its last entry, so the two must agree.
@@ -206,6 +216,7 @@ Index SnapshotMaker::on(const result::SnapshotMade& made) {
     making_.reset();
     saved_changes_ = changes_at_begin_;
     saved_state_bytes_ = state_bytes_at_begin_;
+    saved_rules_ = rules_at_begin_;
     replaces_ = false;
     complete_if(true, kv::Reply::ok());
   }

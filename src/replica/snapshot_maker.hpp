@@ -31,13 +31,14 @@ namespace holdfast::replica {
 // the log's growth. It never stops.
 class SnapshotMaker {
  public:
-  // `state_bytes` is the size of the state in the newest snapshot.
-  SnapshotMaker(std::uint64_t nonce, const Config& config, std::size_t state_bytes)
+  // `saved` is the state in the newest snapshot.
+  SnapshotMaker(std::uint64_t nonce, const Config& config, const kv::StateMachine& saved)
       : config_(config),
         prng_(nonce),
         turns_(config.raft.id),
         limits_(config),
-        saved_state_bytes_(state_bytes) {}
+        saved_state_bytes_(saved.state_bytes()),
+        saved_rules_(saved.rules()) {}
 
   SnapshotTurns& turns() { return turns_; }
   LogLimits& limits() { return limits_; }
@@ -56,6 +57,7 @@ class SnapshotMaker {
   // present state, or of a later one, is durable.
   void request(RequestKey key);
   // Makes a snapshot even if nothing has changed, because the newest file or the log can't be read.
+  // A restored node first waits until its cluster has begun.
   void replace() { replaces_ = true; }
 
   // Begins a snapshot if one is due, and adds jobs for as many chunks as may wait to be written.
@@ -63,6 +65,7 @@ class SnapshotMaker {
             std::vector<SnapshotJob>& jobs);
   // Stops making a snapshot, because a received one has replaced the state with one of this size.
   void abandon(std::size_t state_bytes, std::vector<SnapshotJob>& jobs);
+  void set_saved_rules(std::uint32_t rules) { saved_rules_ = rules; }  // of a received snapshot
 
   // The results of the jobs. They are ignored if the snapshot was abandoned meanwhile.
   void on(const result::ChunkAdded& added) {
@@ -118,6 +121,7 @@ class SnapshotMaker {
   LogLimits limits_;
   LogDelay log_delay_;
   std::size_t saved_state_bytes_;  // in the newest snapshot
+  std::uint32_t saved_rules_;      // of the same snapshot
   bool is_disk_full_ = false;
   bool are_files_lost_ = false;
   std::uint64_t replaced_bytes_ = 0;
@@ -130,6 +134,7 @@ class SnapshotMaker {
   std::uint64_t work_at_begin_ = 0;     // the same for work_
   std::uint64_t changes_at_begin_ = 0;  // StateMachine::change_count() when it began
   std::size_t state_bytes_at_begin_ = 0;
+  std::uint32_t rules_at_begin_ = 0;
   std::uint64_t saved_changes_ = 0;
   bool is_copied_ = false;           // there are jobs for all of its chunks
   std::size_t copied_bytes_ = 0;     // of its chunks so far

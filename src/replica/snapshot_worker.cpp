@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "kv/machine/state_builder.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 #include "storage/lost_files.hpp"
 #include "storage/snapshot/snapshot_read.hpp"
@@ -179,6 +178,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::CheckReceived&) {
   if (!reader.is_complete() || reader.header().applied_index != meta->last.index) {
     return give_up_receiving(storage::incomplete_state("the snapshot").message);
   }
+  checked_ = *meta;
   return result::ReceivedIsWhole{receiving_, meta->terms, inbox_.expect(cold_, listed)};
 }
 
@@ -190,8 +190,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::AbandonReceive&) {
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::FinishReceive& finish) {
   if (!store_.is_receiving()) return std::nullopt;
-  StateLoader loader(limits_,
-                     {&cold_, finish.memory_bytes_max, cold_options_.cools_without_tiering});
+  StateLoader loader(limits_, cold_loading(checked_, finish.memory_bytes_max));
   auto received =
       store_.finish_receive([&](std::string_view chunk) { return loader.add(chunk); },
                             [&](const raft::SnapshotMeta& meta) { return loader.finish(meta); });
@@ -276,8 +275,20 @@ SnapshotWorker::Outcome SnapshotWorker::give_up_receiving(const std::string& rea
   return result::ReceiveFailed{receiving_, reason};
 }
 
+// Cold files prevent a downgrade to a release without data tiering. So under old rules, a node
+// writes its first one only for a restored backup, which may be of any size.
+kv::ColdLoading SnapshotWorker::cold_loading(const raft::SnapshotMeta& meta,
+                                             std::uint64_t memory_bytes_max) {
+  const bool is_backup = meta.membership.members.empty();
+  const bool keeps_way_back = !is_backup && cold_.files().empty();
+  return {.storage = &cold_,
+          .memory_bytes_max = memory_bytes_max,
+          .cools_without_tiering = cold_options_.cools_without_tiering,
+          .cools_under_old_rules = cold_options_.cools_without_tiering && !keeps_way_back};
+}
+
 std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError>
-SnapshotWorker::load_newest(bool has_cluster) {
+SnapshotWorker::load_newest() {
   if (auto opened = cold_.load(); !opened) return std::unexpected(opened.error());
   const auto newest = store_.newest();
   if (!newest) {
@@ -285,13 +296,7 @@ SnapshotWorker::load_newest(bool has_cluster) {
     return std::nullopt;
   }
   const bool had_files = !cold_.files().empty();
-  // A member that has never had cold files may still go back to a release without data tiering.
-  const bool may_go_back = has_cluster && !had_files;
-  StateLoader loader(
-      limits_, {.storage = &cold_,
-                .memory_bytes_max = cold_options_.memory_bytes_max,
-                .cools_without_tiering = cold_options_.cools_without_tiering,
-                .cools_under_old_rules = cold_options_.cools_without_tiering && !may_go_back});
+  StateLoader loader(limits_, cold_loading(newest->meta, cold_options_.memory_bytes_max));
   auto header = storage::read_snapshot(*disk_, newest->path,
                                        [&](std::string_view chunk) { return loader.add(chunk); });
   if (loader.is_newer) return std::unexpected(needs_newer_version(newest->path));

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "kv/machine/state_builder.hpp"
 #include "kv/store/session.hpp"
 #include "replica/cold_folder.hpp"
 #include "replica/cold_inbox.hpp"
@@ -47,9 +48,7 @@ class SnapshotWorker {
 
   // Reads the newest snapshot and builds the state from which the node starts. Returns nothing if
   // there is no snapshot. Deletes the cold files of this node that the snapshot does not list.
-  // `has_cluster` is false for a restored backup with which no cluster has begun yet.
-  std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError> load_newest(
-      bool has_cluster);
+  std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError> load_newest();
   ColdFolder& cold_folder() { return cold_; }
 
  private:
@@ -81,6 +80,7 @@ class SnapshotWorker {
   Outcome on(const job::Free&) { return std::nullopt; }
   Outcome on(const job::ReturnMemory&) { return std::nullopt; }  // see server::SnapshotThread
 
+  kv::ColdLoading cold_loading(const raft::SnapshotMeta& meta, std::uint64_t memory_bytes_max);
   storage::IoResult<void> add_with_values(const job::AddChunk& add);
   std::expected<std::string, std::string> read_backup(const storage::Snapshot& snapshot,
                                                       Tiered& tiered, const FetchRequest& wanted);
@@ -98,6 +98,7 @@ class SnapshotWorker {
   std::uint64_t making_ = 0;  // job::BeginSnapshot::number
   // The snapshot that is being made gets the cold values in place of their stubs.
   bool makes_backup_ = false;
+  raft::SnapshotMeta checked_;  // of the snapshot that job::CheckReceived has verified last
   storage::SnapshotId receiving_;
   ColdOptions cold_options_;
   ColdFolder cold_;

@@ -234,7 +234,7 @@ struct Report {
   std::vector<NodeId> peers_down = {};  // empty while all disks have room
   // The sender can't apply this entry, because it needs a damaged value; see replica::ColdRepair.
   std::optional<std::uint64_t> halted_at = {};
-  // Replaces `health` from feature::kCompressedFacts on; see node::CompressedFacts.
+  // Under feature::kCompressedFacts, this is sent instead of `health`; see node::CompressedFacts.
   std::optional<Payload> compressed_health = {};
 
   bool operator==(const Report&) const = default;

@@ -153,43 +153,6 @@ def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, commit, holdf
             assert not list(log.glob("*.spare.tmp"))  # a later release may have made its own by now
 
 
-@shapeless("one node has settings of its own")
-@pytest.mark.parametrize("end", ["stop", "kill"])
-def test_downgrade_works_although_the_node_was_started_with_data_tiering(old, holdfast, end):
-    value = "v" * 100_000
-    with Cluster(old, 2) as cluster:
-        node = cluster[1]
-        node.connect().must_all([("SET", number, value) for number in range(200)])
-        wait_until("a snapshot", lambda: not isinstance(node.ask("RAFT", "SNAPSHOT"), Error))
-        getattr(node, end)()
-        node.program = holdfast
-        node.start("--data-tiering=yes", "--maxmemory=16mb")
-        node.await_answer("DBSIZE")
-        assert not (node.data / "cold").exists()
-        change_version(node, old)
-        assert node.ask("GET", 0) == value
-
-
-@shapeless("the backup is restored into one folder")
-def test_backup_of_the_old_version_is_cooled_while_it_loads_at_each_start(old, holdfast, cleanup, tmp_path):
-    value = "v" * 100_000
-    with Cluster(old, 1) as source:
-        source[1].connect().must_all([("SET", number, value) for number in range(400)])
-        old.must("backup", tmp_path / "backup", "--endpoints", source.endpoints)
-    # Without the second node, the cluster does not begin, and the first one makes no snapshot of its own.
-    cluster = cleanup.push(Cluster(holdfast, 2, ["--data-tiering=yes", "--maxmemory=16mb"]))
-    for node in cluster:
-        holdfast.must("restore", tmp_path / "backup", f"--id={node.id}", f"--data={node.data}")
-    for _ in range(2):
-        cluster[1].start()
-        cluster[1].await_ready()
-        assert int(cluster[1].info("memory")["cold_keys"]) > 200
-        cluster[1].stop()
-    cluster.start()
-    cluster[1].await_answer("DBSIZE")
-    assert cluster[1].ask("GET", 0) == value
-
-
 @not_in("single", reason="there is no node to join")
 def test_last_old_node_that_loses_its_disk_joins_again_under_its_rules(start, old, holdfast):
     shape = start(old)

@@ -136,7 +136,7 @@ inline constexpr Feature kLoggedCommits{9};       // the records of the log on d
 inline constexpr Feature kScriptAddress{9};       // the log can name a script's client, for the audit log
 inline constexpr Feature kPatternWidth{9};        // =~ in JSONPath counts only the parts that can be active at once
 inline constexpr Feature kTiering{9};             // the setting data-tiering; a string's digest needs only its checksum
-inline constexpr Feature kCompressedFacts{9};     // the health in a report between members is compressed
+inline constexpr Feature kCompressedFacts{9};     // members compress the health facts in their reports
 }  // namespace feature
 // clang-format on
 

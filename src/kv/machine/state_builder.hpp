@@ -17,8 +17,8 @@ struct ColdLoading {
   std::uint64_t memory_bytes_max = UINT64_MAX;
   // Values are cooled even if data tiering is off in the snapshot.
   bool cools_without_tiering = false;
-  // The same for a snapshot whose rules are too old for data tiering. An earlier release can't read
-  // the node's files afterwards.
+  // Values are cooled even if the snapshot's rules are too old for data tiering. An earlier release
+  // then can't read the node's next snapshot.
   bool cools_under_old_rules = false;
 };
 

@@ -8,13 +8,13 @@
 namespace holdfast::node {
 
 // Compresses the encoded health::Facts for wire::Report, so that a report usually fits into one
-// packet. If a path loses large packets, as with a wrong MTU, a larger report would block the
-// connection for heartbeats and votes too, and no node could lead.
+// packet. If the network drops large packets, as with a wrong MTU, a larger report would stall the
+// connection that also carries heartbeats and votes. No node could then lead.
 //
 // The format is the u32 size of the facts, and a zstd frame.
 class CompressedFacts {
  public:
-  // Repeats the last result while `facts` stay the same.
+  // Returns the cached result if `facts` equal those of the last call.
   const Payload& compress(const Payload& facts);
   // Returns nullopt if the bytes are malformed.
   static std::optional<Payload> decompress(const Payload& compressed);

@@ -13,7 +13,8 @@ inline constexpr const char* kUnfilteredLogger = "unfiltered";
 void apply_log_settings(const node::Options& options);
 // Like apply_log_settings(), for changed settings only. May be called while other threads log.
 void follow_log_settings(const node::Options& options, const node::Options& before);
-// Logs the text whatever --log-level says, if kUnfilteredLogger is registered.
+// Logs the text regardless of --log-level. Without a registered kUnfilteredLogger, the level
+// applies.
 void log_unfiltered(spdlog::level::level_enum level, const std::string& text);
 
 }  // namespace holdfast::server

@@ -1,0 +1,100 @@
+"""Tests data tiering with the folders and backups of an earlier version, whose program is `old`."""
+
+import pytest
+
+from harness import Cluster, Error, wait_until
+from harness.marks import shapeless
+from upgrade.versions import change_version, may_build, program_of
+
+pytestmark = [may_build, shapeless("the nodes have settings of their own")]
+
+VALUE = "v" * 100_000
+SMALL = ("--data-tiering=yes", "--maxmemory=16mb")
+
+
+@pytest.fixture
+def old(commit):
+    return program_of(commit)
+
+
+def fill(node):
+    """Writes more than fits into SMALL, and makes a snapshot."""
+    node.connect().must_all([("SET", number, VALUE) for number in range(300)])
+    wait_until("a snapshot", lambda: not isinstance(node.ask("RAFT", "SNAPSHOT"), Error))
+
+
+def cold_keys(node):
+    return int(node.info("memory").get("cold_keys", 0))
+
+
+@pytest.fixture
+def restored(old, holdfast, cleanup, tmp_path):
+    """Returns two nodes that are not started. The given ones have a restored backup of the old version."""
+    def restore(*numbers):
+        with Cluster(old, 1) as source:
+            fill(source[1])
+            old.must("backup", tmp_path / "backup", "--endpoints", source.endpoints)
+        cluster = cleanup.push(Cluster(holdfast, 2, SMALL, steady=False))
+        for number in numbers:
+            holdfast.must("restore", tmp_path / "backup", f"--id={number}", f"--data={cluster[number].data}")
+        return cluster
+
+    return restore
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_downgrade_works_although_the_node_was_started_with_data_tiering(old, holdfast, end):
+    with Cluster(old, 2) as cluster:
+        node = cluster[1]
+        fill(node)
+        getattr(node, end)()
+        node.program = holdfast
+        node.start(*SMALL)
+        node.await_answer("DBSIZE")
+        assert not (node.data / "cold").exists()
+        change_version(node, old)
+        assert node.ask("GET", 0) == VALUE
+
+
+def test_snapshot_of_the_old_version_is_replaced_when_tiering_is_in_force(old, holdfast):
+    with Cluster(old, 1) as cluster:
+        node = cluster[1]
+        fill(node)
+        node.stop()
+        before = max(node.data.glob("snapshot/*.snap"))
+        node.program = holdfast
+        node.start("--data-tiering=yes", "--maxmemory=1gb")
+        wait_until("a new snapshot", lambda: max(node.data.glob("snapshot/*.snap")) != before)
+        assert cold_keys(node) == 0
+
+
+def test_restored_node_restarts_before_its_cluster_begins(restored):
+    cluster = restored(1, 2)
+    for _ in range(2):
+        cluster[1].start()
+        cluster[1].await_ready()
+        assert cold_keys(cluster[1]) > 100
+        cluster[1].stop()
+    cluster.start()
+    assert cluster.leader().ask("GET", 0) == VALUE
+
+
+def test_empty_node_cools_the_restored_backup_that_it_gets(restored):
+    cluster = restored(1)
+    cluster[1].start("--maxmemory=1gb")  # this node cools nothing, so it sends the backup itself
+    cluster[2].start()
+    cluster[2].await_answer("DBSIZE")
+    assert cold_keys(cluster[2]) > 100 and cluster[2].ask("GET", 0) == VALUE
+
+
+def test_restored_backup_rots_and_is_replaced_for_an_empty_node(restored):
+    cluster = restored(1)
+    cluster[1].start("--maxmemory=1gb")
+    cluster[1].await_ready()
+    backup, = cluster[1].data.glob("snapshot/*.snap")
+    with backup.open("r+b") as file:
+        file.seek(backup.stat().st_size // 2)
+        file.write(b"garbage!")
+    cluster[2].start()
+    cluster[2].await_answer("DBSIZE")
+    assert cluster[2].ask("GET", 0) == VALUE
