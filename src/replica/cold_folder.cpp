@@ -94,6 +94,10 @@ kv::ColdFileRef ColdFolder::file(std::uint64_t id) {
   return file;
 }
 
+std::uint64_t ColdFolder::reserve_bytes() const {
+  return storage::reserve_size(*disk_, data_dir_);
+}
+
 storage::IoResult<void> ColdFolder::make_dir() {
   auto made = disk_->make_dir(dir_);
   if (!made && made.error().kind != storage::IoError::Kind::kExists) return made;

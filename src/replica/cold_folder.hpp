@@ -88,6 +88,7 @@ class ColdFolder final : public kv::ColdStorage {
   std::string path_of(std::uint64_t id) const;
   const Options& options() const { return options_; }
   std::uint64_t free_bytes() const { return disk_->space(data_dir_).free; }
+  std::uint64_t reserve_bytes() const;
   const std::shared_ptr<kv::LoadedValues>& loaded_values() const { return loaded_; }
 
  private:

@@ -20,6 +20,14 @@ double garbage_share(const OpenColdFile* file) {
   return static_cast<double>(garbage_in(*file)) / static_cast<double>(file->bytes + 1);
 }
 
+// Compaction frees space only after a whole file is copied and a snapshot is made. So a copy may
+// take only half of the reserve, and none of it while an earlier copy waits for that snapshot.
+std::uint64_t room_for_one_file(const ColdFolder& folder, const kv::ColdFiles& listed) {
+  const bool awaits_snapshot = std::ranges::any_of(
+      listed | std::views::values, [](const auto& file) { return file->live_bytes() == 0; });
+  return folder.free_bytes() + (awaits_snapshot ? 0 : folder.reserve_bytes() / 2);
+}
+
 }  // namespace
 
 result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdFiles& job,
@@ -34,7 +42,7 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
   }
   folder.remove_unused();
   scan(folder, job.scanned_bytes, tidied.warnings);
-  choose_files_to_empty(folder, job.is_disk_full);
+  choose_files_to_empty(folder, listed, job.is_disk_full);
   std::uint64_t live_bytes = 0;
   for (const auto& [id, file] : folder.files()) {
     live_bytes += file->live_bytes();
@@ -51,7 +59,8 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
 }
 
 // The emptiest files go first, because they free the most space for each byte that is copied.
-void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, bool is_disk_full) {
+void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const kv::ColdFiles& listed,
+                                       bool is_disk_full) {
   const std::uint64_t small_bytes = folder.options().file_bytes / 8;
   std::vector<OpenColdFile*> files;
   std::uint64_t bytes = 0, garbage = 0, to_copy = 0;
@@ -72,8 +81,9 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, bool is_disk_full) {
   for (OpenColdFile* file : files) {
     const bool is_merged = small_files > kSmallFilesMax && file->bytes < small_bytes;
     if (garbage <= goal && !is_merged) continue;
-    // On a full disk, the reserve has room for the values of one file.
     if (to_copy > 0 && to_copy + file->live_bytes() > room) return;
+    if (file->live_bytes() > room && file->live_bytes() > room_for_one_file(folder, listed))
+      continue;
     file->begin_emptying();
     to_copy += file->live_bytes();
     garbage -= std::min(garbage, garbage_in(*file));

@@ -2,6 +2,7 @@
 
 #include "node/cold_trials.hpp"
 #include "replica/cold_upkeep.hpp"
+#include "storage/disk/disk_reserve.hpp"
 
 namespace holdfast::replica {
 namespace {
@@ -33,6 +34,47 @@ TEST(ColdFolder, File_StaysWhileAStubOrASnapshotRefersToIt) {
   EXPECT_TRUE(stays());
   listed.clear();
   EXPECT_FALSE(stays());
+}
+
+// A full disk with a reserve of 1000 bytes.
+class ColdFolderOnFullDisk : public testing::Test {
+ protected:
+  void SetUp() override {
+    cold.disk.set_space(1 << 20);
+    ASSERT_TRUE(storage::DiskReserve(cold.disk, ColdDisk::kData, 1000).make());
+  }
+  // Writes a file with ten values of 200 bytes.
+  std::vector<kv::ColdPlace> write_file() {
+    const std::string value(200, 'x');
+    auto places = cold.folder->append(std::vector<std::string_view>(10, value)).value();
+    listed[places.front().file()->id()] = places.front().file();
+    return places;
+  }
+  bool is_compacted(const std::vector<kv::ColdPlace>& places) {
+    cold.disk.fill();
+    ColdUpkeep().run(*cold.folder, {.is_disk_full = true}, listed);
+    return places.front().file()->is_being_emptied();
+  }
+
+  ColdDisk cold;
+  kv::ColdFiles listed;
+};
+
+TEST_F(ColdFolderOnFullDisk, File_IsCompactedOnlyIfItsValuesFitIntoHalfOfTheReserve) {
+  auto places = write_file();
+  places.resize(3);
+  EXPECT_FALSE(is_compacted(places));
+  places.resize(2);
+  EXPECT_TRUE(is_compacted(places));
+}
+
+TEST_F(ColdFolderOnFullDisk, EmptiedFileAwaitsASnapshot_NoOtherFileIsCompacted) {
+  const std::uint64_t emptied = write_file().front().file()->id();
+  auto places = write_file();
+  places.resize(1);
+  EXPECT_FALSE(is_compacted(places));
+  listed.erase(emptied);
+  EXPECT_TRUE(is_compacted(places));
 }
 
 TEST(ColdInbox, SuspectFileIsFetchedAgainAndTheTransferEnds_TheFileStaysForItsStubs) {

@@ -13,13 +13,6 @@ std::string reserve_path(const std::string& dir) {
   return dir + "/reserve";
 }
 
-// Zero if the file is missing, and `unknown` after any other error.
-std::uint64_t reserve_size(Disk& disk, const std::string& dir, std::uint64_t unknown = 0) {
-  const auto file = disk.open(reserve_path(dir), OpenMode::kRead);
-  if (!file) return file.error().kind == IoError::Kind::kNotFound ? 0 : unknown;
-  return (*file)->size().value_or(unknown);
-}
-
 // Frees at least `bytes`, but leaves `bytes_min`. Returns false if nothing was freed.
 bool shrink_reserve(Disk& disk, const std::string& dir, std::uint64_t bytes,
                     std::uint64_t bytes_min) {
@@ -46,6 +39,12 @@ IoResult<std::uint64_t> grow_reserve(Disk& disk, const std::string& dir, std::ui
 }
 
 }  // namespace
+
+std::uint64_t reserve_size(Disk& disk, const std::string& dir, std::uint64_t unknown) {
+  const auto file = disk.open(reserve_path(dir), OpenMode::kRead);
+  if (!file) return file.error().kind == IoError::Kind::kNotFound ? 0 : unknown;
+  return (*file)->size().value_or(unknown);
+}
 
 DiskReserve::DiskReserve(Disk& disk, const std::string& dir, std::uint64_t bytes_max)
     : disk_(&disk), dir_(dir), bytes_(std::min(bytes_max, disk.space(dir).size / 16)) {}

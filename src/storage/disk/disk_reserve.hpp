@@ -16,6 +16,10 @@ enum class DiskRoom : std::uint8_t {
   kLost,     // files that a restart needs are gone, so a write would not last
 };
 
+// The current size of the reserve in the data folder `dir`. Returns zero if the file is missing,
+// and `unknown` after any other error.
+std::uint64_t reserve_size(Disk& disk, const std::string& dir, std::uint64_t unknown = 0);
+
 // Disk space that a node keeps for a full disk, so that the log can still store commands that
 // remove data, and a smaller snapshot can replace it. The space belongs to the file DIR/reserve.
 //
