@@ -8,12 +8,15 @@ from tiering.values import (SMALL, await_figure, cold_bytes, cold_files, figure,
                             value_of, write_of, wrong_among)
 
 KEYS = range(15_000)  # 60 MB
+# The most that the cold files take for a tenth of the keys: garbage is tolerated up to a quarter plus 8 MiB, and a
+# snapshot may keep another 8 MiB.
+COMPACTED_BYTES = 29 << 20
 
 
 def fill(node, write=write_of):
     """Writes until the store refuses. Returns the number of the first refused write, and its error."""
     with node.connect(binary=True) as client:
-        for batch in in_batches(range(10_000_000), 50):
+        for batch in in_batches(range(1_000_000), 50):
             for number, reply in zip(batch, client.do_all([write(number) for number in batch])):
                 if isinstance(reply, Error):
                     return number, reply
@@ -140,12 +143,13 @@ class TestSmallDisks:
             with pytest.raises(OSError), (node.data / "other").open("wb", buffering=0) as file:
                 while file.write(bytes(1 << 16)):
                     pass
-        assert "disk" in fill(three.leader(), lambda number: write_of(len(KEYS) + number))[1]
+        accepted, error = fill(three.leader(), lambda number: write_of(len(KEYS) + number))
+        assert "disk" in error
         client = three.leader().connect()
-        for batch in in_batches(number for number in KEYS if number % 10):
+        for batch in in_batches(number for number in range(len(KEYS) + accepted) if number % 10):
             client.must("DEL", *(f"k{number}" for number in batch))
         for node in three:
-            wait_until("the cold files shrink", lambda: cold_bytes(node) < 25 << 20)
+            wait_until("the cold files shrink", lambda: cold_bytes(node) < COMPACTED_BYTES)
         wait_until("writes are accepted", lambda: three[1].ask("SET", "new", "value") == "OK")
         assert wrong_among(three[2], KEYS[::10]) == {}
 
