@@ -20,8 +20,9 @@ namespace holdfast::replica {
 // state has grown, its size at the last snapshot counts, because a log of new keys never exceeds
 // it.
 //
-// A due snapshot waits for this node's turn (SnapshotTurns), at most until the log has twice the
-// bytes or the work that made it due. It does not wait if it was requested, or if space is short.
+// A due snapshot waits for this node's turn (SnapshotTurns), at most until the log has three times
+// the bytes or the work that made it due. It does not wait if it was requested, or if space is
+// short.
 //
 // A short log may take long to replay, so work makes a snapshot due as well; see
 // Config::snapshot_work. For a large state, that limit is a little more than the time that the copy
@@ -65,7 +66,8 @@ class SnapshotMaker {
             std::vector<SnapshotJob>& jobs);
   // Stops making a snapshot, because a received one has replaced the state with one of this size.
   void abandon(std::size_t state_bytes, std::vector<SnapshotJob>& jobs);
-  void set_saved_rules(std::uint32_t rules) { saved_rules_ = rules; }  // of a received snapshot
+  // Records the rules of a received snapshot.
+  void set_saved_rules(std::uint32_t rules) { saved_rules_ = rules; }
 
   // The results of the jobs. They are ignored if the snapshot was abandoned meanwhile.
   void on(const result::ChunkAdded& added) {

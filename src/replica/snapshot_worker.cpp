@@ -178,7 +178,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::CheckReceived&) {
   if (!reader.is_complete() || reader.header().applied_index != meta->last.index) {
     return give_up_receiving(storage::incomplete_state("the snapshot").message);
   }
-  checked_ = *meta;
+  checked_meta_ = *meta;
   return result::ReceivedIsWhole{receiving_, meta->terms, inbox_.expect(cold_, listed)};
 }
 
@@ -190,7 +190,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::AbandonReceive&) {
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::FinishReceive& finish) {
   if (!store_.is_receiving()) return std::nullopt;
-  StateLoader loader(limits_, cold_loading(checked_, finish.memory_bytes_max));
+  StateLoader loader(limits_, cold_loading(checked_meta_, finish.memory_bytes_max));
   auto received =
       store_.finish_receive([&](std::string_view chunk) { return loader.add(chunk); },
                             [&](const raft::SnapshotMeta& meta) { return loader.finish(meta); });
@@ -275,16 +275,16 @@ SnapshotWorker::Outcome SnapshotWorker::give_up_receiving(const std::string& rea
   return result::ReceiveFailed{receiving_, reason};
 }
 
-// Cold files prevent a downgrade to a release without data tiering. So under old rules, a node
-// writes its first one only for a restored backup, which may be of any size.
+// Cold files prevent a downgrade. So a node without cold files does not cool a snapshot whose rules
+// predate data tiering. A restored backup is the exception, because it may not fit into memory.
 kv::ColdLoading SnapshotWorker::cold_loading(const raft::SnapshotMeta& meta,
                                              std::uint64_t memory_bytes_max) {
   const bool is_backup = meta.membership.members.empty();
-  const bool keeps_way_back = !is_backup && cold_.files().empty();
+  const bool allows_downgrade = !is_backup && cold_.files().empty();
   return {.storage = &cold_,
           .memory_bytes_max = memory_bytes_max,
           .cools_without_tiering = cold_options_.cools_without_tiering,
-          .cools_under_old_rules = cold_options_.cools_without_tiering && !keeps_way_back};
+          .cools_under_old_rules = cold_options_.cools_without_tiering && !allows_downgrade};
 }
 
 std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError>

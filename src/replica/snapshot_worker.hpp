@@ -98,7 +98,7 @@ class SnapshotWorker {
   std::uint64_t making_ = 0;  // job::BeginSnapshot::number
   // The snapshot that is being made gets the cold values in place of their stubs.
   bool makes_backup_ = false;
-  raft::SnapshotMeta checked_;  // of the snapshot that job::CheckReceived has verified last
+  raft::SnapshotMeta checked_meta_;  // from the last successful job::CheckReceived
   storage::SnapshotId receiving_;
   ColdOptions cold_options_;
   ColdFolder cold_;
