@@ -20,7 +20,7 @@ ClusterOptions cluster_options(const Plan& plan, Place place, Observer* observer
   // A node may exceed its limit on pending bytes by this much, because an empty queue accepts a
   // write of any size, and replies do not count towards the limit.
   constexpr std::size_t kPendingSlack = 1 << 20;
-  // These keys take more memory than any TieringConfig::loading_bytes_max that a plan chooses.
+  // A backup with this many keys exceeds any TieringConfig::loading_bytes_max of a plan.
   constexpr std::uint32_t kBackupKeys = 10;
   const auto command_line = [&plan, &changes, place](NodeId id) {
     node::Options options;

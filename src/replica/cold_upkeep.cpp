@@ -20,12 +20,13 @@ double garbage_share(const OpenColdFile* file) {
   return static_cast<double>(garbage_in(*file)) / static_cast<double>(file->bytes + 1);
 }
 
-// Compaction frees space only after a whole file is copied and a snapshot is made. So a copy may
-// take only half of the reserve, and none of it while an earlier copy waits for that snapshot.
-std::uint64_t room_for_one_file(const ColdFolder& folder, const kv::ColdFiles& listed) {
+// Returns how much of the reserve a compaction may use. The log and the next snapshot need half of
+// it. They get all of it while the newest snapshot lists a file without live values, because only
+// the next snapshot can free that file.
+std::uint64_t usable_reserve(const ColdFolder& folder, const kv::ColdFiles& listed) {
   const bool awaits_snapshot = std::ranges::any_of(
       listed | std::views::values, [](const auto& file) { return file->live_bytes() == 0; });
-  return folder.free_bytes() + (awaits_snapshot ? 0 : folder.reserve_bytes() / 2);
+  return awaits_snapshot ? 0 : folder.reserve_bytes() / 2;
 }
 
 }  // namespace
@@ -76,14 +77,15 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const kv::ColdFiles& 
   const std::uint64_t garbage_max = is_disk_full ? bytes / 32 : bytes / 4 + small_bytes;
   // Emptying files needs a walk through all keys, so each round frees more than the minimum.
   const std::uint64_t goal = garbage > garbage_max ? garbage_max - garbage_max / 16 : garbage;
-  const std::uint64_t room = folder.free_bytes() / 2;
+  const std::uint64_t free = folder.free_bytes();
+  const std::uint64_t room_for_one = free + (is_disk_full ? usable_reserve(folder, listed) : 0);
   std::ranges::stable_sort(files, std::greater(), garbage_share);
   for (OpenColdFile* file : files) {
     const bool is_merged = small_files > kSmallFilesMax && file->bytes < small_bytes;
-    if (garbage <= goal && !is_merged) continue;
-    if (to_copy > 0 && to_copy + file->live_bytes() > room) return;
-    if (file->live_bytes() > room && file->live_bytes() > room_for_one_file(folder, listed))
-      continue;
+    if ((garbage <= goal || garbage_in(*file) == 0) && !is_merged) continue;
+    if (to_copy > 0 && to_copy + file->live_bytes() > free / 2) return;
+    // A copy that can't be finished would only take space.
+    if (file->live_bytes() > room_for_one) continue;
     file->begin_emptying();
     to_copy += file->live_bytes();
     garbage -= std::min(garbage, garbage_in(*file));

@@ -27,9 +27,9 @@ Duration time_for(std::size_t bytes) {
   return Duration(std::chrono::seconds(1)) * bytes / kCopiedPerSecond;
 }
 
-// Whether the log or the snapshot on disk has the cluster's membership. Until then, restored nodes
-// compare the numbers of their snapshots to check that they have the same backup, so the snapshot
-// must not be replaced.
+// Whether the log or the snapshot on disk has the cluster's membership. Until one has it, restored
+// nodes compare the numbers of their snapshots to check that they have the same backup, so the
+// snapshot must not be replaced.
 bool has_cluster_on_disk(const raft::Core& core) {
   const Index saved = core.snapshot().index;
   return core.durable_index() > saved || !core.membership_at(saved).members.empty();
@@ -54,8 +54,8 @@ bool SnapshotMaker::is_due(Instant now, const raft::Core& core,
   }
   if (machine.applied_index() <= core.snapshot().index) return false;
   if (!waiting_.empty()) return true;
-  // A snapshot from before feature::kTiering is loaded wholly into memory. It is replaced, so that
-  // a node with less memory than data can start from the new one.
+  // A node without cold files loads a snapshot from before feature::kTiering wholly into memory, so
+  // such a snapshot is replaced. That can wait while the disk is full.
   const bool is_outdated = machine.tiering().is_on && !is_disk_full_ && core.snapshot().index &&
                            !kv::has(saved_rules_, kv::feature::kTiering);
   return now >= not_before_ && (is_outdated || has_outgrown(machine, 1));

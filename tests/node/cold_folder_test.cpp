@@ -68,12 +68,19 @@ TEST_F(ColdFolderOnFullDisk, File_IsCompactedOnlyIfItsValuesFitIntoHalfOfTheRese
   EXPECT_TRUE(is_compacted(places));
 }
 
+TEST_F(ColdFolderOnFullDisk, FileWithGarbageIsTooLarge_AFileWithoutGarbageStays) {
+  auto large = write_file();
+  large.resize(3);
+  EXPECT_FALSE(is_compacted({cold.append("small").value()}));
+}
+
 TEST_F(ColdFolderOnFullDisk, EmptiedFileAwaitsASnapshot_NoOtherFileIsCompacted) {
   const std::uint64_t emptied = write_file().front().file()->id();
   auto places = write_file();
   places.resize(1);
   EXPECT_FALSE(is_compacted(places));
   listed.erase(emptied);
+  cold.folder->remove_unused();
   EXPECT_TRUE(is_compacted(places));
 }
 
