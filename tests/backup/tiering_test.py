@@ -48,6 +48,7 @@ def fill(cluster):
     client.must_all([("HSET", f"h{n}", "field", value_of(f"h{n}")) for n in range(20)])
     for node in cluster:
         wait_until("cold keys", lambda node=node: memory(node, "cold_keys") >= 40)
+        node.await_answer("GET", "missing")  # with --cool-at-once, a read waits until the cooling has ended
         node.await_answer("RAFT", "SNAPSHOT")
     return client
 
