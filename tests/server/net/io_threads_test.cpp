@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include <deque>
 #include <thread>
@@ -48,6 +49,13 @@ std::string read_to_end(tcp::socket& socket) {
   asio::read(socket, asio::dynamic_buffer(text), error);
   EXPECT_EQ(error, asio::error::eof);
   return text;
+}
+
+// Sends a reset before it returns. close() would wait for the last reference to the socket, and the
+// kernel sometimes holds one for longer.
+void reset_connection(tcp::socket& socket) {
+  const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
+  ASSERT_EQ(::connect(socket.native_handle(), &nowhere, sizeof nowhere), 0);
 }
 
 // The test's thread acts as the node's main thread.
@@ -194,16 +202,14 @@ TEST_F(IoThreadsTest, ConnectionIsReset_TheNodeLearnsIt) {
   Visitor& visitor = connect();
   visitor.stream->set_reading(false);
   threads_->hand_over();
-  visitor.socket.set_option(tcp::socket::linger(true, 0));
-  visitor.socket.close();
+  reset_connection(visitor.socket);
   EXPECT_TRUE(reaches([&] { return visitor.is_closed && threads_->sockets() == 0; }));
 }
 
 TEST_F(IoThreadsTest, ResetIsNoticedByAnotherThread_ComesBeforeLaterInput) {
   Visitor& later = connect();
   Visitor& reset = connect();
-  reset.socket.set_option(tcp::socket::linger(true, 0));
-  reset.socket.close();
+  reset_connection(reset.socket);
   asio::write(later.socket, asio::buffer("shipped", 7));
   reset.stream->read_arrived();  // waits until both I/O threads have reported their events
   later.on_input = [&] { EXPECT_TRUE(reset.is_closed); };
