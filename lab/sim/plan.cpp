@@ -442,7 +442,7 @@ void Plan::use_tiering() {
       .scanned_bytes = rng.between(100, 50'000),
       .reserve_bytes_max = 64 << 10};
   replica.tiering.ahead_bytes = Rng(seed ^ 0x4168656164).between(100, 8'000);
-  // With so little memory, nodes cool values while they load a snapshot or a backup.
+  // A tiny limit makes nodes cool values while they load a snapshot or a backup.
   if (Rng loading(seed ^ 0x4c6f6164); loading.chance(0.4))
     replica.tiering.loading_bytes_max = loading.between(1, 2'000);
   // A follower gets the files with their garbage, which are several times as large as a snapshot.

@@ -57,8 +57,8 @@ class SnapshotMaker {
   // Makes a snapshot even if the log is small. The request is completed when a snapshot of the
   // present state, or of a later one, is durable.
   void request(RequestKey key);
-  // Makes a snapshot even if nothing has changed, because the newest file or the log can't be read.
-  // A restored node first waits until its cluster has begun.
+  // Makes a snapshot even if nothing has changed, for example because the newest one is damaged.
+  // A restored node first waits until its cluster has begun, unless its files are lost.
   void replace() { replaces_ = true; }
 
   // Begins a snapshot if one is due, and adds jobs for as many chunks as may wait to be written.

@@ -36,8 +36,8 @@ struct TieringConfig {
   Duration tidy_interval = std::chrono::seconds(1);
   std::size_t scanned_bytes = 4 << 20;  // the scan for damage reads this much in each interval
   std::uint64_t reserve_bytes_max = UINT64_MAX / 4;  // bounds the reserve for a snapshot
-  // While a snapshot loads, values are cooled if the data takes more memory than this. Only the
-  // simulator sets it.
+  // While a snapshot loads, values are cooled above 3/4 of `maxmemory`, or above this many bytes if
+  // that is less. Only the simulator lowers this limit.
   std::uint64_t loading_bytes_max = UINT64_MAX;
 };
 

@@ -29,7 +29,7 @@ def cold_keys(node):
 
 @pytest.fixture
 def restored(old, holdfast, cleanup, tmp_path):
-    """Returns two nodes that are not started. The given ones have a restored backup of the old version."""
+    """Returns a function that prepares two nodes, and restores a backup of the old version at the given ones."""
     def restore(*numbers):
         with Cluster(old, 1) as source:
             fill(source[1])

@@ -51,8 +51,8 @@ std::string read_to_end(tcp::socket& socket) {
   return text;
 }
 
-// Sends a reset before it returns. close() would wait for the last reference to the socket, and the
-// kernel sometimes holds one for longer.
+// Resets the connection before it returns. After close(), the reset is sent only when the kernel
+// drops its last reference to the socket, which can be later.
 void reset_connection(tcp::socket& socket) {
   const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
   ASSERT_EQ(::connect(socket.native_handle(), &nowhere, sizeof nowhere), 0);
