@@ -7,7 +7,7 @@ if(HOLDFAST_PREFER_CLANG AND NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
     set(CMAKE_CXX_COMPILER ${HOLDFAST_CLANG})
   endif()
 endif()
-project(holdfast VERSION 0.7.0 LANGUAGES CXX)
+project(holdfast VERSION 0.8.0 LANGUAGES CXX)
 
 include(cmake/Holdfast.cmake)
 

@@ -103,7 +103,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: holdfast}
       containers:
         - name: holdfast
-          image: holdfast:0.7.0
+          image: holdfast:0.8.0
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:
@@ -202,7 +202,7 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: members
-          image: holdfast:0.7.0
+          image: holdfast:0.8.0
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

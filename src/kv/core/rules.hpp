@@ -22,7 +22,7 @@ struct Feature {
 };
 
 inline constexpr std::uint32_t kFirstRules = 1;  // every new cluster starts with this version
-inline constexpr std::uint32_t kRules = 9;       // the newest version that this binary knows
+inline constexpr std::uint32_t kRules = 10;      // the newest version that this binary knows
 
 // clang-format off
 namespace feature {
@@ -137,6 +137,12 @@ inline constexpr Feature kScriptAddress{9};       // the log can name a script's
 inline constexpr Feature kPatternWidth{9};        // =~ in JSONPath counts only the parts that can be active at once
 inline constexpr Feature kTiering{9};             // the setting data-tiering; a string's digest needs only its checksum
 inline constexpr Feature kCompressedFacts{9};     // members compress the health facts in their reports
+
+inline constexpr Feature kClockOffset{10};        // the log has the cluster time's offset from the wall clocks
+inline constexpr Feature kDatedBatches{10};       // a leader drops a batch that was long on its way
+inline constexpr Feature kCommitMarks{10};        // members remember how far each other's logs have come
+inline constexpr Feature kDefaultMemory{10};      // a memory limit that nobody has set never evicts
+inline constexpr Feature kKeptLogins{10};         // a restore leaves the store's users as they are
 }  // namespace feature
 // clang-format on
 
