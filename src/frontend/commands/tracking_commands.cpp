@@ -4,6 +4,7 @@
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/client_ids.hpp"
 #include "frontend/core/text.hpp"
+#include "frontend/shared/readable_keys.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -126,6 +127,8 @@ Reply do_client_tracking(LocalCall& call) {
     constexpr std::size_t kPrefixBytes = 224;
     for (const std::string& prefix : mode.prefixes)
       mode.prefix_bytes += kPrefixBytes + 2 * prefix.size();
+    const ReadableKeys readable(call.services.machine.users(), call.client.user);
+    call.services.shared.tracking.note_key_patterns(call.client.id, readable.patterns());
   }
   old = std::move(mode);
   call.services.shared.tracking.start(call.client.id, old);

@@ -21,9 +21,15 @@ void Tracking::remove_prefixes(std::uint64_t client, const TrackingMode& mode) {
 
 void Tracking::stop(std::uint64_t client, const TrackingMode& mode) {
   clients_.erase(client);
+  key_patterns_.erase(client);
   remove_prefixes(client, mode);
   // Otherwise keys that no client has any more would remain until they change.
   if (clients_.empty()) forget_keys();
+}
+
+bool Tracking::note_key_patterns(std::uint64_t client, std::vector<std::string> patterns) {
+  std::swap(key_patterns_[client], patterns);
+  return key_patterns_[client] != patterns;
 }
 
 void Tracking::remember(std::uint64_t client, std::string_view key) {

@@ -42,6 +42,9 @@ class Tracking {
   void start(std::uint64_t client, const TrackingMode& mode);
   void stop(std::uint64_t client, const TrackingMode& mode);
   void remove_prefixes(std::uint64_t client, const TrackingMode& mode);
+  // Records the key patterns of the user of a client with BCAST. Returns whether they differ from
+  // those that were recorded before.
+  bool note_key_patterns(std::uint64_t client, std::vector<std::string> patterns);
   // The client has read the key.
   void remember(std::uint64_t client, std::string_view key);
   // Returns the clients that have read the key, and forgets them. Some of them may have
@@ -69,6 +72,7 @@ class Tracking {
   Readers readers_;
   std::vector<Readers> forgotten_;  // none is empty
   std::map<std::string, Clients, std::less<>> prefixes_;
+  std::map<std::uint64_t, std::vector<std::string>> key_patterns_;  // by client
   std::size_t items_ = 0;
   std::size_t key_bytes_ = 0;
   std::string last_victim_;

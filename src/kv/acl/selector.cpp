@@ -179,10 +179,10 @@ bool Selector::may_run(const Command& spec, Args args, std::uint32_t version) co
 // Some commands only need to know whether a key exists. For these, every right to the key is
 // enough.
 bool Selector::may_use_key(std::string_view key, Access access) const {
-  return std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
-    return (pattern.access.reads || !access.reads) && (pattern.access.writes || !access.writes) &&
-           pattern.glob.matches(key);
-  });
+  return all_keys_ || std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
+           return (pattern.access.reads || !access.reads) &&
+                  (pattern.access.writes || !access.writes) && pattern.glob.matches(key);
+         });
 }
 
 bool Selector::may_read_all_keys() const {

@@ -69,6 +69,7 @@ class Selector {
     bool reads = false;
     bool writes = false;
   };
+  bool may_use_key(std::string_view key, Access access) const;
   // Whether this access is allowed to every key that begins with the prefix.
   bool may_use_prefix(std::string_view prefix, Access access) const;
 
@@ -96,7 +97,6 @@ class Selector {
                                        CommandNameCheck check_name);
   void set_all_commands(bool allows);
   bool may_run(const Command& spec, Args args, std::uint32_t version) const;
-  bool may_use_key(std::string_view key, Access access) const;
   bool may_read_all_keys() const;
 
   bool all_commands_ = false;

@@ -3,6 +3,7 @@
 #include "base/prefixes.hpp"
 #include "frontend/core/client_ids.hpp"
 #include "frontend/requests/data_checks.hpp"
+#include "frontend/shared/readable_keys.hpp"
 #include "resp/errors.hpp"
 
 #include <algorithm>
@@ -370,8 +371,37 @@ void Clients::broadcast(Instant now, Changes changes) {
         const auto& [key, changed_by, shard] = *change;
         if (!no_loop || id != changed_by) keys.push_back(*key);
       }
-      if (!keys.empty()) invalidate(now, *client, keys, from);
+      broadcast_to(now, *client, keys, from);
     }
+  }
+}
+
+void Clients::broadcast_to(Instant now, Client& client, std::vector<std::string_view>& keys,
+                           ShardId from) {
+  const auto remove_unreadable = [&](const Client& reader) -> std::size_t {
+    const frontend::ReadableKeys readable(services_.machine.users(), reader.state().user);
+    if (readable.has_all()) return 0;
+    return std::erase_if(keys, [&](std::string_view key) { return !readable.has(key); });
+  };
+  remove_unreadable(client);
+  // The target of REDIRECT may have another user. If that user must not learn the name of a key
+  // that the client may have cached, the whole cache is dropped instead.
+  const Client* target = find_open(client.state().tracking.redirect);
+  if (target != nullptr && remove_unreadable(*target) > 0) invalidate(now, client, {}, from);
+  if (!keys.empty()) invalidate(now, client, keys, from);
+}
+
+// A client with BCAST is no longer told about the keys that its user has lost, so it must not keep
+// them in its cache.
+void Clients::users_changed(Instant now) {
+  tell_all(now, &frontend::Connection::users_changed);
+  frontend::Tracking& tracking = services_.shared.tracking;
+  for (const std::uint64_t id : tracking.clients()) {
+    Client* client = find_open(id);
+    if (client == nullptr || !client->state().tracking.broadcasts) continue;
+    const frontend::ReadableKeys readable(services_.machine.users(), client->state().user);
+    if (tracking.note_key_patterns(id, readable.patterns()) && !readable.has_all())
+      invalidate(now, *client, {});
   }
 }
 

@@ -86,6 +86,8 @@ class Clients final : public frontend::ConnectedClients {
   // These are its two halves: for the clients that have read a key, and for those with BCAST.
   void tell_readers(Instant now, const replica::Notice::Changed& change);
   void broadcast(Instant now, Changes changes);
+  // Tells the connections that ACL users have changed.
+  void users_changed(Instant now);
   void invalidate(Instant now, std::uint64_t id, ShardId from,
                   kv::Args keys);  // no keys: all of them
   // See frontend::Connection. These do nothing if the client is gone.
@@ -139,6 +141,8 @@ class Clients final : public frontend::ConnectedClients {
   void limit_memory(Instant now);
   frontend::Push::Bytes maybe_share(const std::string& message);
   void limit_tracked_keys(Instant now);
+  // Tells a client with BCAST of those keys that its user may read. The others are removed.
+  void broadcast_to(Instant now, Client& client, std::vector<std::string_view>& keys, ShardId from);
   // `changed_by` is the client that has changed the key, or zero.
   void tell_readers(Instant now, const std::string& key, std::uint64_t changed_by,
                     ShardId from = {});

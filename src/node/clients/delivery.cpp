@@ -9,8 +9,7 @@ namespace holdfast::node {
 void Delivery::tell_clients(replica::Output& output) {
   const Instant now = node_.now();
   const Index users = node_.replica.machine().users().changed_at();
-  if (std::exchange(users_known_, users) != users)
-    clients_.tell_all(now, &frontend::Connection::users_changed);
+  if (std::exchange(users_known_, users) != users) clients_.users_changed(now);
   for (const auto& [name, count] : output.script_call_counts) {
     shared_.statistics.called_by_scripts(name, count);
   }
