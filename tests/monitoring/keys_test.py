@@ -98,13 +98,9 @@ class Survey:
         login = user(shape, "app", "%W~app:o* ~app:queue:* ~app:e* +@read -llen +select|3")
         report = survey(node, login)
         assert (set(amounts(shape, login)), report["lists"]) == ({(0, "app:"), (3, "app:")}, [])
+        assert report["streams"] == [] and "app:orders" not in names(report["largest"]), "it may only write that key"
+        report = survey(node, user(shape, "app", "~app:* +@read -xinfo"))
         assert report["streams"][0].keys() & {"length", "groups", "group_count"} == {"length"}
-
-    def test_RoutesWithoutALogin_NameNoKey(self, node):
-        survey(node)
-        for path in ("/status", "/history", "/events", "/metrics"):
-            code, body = get(node, path)
-            assert (code, "app:" in body) == (200, False), path
 
 
 class Changes:

@@ -13,9 +13,10 @@ namespace {
 // Clients expect exactly the six fields that Redis sends. If the times of the phases are wanted,
 // they are therefore an additional last argument, where Redis puts remarks such as "... (10 more
 // arguments)".
-Reply describe(const SlowLog::Entry& entry, Duration time, bool with_phases) {
+Reply describe(const SlowLog::Entry& entry, const ReadableKeys& readable, Duration time,
+               bool with_phases) {
   Reply::Array args;
-  for (const std::string& arg : entry.args) args.push_back(Reply::bulk(arg));
+  for (const std::string& arg : entry.words.shown_to(readable)) args.push_back(Reply::bulk(arg));
   if (with_phases) args.push_back(Reply::bulk("(" + to_string(entry.spent) + ")"));
   return Reply::array({number_reply(entry.id), number_reply(entry.unix_seconds),
                        Reply::integer(time.count()), Reply::array(std::move(args)),
@@ -63,10 +64,12 @@ Reply do_slowlog_get(LocalCall& call) {
   const auto& entries = (of_waits ? statistics.long_waits : statistics.slowlog).entries();
   const std::size_t end =
       count < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(count));
+  const ReadableKeys readable(call.services.machine.users(), call.client.user);
   Reply::Array shown;
   for (std::size_t i = 0; i < end; ++i) {
     const TimeSpent& spent = entries[i].spent;
-    shown.push_back(describe(entries[i], of_waits ? spent.total : spent.execution, with_phases));
+    shown.push_back(
+        describe(entries[i], readable, of_waits ? spent.total : spent.execution, with_phases));
   }
   return Reply::array(std::move(shown));
 }

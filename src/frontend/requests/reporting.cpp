@@ -90,7 +90,7 @@ void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args
   const auto add_to = [&](SlowLog& log) {
     log.add({.unix_seconds = unix_seconds,
              .spent = spent,
-             .args = SlowLog::shorten(kv::without_passwords(row, args)),
+             .words = SlowWords(row, args),
              .address = c.client.address,
              .client_name = c.client.name},
             bounds.slowlog_length_max);

@@ -6,7 +6,8 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kv/core/batch.hpp"
+#include "frontend/shared/readable_keys.hpp"
+#include "kv/core/command.hpp"
 
 namespace holdfast::frontend {
 
@@ -21,6 +22,36 @@ struct TimeSpent {
 };
 std::string to_string(const TimeSpent& spent);
 
+// The words of a slow request. As in Redis, at most 32 are kept, and 128 bytes of each. Passwords
+// are not kept.
+class SlowWords {
+ public:
+  SlowWords() = default;
+  // `row` is null for an unknown command.
+  SlowWords(const kv::Command* row, kv::Args args);
+
+  // Returns the words for a user who may read these keys. Other keys are replaced by kv::kRedacted.
+  // So are all further arguments, unless the request can concern only keys that the user may read.
+  std::vector<std::string> shown_to(const ReadableKeys& readable) const;
+
+ private:
+  enum class Kind : std::uint8_t { kArgument, kName, kKey };
+  struct Word {
+    std::string text;
+    std::size_t cut_bytes = 0;
+    Kind kind = Kind::kArgument;
+  };
+
+  // `call` is the request with the words `all`, or a command in that transaction.
+  void classify(const kv::Call& call, kv::Args all);
+  void note_key(std::size_t position);
+
+  std::vector<Word> words_;
+  std::size_t cut_words_ = 0;
+  // The arguments may reveal keys that are not among `words_`, as a script or a pattern does.
+  bool may_reveal_other_keys_ = false;
+};
+
 // The most recent slow requests, newest first. SLOWLOG shows them.
 class SlowLog {
  public:
@@ -28,7 +59,7 @@ class SlowLog {
     std::uint64_t id = 0;
     std::uint64_t unix_seconds = 0;
     TimeSpent spent;
-    std::vector<std::string> args;  // from shorten()
+    SlowWords words;
     std::string address;
     std::string client_name;
   };
@@ -36,9 +67,6 @@ class SlowLog {
   void add(Entry entry, std::size_t length_max);
   const std::deque<Entry>& entries() const { return entries_; }
   void clear() { entries_.clear(); }
-
-  // Keeps at most 32 arguments, and 128 bytes of each, as Redis does.
-  static std::vector<std::string> shorten(kv::Args args);
 
  private:
   std::deque<Entry> entries_;

@@ -158,7 +158,9 @@ std::string status_json(const health::View& view, const health::Verdict& verdict
   return json::serialize(object) + "\n";
 }
 
-std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries) {
+std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries,
+                         const kv::User& user) {
+  const frontend::ReadableKeys readable(user);
   json::array list;
   for (const frontend::SlowLog::Entry& entry : entries) {
     json::object object;
@@ -173,7 +175,8 @@ std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries) {
     object["client_address"] = as_text(entry.address);
     object["client_name"] = as_text(entry.client_name);
     json::array& words = object["command"].emplace_array();
-    for (const std::string& word : entry.args) words.emplace_back(as_text(word));
+    for (const std::string& word : entry.words.shown_to(readable))
+      words.emplace_back(as_text(word));
     list.emplace_back(std::move(object));
   }
   return json::serialize(list) + "\n";

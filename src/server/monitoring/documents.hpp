@@ -15,7 +15,8 @@ class History;
 struct KeyReport;
 
 std::string status_json(const health::View& view, const health::Verdict& verdict);
-std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries);
+std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries,
+                         const kv::User& user);
 std::string history_json(const History& history, Instant now);
 std::string events_json(const History& history, Instant now);
 std::string keys_json(const KeyReport& report);

@@ -1,8 +1,10 @@
 #include "server/monitoring/http_port.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <functional>
+#include <ranges>
 #include <utility>
 
 #include "base/patience.hpp"
@@ -91,29 +93,36 @@ std::expected<std::string, std::string> HttpPort::open(const Address& address,
 }
 
 void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
-  const auto with_new_sample = [&](HttpResponse (HttpPort::*make)() const) {
-    sampler_.refresh([this, make, respond] { respond((this->*make)()); });
-  };
   if (needs_tls_ && !request.is_encrypted) return respond({400, "this port speaks HTTPS only\n"});
-  if (request.path == "/livez") return respond(livez());
-  if (request.path == "/readyz") return with_new_sample(&HttpPort::readyz);
-  if (request.path == "/servez") return with_new_sample(&HttpPort::servez);
-  if (request.path == "/metrics") return with_new_sample(&HttpPort::metrics);
-  if (request.path == "/status") return with_new_sample(&HttpPort::status);
-  if (request.path == "/history") return respond(history());
-  if (request.path == "/events") return with_new_sample(&HttpPort::events);
-  if (request.path == "/slowlog") {
-    return after_login(request, std::move(respond), &HttpPort::slowlog, "SLOWLOG GET");
+  const auto at_once = [&](OpenRoute make) { return [&, make] { respond((this->*make)()); }; };
+  const auto with_new_sample = [&](OpenRoute make) {
+    return [&, make] { sampler_.refresh([this, make, respond] { respond((this->*make)()); }); };
+  };
+  const auto with_login = [&](GuardedRoute show, const char* commands) {
+    return [&, show, commands] { after_login(request, respond, show, commands); };
+  };
+  const std::vector<std::pair<std::string_view, std::function<void()>>> routes{
+      {"/", at_once(&HttpPort::page)},
+      {"/livez", at_once(&HttpPort::livez)},
+      {"/readyz", with_new_sample(&HttpPort::readyz)},
+      {"/servez", with_new_sample(&HttpPort::servez)},
+      {"/metrics", with_new_sample(&HttpPort::metrics)},
+      {"/status", with_new_sample(&HttpPort::status)},
+      {"/history", at_once(&HttpPort::history)},
+      {"/events", with_new_sample(&HttpPort::events)},
+      {"/keys", with_login(&HttpPort::keys, "SCAN and MEMORY USAGE")},
+      {"/slowlog", with_login(&HttpPort::slowlog, "SLOWLOG GET")}};
+  for (const auto& [path, answer] : routes) {
+    if (request.path == path) return answer();
   }
-  if (request.path == "/keys") {
-    return after_login(request, std::move(respond), &HttpPort::keys, "SCAN and MEMORY USAGE");
-  }
-  if (request.path == "/") {
-    return respond({200, std::string(kStatusPage), "text/html; charset=utf-8", kPagePolicy});
-  }
-  respond({404,
-           "this port has /, /livez, /readyz, /servez, /metrics, /status, /history, /events, "
-           "/keys and /slowlog\n"});
+  // A test takes the paths from this text, and searches each of them for keys and clients.
+  const auto paths = routes | std::views::keys;
+  respond({404, fmt::format("this port has {} and {}\n",
+                            fmt::join(paths.begin(), paths.end() - 1, ", "), paths.back())});
+}
+
+HttpResponse HttpPort::page() const {
+  return {200, std::string(kStatusPage), "text/html; charset=utf-8", kPagePolicy};
 }
 
 // Says why there is no new sample.
@@ -178,7 +187,7 @@ HttpPort::Document HttpPort::slowlog(const node::Node& node, const kv::User& use
   if (!may_run(user, {"slowlog", "get"})) return nullptr;
   const auto& all = node.slowlog().entries();
   std::vector newest(all.begin(), all.begin() + std::min(std::ssize(all), kSlowCommandsMax));
-  return [entries = std::move(newest)] { return slowlog_json(entries); };
+  return [entries = std::move(newest), user] { return slowlog_json(entries, user); };
 }
 
 HttpPort::Document HttpPort::keys(const node::Node& node, const kv::User& user) {

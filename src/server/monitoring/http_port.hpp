@@ -32,6 +32,8 @@ class HttpPort {
                                                              std::optional<Security> security);
 
  private:
+  // An OpenRoute handles a path that needs no login. It must show no key, value or client.
+  using OpenRoute = HttpResponse (HttpPort::*)() const;
   // A GuardedRoute handles a path that needs a login. It runs on the node's thread, where it only
   // copies the data to show. The Document that it returns then builds the JSON on the HTTP thread.
   // The Document is null if the user lacks permission.
@@ -42,6 +44,7 @@ class HttpPort {
   std::string silence_text() const;
   std::vector<health::Condition> readiness(std::vector<health::Condition> (*conditions_of)(
                                                const health::View&) = health::readiness) const;
+  HttpResponse page() const;
   HttpResponse livez() const;
   HttpResponse readyz() const;
   HttpResponse servez() const;

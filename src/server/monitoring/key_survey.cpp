@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "frontend/core/local_command.hpp"
+#include "frontend/shared/readable_keys.hpp"
 #include "kv/store/key_scan.hpp"
 #include "kv/store/keyspace.hpp"
 
@@ -122,7 +123,8 @@ void KeySurvey::advance(const kv::StateMachine& machine) {
 
 void KeySurvey::visit(Database& database, const kv::Entry& entry) {
   const std::string_view key = entry.key();
-  if (!may_run(user_, {"memory", "usage", key})) {
+  // MEMORY USAGE is also allowed for a key that the user may only write.
+  if (!frontend::ReadableKeys(user_).has(key) || !may_run(user_, {"memory", "usage", key})) {
     is_restricted_ = true;
     return;
   }

@@ -17,6 +17,17 @@ constexpr Duration kIdleSamplePause = std::chrono::seconds(1);
 // The maximum wait for a sample. It is below the default timeout of a Kubernetes probe, one second.
 constexpr Duration kSampleWaitMax = std::chrono::milliseconds(500);
 
+// The HTTP port shows its samples without a login, so they must not name a key. The examples of
+// requests that span slots do, also those that other members have reported.
+health::Sample without_keys(health::Sample sample) {
+  for (health::Member& member : sample.view.members) {
+    if (!member.facts) continue;
+    member.facts->spans.examples.clear();
+    member.facts->spans.splittable_examples.clear();
+  }
+  return sample;
+}
+
 }  // namespace
 
 Sampler::Sampler(asio::io_context& io, Mailbox& mailbox) : io_(io), mailbox_(mailbox), timer_(io) {
@@ -63,7 +74,7 @@ void Sampler::ask() {
     const Instant time = now();
     asio::post(io_, [this, time, sample = node.sample()]() mutable {
       is_asking_ = false;
-      sample_ = std::move(sample);
+      sample_ = without_keys(std::move(sample));
       sampled_at_ = time;
       const auto unix_time = std::chrono::system_clock::now().time_since_epoch();
       history_.add(time, static_cast<std::uint64_t>(unix_time / std::chrono::milliseconds(1)),
