@@ -1,7 +1,7 @@
 # Three nodes, which clients on this machine reach at 127.0.0.1:7001, 7002 and 7003, and whose
 # pages, probes and metrics are at the ports 7401 to 7403:
 #
-#   HOLDFAST_PASSWORD=… docker compose up --wait
+#   HOLDFAST_PASSWORD=… HOLDFAST_CLUSTER_SECRET=… docker compose up --wait
 
 x-node: &node
   build: .
@@ -17,6 +17,7 @@ x-settings: &settings
   HOLDFAST_REPLICA_LISTEN: 0.0.0.0:6380
   HOLDFAST_HTTP_LISTEN: 0.0.0.0:8379
   HOLDFAST_PASSWORD: ${HOLDFAST_PASSWORD:?set HOLDFAST_PASSWORD to the password for clients}
+  HOLDFAST_CLUSTER_SECRET: ${HOLDFAST_CLUSTER_SECRET:?set HOLDFAST_CLUSTER_SECRET to a secret that only the nodes know}
 
 services:
   node1:

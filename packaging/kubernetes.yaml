@@ -120,7 +120,6 @@ spec:
               for n in $(seq $((id > REPLICAS ? id : REPLICAS))); do
                 nodes=$nodes,$n=holdfast-$((n - 1)).$domain:16379
               done
-              export HOLDFAST_CLUSTER_SECRET="${HOLDFAST_CLUSTER_SECRET:-$HOLDFAST_PASSWORD}"
               exec holdfast server --id $id --data /var/lib/holdfast/data \
                 --listen 0.0.0.0:6379 --advertise "$POD_NAME.$domain:6379" \
                 --peer-listen 0.0.0.0:16379 --http-listen 0.0.0.0:8379 \
@@ -133,7 +132,7 @@ spec:
             - name: HOLDFAST_PASSWORD
               valueFrom: {secretKeyRef: {name: holdfast, key: password}}
             - name: HOLDFAST_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: holdfast, key: cluster-secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: holdfast, key: cluster-secret}}
             - name: HOLDFAST_OTHER_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: holdfast, key: other-cluster-secret, optional: true}}
             - name: REPLICAS
@@ -180,7 +179,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-4df3622b
+  name: holdfast-members-2f4b370b
   annotations: {argocd.argoproj.io/hook: Sync}  # otherwise Argo CD would miss the finished job
 spec:
   ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew

@@ -24,7 +24,6 @@
 #include "server/monitoring/log_format.hpp"
 #include "storage/data_folder.hpp"
 #include "storage/disk/posix_disk.hpp"
-#include "storage/legacy_formats.hpp"
 
 // Writes the counts of branches. It is null except in the first stage of `scripts/build tuned`.
 extern "C" [[gnu::weak]] void __gcov_dump();
@@ -58,26 +57,6 @@ void take_members(const ServerList& members, const Settings& settings, Options& 
   if (members.uses_tls && options.tls.certificate.empty()) {
     settings.refuse("--join with rediss:// needs --tls-cert-file, the certificate of this node");
   }
-}
-
-// The first release had no protected mode. Its nodes start with their old command lines, so they
-// stay open to other machines until a setting shows that their operator has made a choice.
-void keep_openness_of_first_release(Settings& settings, Options& options) {
-  const bool has_chosen = settings.source_of("protected-mode") != Source::kDefault ||
-                          node::peer_proof(options) != node::PeerProof::kNone ||
-                          !options.tls.certificate.empty();
-  if (has_chosen || (options.listen.is_loopback() && options.peer_listen.is_loopback())) return;
-  storage::PosixDisk disk;
-  const auto folder = storage::read_identity(disk, options.data).value_or(std::nullopt);
-  if (!folder || (folder->version != storage::legacy::kOldFolderVersion &&
-                  folder->version != storage::kConvertedFolderVersion)) {
-    return;
-  }
-  options.protected_mode = false;
-  settings.warn(
-      "THIS NODE IS NOT PROTECTED: everybody who can reach its ports can read and change all data. "
-      "It runs as with --protected-mode no, because its data folder comes from the first release. "
-      "Give all nodes a --password-file, or set --protected-mode no if nobody else can reach them");
 }
 
 // A start script may export HOLDFAST_DATA for its own use, or a flag may be left over from a trial.
@@ -187,7 +166,6 @@ void ServerSettings::read_values() {
         "--instance takes as much. Set it to one node's share, or the kernel may kill a node "
         "before it refuses a write");
   }
-  keep_openness_of_first_release(settings_, options_);
   const std::uint64_t client_bytes = options_.client_bytes_max();
   if (client_bytes != 0 && client_bytes < 2 * options_.value_bytes_max) {
     settings_.warn(

@@ -91,6 +91,18 @@ void examine_certificates(const node::Options& options, bool is_strict, Remarks&
   if (const auto access = own_access(options); !access) say(access.error(), false);
 }
 
+// A real start goes on in both cases, so that the node can tell the doctor what is wrong.
+std::optional<Remark> examine_cluster_secret(const node::Options& options) {
+  if (node::admits_only_loopback(options) && node::names_remote_nodes(options)) {
+    return Remark{std::string("without a cluster secret or certificates, this node admits only "
+                              "nodes on loopback, but its settings name others. ") +
+                      node::kHowToAdmitNodes,
+                  node::Exit::kUsage};
+  }
+  if (options.password.empty() || options.cluster_secret != options.password) return std::nullopt;
+  return Remark{"the cluster secret is the clients' password, so a client can pose as a node"};
+}
+
 std::string user_named(uid_t user) {
   const passwd* found = ::getpwuid(user);
   return found != nullptr ? found->pw_name : std::to_string(user);
@@ -154,6 +166,7 @@ std::vector<Remark> examine(const node::Options& options) {
   }
   examine_addresses(options, is_running, remarks);
   examine_certificates(options, true, remarks);
+  if (auto remark = examine_cluster_secret(options)) remarks.push_back(std::move(*remark));
   if (auto remark = examine_folder(options)) remarks.push_back(std::move(*remark));
   if (!options.audit_log.empty()) {
     const auto usable = AuditFile(options.audit_log).examine();

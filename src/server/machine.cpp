@@ -64,7 +64,7 @@ Machine::Machine(EventLoop& loop, node::Options& options, Parts parts)
       node_(options, make_start(options, parts), *this),
       folder_(std::move(parts.recovered.folder)),
       peers_(loop, std::move(parts.peers), random_number(), node_, std::move(parts.peer_security),
-             options.cluster_name),
+             options.cluster_name, node::admits_only_loopback(options)),
       work_watch_(options.replica.raft.heartbeat_interval,
                   [this](const wire::Alive& alive) { peers_.send_to_all(alive); }),
       snapshots_(std::move(parts.recovered.stored.snapshots),

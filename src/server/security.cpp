@@ -80,7 +80,10 @@ std::expected<std::optional<Security>, std::string> peer_security(const node::Op
       return Security{.context = tls::Context::from_secret(node::peer_secret(options),
                                                            options.other_cluster_secret),
                       .files = std::nullopt,
-                      .allows_plaintext = options.allow_plaintext};
+                      .allows_plaintext = options.allow_plaintext,
+                      .refusal_beyond_loopback = node::admits_only_loopback(options)
+                                                     ? std::optional(node::kNotOnLoopback)
+                                                     : std::nullopt};
     case node::PeerProof::kCertificate:
       return peers_by_certificate(options);
   }

@@ -138,11 +138,11 @@ def test_change_the_password_and_the_secret(release):
     release.helm()
     release.fill()
     assert release.redis(0, "ACL", "SETUSER", "default", f">{new}") == "OK"
-    release.set_secret({"password": new, "cluster-secret": old})
+    release.set_secret({"password": new})
     release.restart()
     release.password = new
     assert release.redis(0, "ACL", "SETUSER", "default", f"<{old}") == "OK"
-    for own, other in ((old, "a-secret"), ("a-secret", old), ("a-secret", "")):
+    for own, other in ((release.secret, "a-secret"), ("a-secret", release.secret), ("a-secret", "")):
         release.set_secret({"cluster-secret": own, "other-cluster-secret": other})
         release.restart()
     release.delete_with_volumes(2)

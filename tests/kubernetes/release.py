@@ -42,11 +42,13 @@ class Release:
     def __init__(self, plane, binaries):
         self.environment = plane.environment
         self.namespace, self.password, self.tls = "shop", "first-password", []
+        self.secret = "first-secret"
         self.api, self.folder = plane.api, plane.folder / self.namespace
         self.folder.mkdir()
         self.api.call("POST", "/api/v1/namespaces", {"metadata": {
             "name": self.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
-        self.kubectl("create", "secret", "generic", "holdfast", f"--from-literal=password={self.password}")
+        self.kubectl("create", "secret", "generic", "holdfast", f"--from-literal=password={self.password}",
+                     f"--from-literal=cluster-secret={self.secret}")
         self.kubelet = Kubelet(plane.connect(), self.namespace, self.folder, binaries)
 
     def run(self, program, *words, **options):

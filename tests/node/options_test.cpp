@@ -144,6 +144,24 @@ TEST(Options, PeersOfOtherMachines_MustProveThemselves) {
   EXPECT_THAT(with([](Options& o) { o.tls = {"crt", "key", ""}; }), HasSubstr("nothing proves"));
 }
 
+TEST(Options, WithoutASecretOrCertificates_OnlyLoopbackIsAdmitted) {
+  const auto is_limited = [](auto change) {
+    Options options = valid();
+    change(options);
+    return admits_only_loopback(options);
+  };
+  EXPECT_TRUE(is_limited([](Options&) {}));
+  EXPECT_TRUE(is_limited([](Options& o) { o.password = "p"; }));
+  EXPECT_TRUE(is_limited([](Options& o) { o.tls = {"crt", "key", ""}; }));
+  EXPECT_TRUE(is_limited([](Options& o) {
+    o.password = "p";
+    o.protected_mode = false;
+  }));
+  EXPECT_FALSE(is_limited([](Options& o) { o.protected_mode = false; }));
+  EXPECT_FALSE(is_limited([](Options& o) { o.password = o.cluster_secret = "p"; }));
+  EXPECT_FALSE(is_limited([](Options& o) { o.tls = {"crt", "key", "ca"}; }));
+}
+
 TEST(Options, IncompleteTls_IsNamed) {
   const auto with = [](const tls::Files& files, tls::Demand demand = tls::Demand::kNone) {
     Options options = valid();

@@ -42,6 +42,14 @@ def test_ComposeFile_ShowsASingleRedisAtThePublishedPorts():
         assert settings["HOLDFAST_REDIS_MODE"] == "standalone" and "HOLDFAST_REPLICA_LISTEN" in settings
 
 
+@shapeless("it only reads the files")
+def test_ComposeFileAndManifest_DemandAClusterSecret():
+    for service in yaml.safe_load((ROOT / "compose.yaml").read_text())["services"].values():
+        assert service["environment"]["HOLDFAST_CLUSTER_SECRET"].startswith("${HOLDFAST_CLUSTER_SECRET:?")
+    manifest = (ROOT / "packaging/kubernetes.yaml").read_text()
+    assert "key: cluster-secret}" in manifest and "$HOLDFAST_PASSWORD" not in manifest
+
+
 @shapeless("the package's file describes a single node")
 class Package:
     @pytest.fixture(autouse=True)

@@ -128,7 +128,6 @@ spec:
               for n in $(seq $((id > REPLICAS ? id : REPLICAS))); do
                 nodes=$nodes,$n={{ $name }}-$((n - 1)).$domain:16379
               done
-              export HOLDFAST_CLUSTER_SECRET="${HOLDFAST_CLUSTER_SECRET:-$HOLDFAST_PASSWORD}"
               exec holdfast server --id $id --data {{ include "holdfast.folder" . }} \
                 --listen {{ include "holdfast.address" (list . "listen" 6379) }} --advertise "$POD_NAME.$domain:6379" \
                 --peer-listen {{ include "holdfast.address" (list . "peer-listen" 16379) }} --http-listen {{ include "holdfast.address" (list . "http-listen" 8379) }} \
@@ -138,7 +137,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- include "holdfast.login" . | nindent 12 }}
             - name: HOLDFAST_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: {{ .Values.secretName | default (include "holdfast.name" .) }}, key: cluster-secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: {{ .Values.secretName | default (include "holdfast.name" .) }}, key: cluster-secret}}
             - name: HOLDFAST_OTHER_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: {{ .Values.secretName | default (include "holdfast.name" .) }}, key: other-cluster-secret, optional: true}}
             - name: REPLICAS

@@ -140,7 +140,7 @@ std::optional<std::string> check_security(const Options& options) {
   if (is_open) {
     return "other machines can connect to --peer-listen " + options.peer_listen.to_string() +
            ", and nothing proves that they are nodes of this cluster. Give all nodes the same "
-           "--cluster-secret-file FILE, with any secret text, or the same password, or "
+           "--cluster-secret-file FILE, with any secret text, or "
            "certificates. If nobody else can reach this port: --protected-mode no";
   }
   return std::nullopt;
@@ -219,6 +219,22 @@ std::optional<std::string> check(const Options& options) {
 
 const std::string& peer_secret(const Options& options) {
   return options.cluster_secret.empty() ? options.password : options.cluster_secret;
+}
+
+bool admits_only_loopback(const Options& options) {
+  if (!options.cluster_secret.empty() || peer_proof(options) == PeerProof::kCertificate)
+    return false;
+  return options.protected_mode || !options.password.empty();
+}
+
+bool names_remote_nodes(const Options& options) {
+  // If this node listens on loopback, the names of the others most likely lead there too.
+  if (options.peer_listen.is_loopback()) return false;
+  const auto is_remote = [&](const auto& node) {
+    return node.first != options.id && !stays_on_loopback(node.second);
+  };
+  return std::ranges::any_of(options.cluster, is_remote) ||
+         !std::ranges::all_of(options.join, stays_on_loopback);
 }
 
 std::string certificate_name(NodeId node, const std::string& cluster_name) {

@@ -13,8 +13,27 @@ using config::Options;
 using config::peer_proof;
 using config::PeerProof;
 
-// The secret of PeerProof::kSecret: --cluster-secret-file, or else the password.
+// The secret of PeerProof::kSecret: --cluster-secret-file, or else the password. The password only
+// keeps out other programs of this machine; see admits_only_loopback().
 const std::string& peer_secret(const Options& options);
+
+// Whether connections between nodes, in both directions, are allowed only on loopback. That holds
+// without a cluster secret or certificates, because every client knows the password. A node without
+// even a password may be told to trust its network, with --protected-mode no.
+bool admits_only_loopback(const Options& options);
+// The reason for refusing such a connection.
+inline constexpr const char* kNotOnLoopback =
+    "it is not on loopback, and this node has neither --cluster-secret-file nor certificates";
+// Tells the operator of such a node what to set.
+inline constexpr const char* kHowToAdmitNodes =
+    "Give all nodes the same cluster-secret-file, and restart them. If running nodes of 0.7.0 or "
+    "earlier have only a password, that password must be the first secret";
+// Whether an address leads to this machine without leaving loopback, as far as its text tells.
+inline bool stays_on_loopback(const Address& address) {
+  return address.is_loopback() || address.is_wildcard();
+}
+// Whether --cluster or --join names another node that seems not to be on loopback.
+bool names_remote_nodes(const Options& options);
 
 // The common name of a node's certificate: "node-3", or "node-3.shop" if --cluster-name is `shop`.
 std::string certificate_name(NodeId node, const std::string& cluster_name);

@@ -129,6 +129,48 @@ std::optional<Drift> rescue_drift(const Context& node) {
                "rescue."};
 }
 
+// Whether the store has a node that is not connected, and whose address is not on loopback.
+bool misses_remote_node(const Context& node) {
+  const auto is_missed = [&](NodeId peer, const std::string& text) {
+    const auto address = Address::parse(text);
+    return peer != node.options.id && address && !stays_on_loopback(*address) &&
+           !node.environment.is_connected(peer);
+  };
+  const raft::Membership& membership = node.raft().membership();
+  if (membership.members.empty()) return names_remote_nodes(node.options);
+  for (const raft::Member& member : membership.members) {
+    if (is_missed(member.id, member.address)) return true;
+  }
+  const kv::ShardState& shards = node.replica.machine().shards();
+  for (const auto& [shard, group] : shards.groups) {
+    for (const kv::ShardNode& far : group.nodes) {
+      if (shard != shards.own && is_missed(far_node(shard, far.id), far.peer_address)) return true;
+    }
+  }
+  return false;
+}
+
+bool is_password_of_client(const Context& node, const std::string& secret) {
+  if (secret.empty()) return false;
+  const std::string rule = frontend::password_rule(secret);
+  return secret == node.options.password ||
+         std::ranges::any_of(node.replica.machine().users().all(),
+                             [&](const auto& user) { return kv::has_password(user.second, rule); });
+}
+
+std::optional<Drift> secret_drift(const Context& node) {
+  if (admits_only_loopback(node.options) && misses_remote_node(node)) {
+    return Drift{
+        "cluster-secret-file is not set, so only nodes on loopback are admitted, but there are "
+        "others. A client's password admits no node",
+        std::string(kHowToAdmitNodes) + "."};
+  }
+  if (!is_password_of_client(node, node.options.cluster_secret)) return std::nullopt;
+  return Drift{
+      "cluster-secret-file has the password of a client, which can thus pose as a node",
+      "Give the nodes a secret of their own; see \"Change the secret\" in docs/security.md."};
+}
+
 // Compares the actual members with those in the node's settings. A difference is normal after a
 // membership change. It counts as a problem only if the cluster is smaller than configured, because
 // it then survives fewer failures than the operator expects.
@@ -201,6 +243,7 @@ std::vector<Drift> find_drift(const Context& node) {
   const auto add = [&](std::optional<Drift> drift) {
     if (drift) found.push_back(std::move(*drift));
   };
+  add(secret_drift(node));
   if (!node.options.other_cluster_secret.empty()) {
     add(Drift{"other-cluster-secret-file admits nodes with a second secret",
               "Remove it when all nodes use the new secret."});

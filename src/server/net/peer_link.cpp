@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/patience.hpp"
+#include "node/core/options.hpp"
 #include "server/net/name_lookups.hpp"
 #include "server/net/peer_socket.hpp"
 
@@ -171,6 +172,12 @@ void PeerLink::resolved(const ErrorCode& error, const std::vector<tcp::endpoint>
   attempt_->stage = Attempt::Stage::kConnecting;
   attempt_->connecting_since = now();
   attempt_->endpoints = endpoints;
+  if (config_.is_only_for_loopback) {
+    std::erase_if(attempt_->endpoints, [](const tcp::endpoint& endpoint) {
+      return !node::stays_on_loopback({endpoint.address().to_string(), endpoint.port()});
+    });
+    if (attempt_->endpoints.empty()) return fail(node::kNotOnLoopback);
+  }
   attempt_->timer.expires_after(stretched(kHelloTimeout));
   attempt_->timer.async_wait([attempt = attempt_](const ErrorCode& cancelled) {
     const bool late = !cancelled && attempt->stage != Attempt::Stage::kUp;

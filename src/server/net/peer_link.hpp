@@ -58,6 +58,7 @@ class PeerLink {
     Transport* transport = nullptr;
     // The common name that the peer's certificate must have, if it has one.
     std::string certificate_name = {};
+    bool is_only_for_loopback = false;  // see node::admits_only_loopback()
   };
 
   PeerLink(asio::any_io_executor loop, Config config, Events& events);

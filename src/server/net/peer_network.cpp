@@ -33,9 +33,10 @@ bool is_bulk(const wire::PeerMessage& message) {
 
 PeerNetwork::PeerNetwork(EventLoop& loop, tcp::acceptor acceptor, std::uint64_t seed,
                          node::PeerEvents& node, std::optional<Security> security,
-                         std::string cluster_name)
+                         std::string cluster_name, bool dials_only_loopback)
     : loop_(loop),
       cluster_name_(std::move(cluster_name)),
+      dials_only_loopback_(dials_only_loopback),
       node_(node),
       prng_(seed),
       transport_(loop.executor(), std::move(acceptor), "a peer", std::move(security),
@@ -63,14 +64,15 @@ void PeerNetwork::connect_to(const std::map<NodeId, std::vector<Address>>& peers
 
 std::unique_ptr<PeerLink> PeerNetwork::make_link(NodeId id, const std::vector<Address>& addresses) {
   PeerLink::Events& events = *this;
-  return std::make_unique<PeerLink>(loop_.executor(),
-                                    PeerLink::Config{.peer = id,
-                                                     .addresses = addresses,
-                                                     .seed = prng_.next(),
-                                                     .transport = &transport_,
-                                                     .certificate_name = node::certificate_name(
-                                                         node_in_shard(id), cluster_name_)},
-                                    events);
+  return std::make_unique<PeerLink>(
+      loop_.executor(),
+      PeerLink::Config{.peer = id,
+                       .addresses = addresses,
+                       .seed = prng_.next(),
+                       .transport = &transport_,
+                       .certificate_name = node::certificate_name(node_in_shard(id), cluster_name_),
+                       .is_only_for_loopback = dials_only_loopback_},
+      events);
 }
 
 const PeerInbox* PeerNetwork::inbox_of(NodeId peer) const {

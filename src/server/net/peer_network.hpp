@@ -23,10 +23,12 @@ namespace holdfast::server {
 class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
  public:
   // Without `security`, nodes don't prove to each other who they are. If they have certificates,
-  // the common names are those of node::certificate_name().
+  // the common names are those of node::certificate_name(). For `dials_only_loopback`, see
+  // node::admits_only_loopback().
   // REQUIRES: `node` outlives this object.
   PeerNetwork(EventLoop& loop, tcp::acceptor acceptor, std::uint64_t seed, node::PeerEvents& node,
-              std::optional<Security> security = {}, std::string cluster_name = {});
+              std::optional<Security> security = {}, std::string cluster_name = {},
+              bool dials_only_loopback = false);
 
   // These functions are documented in node::Environment.
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers);
@@ -77,6 +79,7 @@ class PeerNetwork final : private PeerLink::Events, private PeerInbox::Events {
 
   EventLoop& loop_;
   const std::string cluster_name_;
+  const bool dials_only_loopback_;
   node::PeerEvents& node_;
   Prng prng_;
   std::map<NodeId, Peer> peers_;

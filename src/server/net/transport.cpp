@@ -128,6 +128,11 @@ class Transport::Secure {
 
  private:
   void accept(tcp::socket socket) {
+    if (const auto& refusal = security_.refusal_beyond_loopback) {
+      const std::string address = remote_address(socket);
+      if (!Address::parse(address).value_or(Address()).is_loopback())
+        return refusals_.report(address, *refusal);
+    }
     auto session = std::make_unique<tls::Session>(tls::Session::accept(context()));
     begin({std::move(socket), std::move(session)}, true,
           [this](std::expected<Channel, std::string> channel) {

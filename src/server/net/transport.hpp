@@ -31,6 +31,9 @@ struct Security {
   tls::Use use = {};                        // of the certificate in `files`
   // Also accepts connections without TLS, while a cluster changes from one to the other.
   bool allows_plaintext = false;
+  // If set, connections that don't come from loopback are closed before the handshake, so that they
+  // can't even try a secret. This is the reason in the log.
+  std::optional<std::string> refusal_beyond_loopback = {};
   std::size_t handshakes_max = 128;  // with others that have connected, unfinished
   // The handshakes have a low priority, so they may take seconds on a busy machine.
   bool handshakes_yield = false;

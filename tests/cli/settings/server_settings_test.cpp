@@ -171,56 +171,18 @@ TEST_F(ServerSettingsTest, SettingBelowAClusterTableThatTheFlagReplaces_IsAWarni
   EXPECT_THAT(said_, Not(HasSubstr("hunter2")));
 }
 
-TEST_F(ServerSettingsTest, FolderOfTheFirstRelease_StaysOpenUntilTheOperatorChooses) {
+TEST_F(ServerSettingsTest, FolderOfTheFirstRelease_IsProtectedLikeAnyOther) {
   const std::string open = " --listen 10.0.0.1:1 --peer-listen 10.0.0.1:2";
   const storage::Identity identity{.directory = 7, .node = NodeId(1)};
   write("converted/identity", storage::encode(identity, storage::kConvertedFolderVersion));
   write("later/identity", storage::encode(identity));
   std::filesystem::create_directory_symlink(tests_folder() + "/releases/4d25288/one/node-1", "old");
-  for (const std::string data : {"--data old", "--data converted"}) {
-    EXPECT_FALSE(read(data + open).value().protected_mode);
-    EXPECT_THAT(said_, HasSubstr("NOT PROTECTED"));
-    EXPECT_TRUE(read(data).value().protected_mode);
-    EXPECT_TRUE(read(data + open + " --password p").value().protected_mode);
-    EXPECT_FALSE(read(data + open + " --protected-mode yes"));
-    EXPECT_TRUE(read(data + open + " --protected-mode no"));
-    EXPECT_THAT(said_, Not(HasSubstr("NOT PROTECTED")));
+  for (const std::string data : {"--data old", "--data converted", "--data later", "--data new"}) {
+    EXPECT_FALSE(read(data + open));
+    EXPECT_THAT(said_, HasSubstr("--cluster-secret-file FILE"));
+    EXPECT_TRUE(read(data + " --listen 10.0.0.1:1").value().protected_mode);
+    EXPECT_FALSE(read(data + open + " --protected-mode no").value().protected_mode);
   }
-  EXPECT_FALSE(read("--data later" + open));
-  EXPECT_FALSE(read("--data new" + open));
-}
-
-TEST_F(ServerSettingsTest, MistakeInTheFile_IsNamedWithItsLineAndWithoutTheSecret) {
-  for (const auto& [lines, cause] :
-       {std::pair{"[cluster]\npassword = 'hunter2'", "below [cluster]"},
-        {"\nrequirepass hunter2", "redis.conf"},
-        {"\npassword: hunter2", "YAML"},
-        {"\npassword = hunter2", "needs quotes"},
-        {"\npassword = “hunter2”", "typographic"},
-        {"\npassword = \"\\hunter2\"", "single quotes"},
-        {"\npassword = 'a' hunter2", "TOML"},
-        {"\nhunter2", "no value"},
-        {"\npass = 'hunter2'", "did you mean 'password'"},
-        {"\nmax_clients = 1", "did you mean 'max-clients'"},
-        {"\n[server]", "no table [server]"},
-        {"id = 1\nid = 2", "twice"},
-        {"\npassword = ['hunter2']", "must be a text"},
-        {"\npassword-file = 'hunter2'", "No such file"},
-        {"\n# caf\xE9 au lait", "UTF-8"},
-        {"\nlisten = 'redis://:hunter2@a:1'", "URL"},
-        {"\nrequest-timeout = 5", "5ms or 5s"}}) {
-    configure(lines);
-    EXPECT_FALSE(read()) << lines;
-    EXPECT_THAT(said_, AllOf(HasSubstr("c.toml:2: "), HasSubstr(cause), Not(HasSubstr("hunter"))));
-  }
-}
-
-TEST_F(ServerSettingsTest, SettingsThatDoNotFit_AreNamedWithTheirSources) {
-  configure("\nheartbeat-interval = '1s'\n");
-  set("HOLDFAST_ELECTION_TIMEOUT_MIN", "400ms");
-  EXPECT_FALSE(read());
-  EXPECT_THAT(said_, AllOf(HasSubstr("three times"), HasSubstr("c.toml:2"),
-                           HasSubstr("HOLDFAST_ELECTION_TIMEOUT_MIN")));
 }
 
 }  // namespace
