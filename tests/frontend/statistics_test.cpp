@@ -153,6 +153,11 @@ TEST(Info, InputRate_IsInKilobytesPerSecond) {
   EXPECT_THAT(client.receive(), HasSubstr("\r\ninstantaneous_input_kbps:1.99\r\n"));
 }
 
+std::vector<std::string> all_words_of(const SlowLog::Entry& entry) {
+  const kv::User administrator = kv::User::first_default();
+  return entry.words.shown_to(ReadableKeys(administrator));
+}
+
 TEST(SlowLog, RequestThatOnlyWaited_IsListedApart) {
   Client client;
   client.send("SET a 1\r\n");
@@ -194,8 +199,8 @@ TEST(SlowLog, CommandsWithoutData_AreLoggedUnlessTheyMayHaveAPassword) {
   client.send("AUTH secret\r\nPING\r\nCLIENT ID\r\n");
   const auto& entries = client.node.shared.statistics.slowlog.entries();
   ASSERT_EQ(entries.size(), 2u);
-  EXPECT_THAT(entries[0].args, ElementsAre("CLIENT", "ID"));
-  EXPECT_THAT(entries[1].args, ElementsAre("PING"));
+  EXPECT_THAT(all_words_of(entries[0]), ElementsAre("CLIENT", "ID"));
+  EXPECT_THAT(all_words_of(entries[1]), ElementsAre("PING"));
 }
 
 TEST(SlowLog, KeepsTheNewestEntriesWithShortenedArguments) {
@@ -209,9 +214,9 @@ TEST(SlowLog, KeepsTheNewestEntriesWithShortenedArguments) {
   const auto& entries = client.node.shared.statistics.slowlog.entries();
   ASSERT_EQ(entries.size(), 3u);
   EXPECT_EQ(entries.front().id, 4u);
-  ASSERT_EQ(entries.front().args.size(), 32u);
-  EXPECT_EQ(entries.front().args[1], std::string(128, 'x') + "... (72 more bytes)");
-  EXPECT_EQ(entries.front().args[31], "... (10 more arguments)");
+  ASSERT_EQ(all_words_of(entries.front()).size(), 32u);
+  EXPECT_EQ(all_words_of(entries.front())[1], std::string(128, 'x') + "... (72 more bytes)");
+  EXPECT_EQ(all_words_of(entries.front())[31], "... (10 more arguments)");
   client.call({"CONFIG", "SET", "slowlog-log-slower-than", "-1"});
   client.send("SET a 1\r\n");
   client.complete(Reply::ok(), kStart + milliseconds(16), recorded_timings(args));
