@@ -29,9 +29,9 @@ class Stored:
     def read(self, name):
         return json.loads((self / f"{name}.json").read_text())
 
-    def cluster(self, name):
+    def cluster(self, name, *options):
         """Returns a cluster that is not started, with copies of the data directories recorded under `name`."""
-        cluster = self.cleanup.push(Cluster(self.program, len(list((self / name).iterdir()))))
+        cluster = self.cleanup.push(Cluster(self.program, len(list((self / name).iterdir())), options))
         self._copy(name, cluster)
         return cluster
 

@@ -1,5 +1,6 @@
 """The data that tests/releases/record stores, and the commands ("questions") whose replies verify that data."""
 
+import itertools
 import json
 import re
 
@@ -135,6 +136,18 @@ def write_tuned_index(node: Client) -> list[Command]:
     return split("FT.SEARCH houses gebirges SORTBY rank NOCONTENT", "JSON.OBJLEN wide", "JSON.GET wide $.name299")
 
 
+def write_by_new_rules(node: Client) -> list[Command]:
+    """Stores results that depend on rules 9: random choices, and a pattern with many alternatives.
+
+    Returns the commands that verify them.
+    """
+    names = "|".join(f"k{number}" for number in range(200, 260))
+    send(node, [["SADD", "lots", *map(str, range(50))], ["SPOP", "lots", "25"],
+                ["EVAL", "return redis.call('SET', KEYS[1], math.random(1000000))", "1", "drawn"],
+                ["JSON.DEL", "wide", f'$[?(@.kind =~ "^({names})$")]']])
+    return split("SORT lots", "JSON.OBJLEN wide")
+
+
 def write_feed_and_cache(node: Client) -> list[Command]:
     """Writes change feeds and overflows a cache. Returns the commands that verify them."""
     pages = [f"page:{number}" for number in range(12)]
@@ -194,6 +207,45 @@ def change_large_keys(node: Client, tag: str) -> None:
     node.must_all([f"SETRANGE {key}string 300 new", f"RPUSH {key}list new", f"SADD {key}set new",
                    f"SREM {key}set 000{'.' * 30}", f"HSET {key}hash new v", f"ZADD {key}sorted -1 new",
                    f"XADD {key}stream 2 new v", f'JSON.SET {key}json $[1] "new"', f"BF.ADD {key}filter new"])
+
+
+def cold_keys(node: Node) -> int:
+    return int(node.info("memory").get("cold_keys", 0))
+
+
+def write_cold_values(node: Node) -> list[Command]:
+    """Writes keys of each type until two of them are cold. Returns the commands that verify the keys.
+
+    The node must have `cool-at-once`, with which it keeps a random quarter of the keys in memory.
+    """
+    text = "text" * 50
+    writes_and_reads = {
+        "string": (f"SET @ {text} PXAT {YEAR_2100_MS}", "STRLEN @"),
+        "list": (f"RPUSH @ a {text} 3", "LRANGE @ 0 -1"),
+        "set": (f"SADD @ a {text} 3", f"SMISMEMBER @ a {text} 3 new"),
+        "hash": (f"HSET @ f {text} g 2", "HMGET @ f g new"),
+        "sorted": (f"ZADD @ 1.5 {text} 2 b", "ZRANGE @ 0 -1 WITHSCORES"),
+        "stream": (f"XADD @ 1-1 f {text}", "XRANGE @ - +"),
+        "json": (f'JSON.SET @ $ {{"name":"{text}","watts":7.5}}', "JSON.GET @"),
+        "filter": ("BF.MADD @ a b", "BF.MEXISTS @ a b new")}
+    client, questions = node.connect(), []
+    for kind, lines in writes_and_reads.items():
+        before = cold_keys(node)
+        for number in itertools.count():
+            write, read = split(*(line.replace("@", f"cold:{kind}:{number}") for line in lines))
+            send(client, [write, read])  # the node answers the read only when it has cooled the value
+            questions.append(read)
+            if number >= 3 and cold_keys(node) >= before + 2:
+                break
+    return questions
+
+
+def change_cold_values(node: Client) -> None:
+    """Changes the first key of each type of write_cold_values(), so that a replay of the log needs cold files."""
+    send(node, split("APPEND cold:string:0 new", "RPUSH cold:list:0 new", "SADD cold:set:0 new",
+                     "HSET cold:hash:0 new v", "ZADD cold:sorted:0 -1 new", "XADD cold:stream:0 2-1 new v",
+                     "JSON.NUMINCRBY cold:json:0 $.watts 1", "BF.ADD cold:filter:0 new",
+                     "RENAME cold:string:1 cold:renamed", "COPY cold:list:1 cold:copy", "DEL cold:set:1"))
 
 
 def questions_about_keys(node: Client, left_out: str) -> list[Command]:

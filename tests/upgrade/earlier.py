@@ -18,6 +18,7 @@ SECOND_RELEASE = "89c4b18"
 THIRD_RELEASE = "8544489"
 FOURTH_RELEASE = "23f9f9c"
 FIFTH_RELEASE = "da20be4"
+SIXTH_RELEASE = "843bed2"
 # With these options of CMake, a release compiles faster.
 FASTER = {
     THIRD_RELEASE: [f"-DCMAKE_PROJECT_INCLUDE={HERE}/large_units.cmake"],

@@ -1,9 +1,10 @@
-"""Tests data tiering with the folders and backups of an earlier version, whose program is `old`."""
+"""Tests data tiering with the folders and backups of 0.6.0, the last release that has no tiering."""
 
 import pytest
 
 from harness import Cluster, Error, wait_until
 from harness.marks import shapeless
+from upgrade import earlier
 from upgrade.versions import change_version, may_build, program_of
 
 pytestmark = [may_build, shapeless("the nodes have settings of their own")]
@@ -13,8 +14,8 @@ SMALL = ("--data-tiering=yes", "--maxmemory=16mb")
 
 
 @pytest.fixture
-def old(commit):
-    return program_of(commit)
+def old():
+    return program_of(earlier.SIXTH_RELEASE)
 
 
 def fill(node):
