@@ -36,7 +36,7 @@ string(REPLACE "/var/lib/holdfast." "/var/lib/holdfast-%i." unit "${unit}")
 file(WRITE ${CMAKE_BINARY_DIR}/holdfast@.service "${unit}")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS packaging/holdfast.service)
 install(FILES packaging/holdfast.service ${CMAKE_BINARY_DIR}/holdfast@.service
-              packaging/holdfast-archive.service
+              packaging/holdfast-archive.service packaging/holdfast-clock.service
               packaging/holdfast-backup.service packaging/holdfast-backup.timer
         DESTINATION lib/systemd/system COMPONENT server)
 install(FILES packaging/holdfast.toml packaging/kubernetes.yaml packaging/monitoring/alerts.yml
