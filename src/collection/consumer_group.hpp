@@ -5,6 +5,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/time_shift.hpp"
 #include "collection/stream_id.hpp"
 #include "collection/tree.hpp"
 
@@ -23,6 +24,7 @@ class ConsumerGroup {
 
     void encode(Writer& out) const;
     static Consumer decode(Reader& in) { return {in.bytes(), in.u64(), in.u64()}; }
+    Consumer shifted(TimeShift shift) const { return {name, shift(seen_ms), shift(active_ms)}; }
   };
   struct Pending {
     StreamId id;
@@ -33,6 +35,9 @@ class ConsumerGroup {
     void encode(Writer& out) const;
     static Pending decode(Reader& in) {
       return {StreamId::decode(in), in.bytes(), in.u64(), in.u64()};
+    }
+    Pending shifted(TimeShift shift) const {
+      return {id, consumer, shift(delivered_ms), deliveries};
     }
   };
 

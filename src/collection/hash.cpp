@@ -122,6 +122,19 @@ std::uint64_t Hash::put_piece(std::uint64_t next, std::size_t bytes, std::string
   return next == count() ? 0 : next;
 }
 
+std::string Hash::shifted_piece(std::string_view piece, TimeShift shift) {
+  std::string shifted;
+  Writer out(shifted);
+  Reader in(piece);
+  out.put(in.u8());
+  while (in.ok() && !in.at_end()) {
+    out.put_bytes(in.bytes());
+    out.put_bytes(in.bytes());
+    out.put(shift(in.u64()));
+  }
+  return in.ok() ? shifted : std::string(piece);
+}
+
 bool Hash::add_piece(std::string_view piece) {
   Reader in(piece);
   const std::uint8_t is_sorted = in.u8();

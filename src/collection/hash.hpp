@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/time_shift.hpp"
 #include "collection/dictionary.hpp"
 #include "collection/text.hpp"
 #include "collection/tree.hpp"
@@ -87,6 +88,8 @@ class Hash {
   // As for List.
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
   [[nodiscard]] bool add_piece(std::string_view piece);
+  // Returns the piece with other expiries. A malformed piece is returned as it is.
+  static std::string shifted_piece(std::string_view piece, TimeShift shift);
 
  private:
   using Expiries = Tree<Order::kSorted>;

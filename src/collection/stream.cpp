@@ -275,6 +275,34 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
   return next == first ? 0 : next;
 }
 
+std::string Stream::shifted_piece(std::string_view piece, TimeShift shift) {
+  std::string shifted;
+  Writer out(shifted);
+  Reader in(piece);
+  while (in.ok() && !in.at_end()) {
+    const Part kind{in.u8()};
+    put_kind(kind, out);
+    if (kind == Part::kConsumer) {
+      ConsumerGroup::Consumer::decode(in).shifted(shift).encode(out);
+    } else if (kind == Part::kPending) {
+      ConsumerGroup::Pending::decode(in).shifted(shift).encode(out);
+    } else if (kind == Part::kEntry) {
+      StreamId::decode(in).encode(out);
+      out.put_bytes(in.bytes());
+    } else if (kind == Part::kGroup) {
+      out.put_bytes(in.bytes());
+      ConsumerGroup group;
+      group.set_head(in);
+      group.put_head(out);
+    } else if (Stream stream; kind == Part::kStream && stream.set_head(in)) {
+      stream.put_head(out);
+    } else {
+      in.fail();
+    }
+  }
+  return in.ok() ? shifted : std::string(piece);
+}
+
 bool Stream::has_name_lists_of(const Stream& older) const {
   return std::ranges::mismatch(older.name_lists_, name_lists_).in1 == older.name_lists_.end();
 }

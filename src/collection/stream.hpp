@@ -103,6 +103,8 @@ class Stream {
   // As for List, but `next` also counts the groups with their consumers and pending entries.
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
   [[nodiscard]] bool add_piece(std::string_view piece);
+  // Returns the piece with other times in its groups. A malformed piece is returned as it is.
+  static std::string shifted_piece(std::string_view piece, TimeShift shift);
 
   // These functions bring a copy of a stream up to date. The head has all but the entries and the
   // groups. set_head() and insert_entry() return false if the bytes don't fit this stream.

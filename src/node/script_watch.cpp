@@ -91,7 +91,8 @@ std::vector<health::ScriptFacts> ScriptWatch::facts(const replica::Status& statu
   constexpr std::uint64_t kShownMs = 600'000;
   // Derive the cluster time from the wall clock. The cluster time in the state machine may be old,
   // because it advances only on writes.
-  const std::uint64_t now_ms = node_.unix_ms() - static_cast<std::uint64_t>(status.wall_ahead_ms);
+  const std::uint64_t now_ms = node_.replica.machine().keyspace(0).from_unix()(
+      node_.unix_ms() - static_cast<std::uint64_t>(status.wall_ahead_ms));
   const kv::Throttle& of_reads = node_.replica.machine().throttle_of_reads();
   std::vector<health::ScriptFacts> all;
   for (const auto& some : {guard().throttled_in_log(now_ms, estimate_ms()),

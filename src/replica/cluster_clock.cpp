@@ -49,6 +49,10 @@ std::uint64_t ReportedClock::ms_at(Instant now) const {
   return period_began_ ? std::max(best_.ms_at(now), best_before_.ms_at(now)) : 0;
 }
 
+bool ReportedClock::is_recent(Instant now) const {
+  return period_began_ && now - *period_began_ < 2 * kReadingPeriod;
+}
+
 void WallClocks::set(NodeId node, Instant now, std::uint64_t unix_ms) {
   readings_[node].set(now, unix_ms);
 }
@@ -66,10 +70,21 @@ std::uint64_t WallClocks::agreed_ms(Instant now, const raft::Membership& members
   return members.reached_by_quorum([&](NodeId node) { return of(node, now); });
 }
 
+std::uint64_t WallClocks::latest_ms(Instant now, const raft::Membership& members) const {
+  const std::uint64_t left_ms = members.reached_by_quorum([&](NodeId node) -> std::uint64_t {
+    const auto found = readings_.find(node);
+    const bool is_known = found != readings_.end() && found->second.is_recent(now);
+    return is_known ? UINT64_MAX - found->second.ms_at(now) : 0;
+  });
+  return left_ms == 0 ? 0 : UINT64_MAX - left_ms;
+}
+
 std::optional<std::string> ClusterClock::set_unix_time(Instant now, std::uint64_t own_ms,
                                                        std::uint64_t agreed_ms) {
   if (!started_) started_ = now;
-  if (leads_ && agreed_ms != 0) correct(now, own_ms, agreed_ms);
+  // If another offset is coming, the cluster time keeps its pace, and keys the time they have left.
+  if (leads_ && agreed_ms != 0 && !offset_watch_.is_waiting())
+    correct(now, own_ms + offset_ms_, agreed_ms + offset_ms_);
   own_ = {own_ms, now};
   agreed_ms_ = agreed_ms;
   const std::int64_t ahead = wall_ahead_ms(now);
@@ -99,7 +114,7 @@ std::uint64_t ClusterClock::applied(Instant now, std::uint64_t ms, bool is_live)
     // This entry has a request of this process. However late it is applied, it got its time after
     // the process had started. That may be long ago, so the wall clocks limit the result.
     const std::uint64_t wall_ms = ClockReading{std::max(own_.ms, agreed_ms_), own_.at}.ms_at(now);
-    ceiling_ = {std::min(ClockReading{ms, *started_}.ms_at(now), wall_ms), now};
+    ceiling_ = {std::min(ClockReading{ms, *started_}.ms_at(now), wall_ms + offset_ms_), now};
   }
   is_live_ = is_live;
   if (ms == applied_.ms) return 0;
@@ -112,7 +127,9 @@ std::uint64_t ClusterClock::applied(Instant now, std::uint64_t ms, bool is_live)
 
 void ClusterClock::lead(Instant now, std::uint64_t applied_ms, std::uint64_t agreed_ms) {
   std::uint64_t start = agreed_ms;
+  awaits_offset_ = !is_live_;
   if (is_live_) {
+    start += offset_ms_;
     const std::uint64_t known = applied_.ms_at(now);
     // An entry may have been applied late, for example after a network partition or a restart. Its
     // time then lies in the past, so the wall clocks may be ahead of what the entry suggests.
@@ -120,7 +137,7 @@ void ClusterClock::lead(Instant now, std::uint64_t applied_ms, std::uint64_t agr
     const std::uint64_t most = std::max({known, latest_.ms_at(now), ceiling});
     // If both the log and this node's clock are later than the agreed time, the clocks of the peers
     // were read late.
-    if (own_.ms != 0) start = std::max(start, std::min(known, own_.ms_at(now)));
+    if (own_.ms != 0) start = std::max(start, std::min(known, own_.ms_at(now) + offset_ms_));
     start = std::clamp(start, known - std::min(known, kLeapMaxMs), most + kLeapMaxMs);
     // A time from an earlier leadership of this node may come from wrong wall clocks. It does not
     // count, because the entries that carried it were perhaps never committed.
@@ -131,6 +148,47 @@ void ClusterClock::lead(Instant now, std::uint64_t applied_ms, std::uint64_t agr
   leads_ = true;
 }
 
+// A leader that was only just started has begun without an offset, because the rest of its log
+// might have changed that. The time that has passed since the last entry has two explanations:
+//  1. The offset still holds. This is the rule, and the cluster time moves on by the offset.
+//  2. The clocks have jumped ahead by the offset, because the machines boot with the same wrong
+//  time
+//     again, or because the clocks were behind and are right now. This is assumed if they show a
+//     time shortly after the last entry. The offset then ends, and no key expires early.
+std::optional<std::uint64_t> ClusterClock::resume(Instant now, std::uint64_t applied_ms,
+                                                  std::uint64_t agreed_ms) {
+  constexpr std::uint64_t kRestartMaxMs = 600'000;
+  if (!std::exchange(awaits_offset_, false) || offset_ms_ == 0) return std::nullopt;
+  const bool have_jumped = agreed_ms + kLeapMaxMs >= applied_ms &&
+                           agreed_ms < applied_ms + std::min(offset_ms_, kRestartMaxMs);
+  if (have_jumped) return 0;
+  const std::uint64_t before_ms = read(now, applied_ms);
+  time_ = {std::max(before_ms, agreed_ms + offset_ms_), now};
+  leaderless_ms_ += time_.ms - before_ms;
+  return offset_ms_;
+}
+
+std::optional<std::uint64_t> ClusterClock::watch_offset(Instant now, std::uint64_t latest_ms) {
+  if (!leads_ || awaits_offset_ || agreed_ms_ == 0) return std::nullopt;
+  return offset_watch_.add(now, {.cluster_ms = time_.ms_at(now),
+                                 .offset_ms = offset_ms_,
+                                 .own_ms = own_.ms_at(now),
+                                 .agreed_ms = ClockReading{agreed_ms_, own_.at}.ms_at(now),
+                                 .latest_ms = latest_ms});
+}
+
+std::uint64_t ClusterClock::read_unix_ms(Instant now, std::uint64_t applied_ms) {
+  const std::uint64_t ms = read(now, applied_ms);
+  if (awaits_offset_ && offset_ms_ != 0 && agreed_ms_ != 0)
+    return ClockReading{agreed_ms_, own_.at}.ms_at(now);
+  return ms - std::min(ms, offset_ms_);
+}
+
+void ClusterClock::follow() {
+  leads_ = awaits_offset_ = false;
+  offset_watch_ = {};
+}
+
 std::uint64_t ClusterClock::estimate(Instant now) const {
   if (leads_) return time_.ms_at(now);
   return applied_.ms == 0 ? 0 : std::max(applied_.ms_at(now), of_leader_.ms_at(now));
@@ -138,7 +196,7 @@ std::uint64_t ClusterClock::estimate(Instant now) const {
 
 std::int64_t ClusterClock::wall_ahead_ms(Instant now) const {
   if (own_.ms == 0 || !is_live_) return 0;
-  return static_cast<std::int64_t>(own_.ms_at(now) - estimate(now));
+  return static_cast<std::int64_t>(own_.ms_at(now) + offset_ms_ - estimate(now));
 }
 
 // `applied_ms` matters because a new leader may still apply entries of earlier leaders, and after a

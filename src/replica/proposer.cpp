@@ -32,6 +32,7 @@ Proposer::Proposer(const Config& config, const DiskSpace& disk, const kv::StateM
 
 void Proposer::notice_leader() {
   term_ = core_.term();
+  clock_offset_ms_.reset();
   if (!core_.is_leader()) return;
   last_proposed_ = Index();
   rules_proposed_at_ = Index();
@@ -58,6 +59,7 @@ void Proposer::receive(NodeId from, const wire::Forward& forward, std::vector<st
     return std::visit(Overload{[](const kv::RaiseRules&) { return NodeId(); },
                                [](const kv::Evict&) { return NodeId(); },
                                [](const kv::Renumber&) { return NodeId(); },
+                               [](const kv::SetClockOffset&) { return NodeId(); },
                                [](const auto& sent) { return sent.source; }},
                       b);
   };
@@ -74,6 +76,7 @@ void Proposer::step(Instant now) {
     if (is_gathering(now)) return;
     if (!core_.is_transferring() && !core_.is_disk_behind()) {
       maybe_renumber(now);
+      propose_clock_offset(now);
       propose_victims(now);
       return propose_writes(now);
     }
@@ -94,6 +97,7 @@ bool Proposer::is_gathering(Instant now) const {
 }
 
 Instant Proposer::next_deadline(Instant now) {
+  if (clock_offset_ms_ && may_propose() && !is_gathering(now)) return now;
   return std::min({expiry_deadline(now), gathering_deadline(now), eviction_deadline(now)});
 }
 
@@ -153,8 +157,9 @@ void Proposer::maybe_renumber(Instant now) {
   const bool is_short = cluster % kv::kShortNumbersIdFactor == 0 &&
                         kv::has(config_.rules, kv::feature::kShortNumbers);
   const kv::Feature needed = is_short ? kv::feature::kShortNumbers : kv::feature::kRenumbering;
-  for (const kv::Batch& batch : {kv::Batch(kv::RaiseRules{needed.since}),
-                                 kv::Batch(kv::Renumber{cluster, cluster_time_ms(now)})}) {
+  const std::uint64_t unix_ms = clock_.read_unix_ms(now, machine_.cluster_time_ms());
+  for (const kv::Batch& batch :
+       {kv::Batch(kv::RaiseRules{needed.since}), kv::Batch(kv::Renumber{cluster, unix_ms})}) {
     std::string payload;
     Writer writer(payload);
     kv::put_entry_header({.cluster_ms = machine_.cluster_time_ms()}, writer);
@@ -162,6 +167,14 @@ void Proposer::maybe_renumber(Instant now) {
     propose(now, Payload(std::move(payload)));
   }
   rules_proposed_at_ = last_proposed_;
+}
+
+void Proposer::propose_clock_offset(Instant now) {
+  if (!clock_offset_ms_ || !disk_.can_write()) return;
+  std::string payload = entry_header(now);
+  Writer writer(payload);
+  kv::put_batch(kv::SetClockOffset{*std::exchange(clock_offset_ms_, {})}, writer);
+  propose(now, Payload(std::move(payload)));
 }
 
 // The victims come before the writes of this step, which might change them.

@@ -39,6 +39,8 @@ class Proposer {
   void set_known_rules(std::uint32_t version) { known_rules_ = version; }
   std::uint32_t known_rules() const { return known_rules_; }
   void set_peers_listen(bool listen) { peers_listen_ = listen; }  // see PeerHints
+  // step() proposes this offset of the cluster time, unless the leadership ends first.
+  void set_clock_offset(std::uint64_t ms) { clock_offset_ms_ = ms; }
   // Proposes the writes that have gathered, unless it is better to wait for more of them.
   void step(Instant now);
   // Entries up to the core's durable_index() are on this node's disk.
@@ -55,6 +57,7 @@ class Proposer {
 
  private:
   void maybe_renumber(Instant now);
+  void propose_clock_offset(Instant now);
   void propose_victims(Instant now);
   void propose_writes(Instant now);
   std::string entry_header(Instant now);
@@ -87,6 +90,7 @@ class Proposer {
   bool is_awaited_ = false;
   bool peers_listen_ = false;
   bool holds_writes_ = false;  // the last step left writes waiting for Evictor::write_room()
+  std::optional<std::uint64_t> clock_offset_ms_;  // to be proposed
   EntryTimes entry_times_;
   std::vector<Payload> forwarded_;  // batches of other nodes, to be proposed by the next step()
   std::size_t forwarded_bytes_ = 0;

@@ -1,5 +1,7 @@
 #include "replica/replica_state.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -74,6 +76,7 @@ void Replica::State::notice_leader() {
   leadership = current;
   proposer.notice_leader();
   clock.follow();
+  clock.set_offset(machine.keyspace(0).clock_offset_ms());
   if (core.is_leader()) clock.lead(now, machine.cluster_time_ms(), agreed_unix_ms());
   if (core.leader()) writes.send_again();
 }
@@ -81,6 +84,7 @@ void Replica::State::notice_leader() {
 void Replica::State::send_writes() {
   if (core.fault()) return;
   writes.set_rules(machine.rules());
+  if (core.is_leader() && now >= offset_check_due) watch_clock_offset();
   proposer.step(now);
   if (core.is_leader() || !core.leader()) return;
   for (std::string own = writes.next_batch(now); !own.empty(); own = writes.next_batch(now)) {
@@ -344,17 +348,39 @@ void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {
   output.messages.push_back({peer, wire::Alive{.term = core.term()}});
 }
 
+void Replica::State::watch_clock_offset() {
+  offset_check_due = now + std::chrono::milliseconds(500);
+  if (!kv::has(machine.rules(), kv::feature::kClockOffset)) return;
+  if (const auto offset_ms = clock.watch_offset(now, wall_clocks.latest_ms(now, core.membership())))
+    propose_clock_offset(*offset_ms);
+}
+
+void Replica::State::propose_clock_offset(std::uint64_t ms) {
+  proposer.set_clock_offset(ms);
+  const std::uint64_t old_ms = machine.keyspace(0).clock_offset_ms();
+  if (ms == old_ms) return;
+  output.warnings.push_back(fmt::format(
+      "setting the time that clients see {} by {} s, to the wall clocks of a majority. Keys keep "
+      "the time that they have left",
+      ms > old_ms ? "back" : "forward", (std::max(ms, old_ms) - std::min(ms, old_ms)) / 1000));
+}
+
 // The time on which the wall clocks of the voters agree; zero if it is not known.
 std::uint64_t Replica::State::agreed_unix_ms() const {
   return wall_clocks.agreed_ms(now, core.membership());
 }
 
-// Warns if the cluster time has jumped forward. Only the leader that caused the jump does, so that
-// the operator finds one warning and not one on each node.
+// Tells the clock of an applied entry, and warns if the cluster time has jumped forward. Only the
+// leader that caused the jump does, so that the operator finds one warning and not one on each
+// node.
 void Replica::State::note_time(Term term) {
   constexpr std::uint64_t kWarnMs = 60'000;
+  clock.set_offset(machine.keyspace(0).clock_offset_ms());
   const auto leap = clock.applied(now, machine.cluster_time_ms(), writes.has_opened());
-  if (leap < kWarnMs || !core.is_leader() || term != core.term()) return;
+  if (!core.is_leader() || term != core.term()) return;
+  if (const auto offset_ms = clock.resume(now, machine.cluster_time_ms(), agreed_unix_ms()))
+    propose_clock_offset(*offset_ms);
+  if (leap < kWarnMs) return;
   output.warnings.push_back("the cluster time, by which keys expire, jumped forward by " +
                             std::to_string(leap / 1000) +
                             " s to the wall clocks of the nodes: either the cluster had no leader "

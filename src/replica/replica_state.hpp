@@ -78,6 +78,8 @@ struct Replica::State {
   void extend_deadlines(Instant busy);
   void note_time(Term term);
   std::uint64_t agreed_unix_ms() const;
+  void watch_clock_offset();
+  void propose_clock_offset(std::uint64_t ms);
   void gather_completions();
 
   // status.cpp
@@ -96,6 +98,7 @@ struct Replica::State {
   FetchLimits fetch_limits;
   WallClocks wall_clocks;
   ClusterClock clock;
+  Instant offset_check_due;  // see watch_clock_offset()
   DiskSpace disk;
   WriteQueue writes;
   ReadQueue reads;

@@ -103,6 +103,7 @@ Reply do_raft_status(LocalCall& call) {
   fields.add("shard", own_shard(call.services, call.settings).value());
   fields.add("files_lost", status.are_files_lost ? 1 : 0);
   fields.add("last_term", status.last_term.value());
+  fields.add("clock_offset_ms", call.services.machine.keyspace(0).clock_offset_ms());
   return fields.take();
 }
 

@@ -4,6 +4,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/rdb/dump.hpp"
+#include "kv/store/shifted_times.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -34,15 +35,17 @@ std::expected<RestoreOptions, Reply> parse_restore_options(Args words) {
 }
 
 // Returns the expiry as cluster time; zero means never.
-std::expected<std::uint64_t, Reply> parse_restored_expiry(std::string_view text,
-                                                          std::uint64_t from_ms) {
+std::expected<std::uint64_t, Reply> parse_restored_expiry(std::string_view text, bool is_absolute,
+                                                          const Keyspace& keyspace) {
+  const std::uint64_t from_ms = is_absolute ? 0 : keyspace.now_ms();
+  const TimeShift shift = is_absolute ? keyspace.from_unix() : TimeShift();
   const auto ttl = parse_integer(text);
   if (!ttl) return std::unexpected(not_an_integer());
   std::int64_t ms = 0;
   if (*ttl < 0 || __builtin_add_overflow(*ttl, static_cast<std::int64_t>(from_ms), &ms)) {
     return std::unexpected(Reply::error("ERR Invalid TTL value, must be >= 0"));
   }
-  return *ttl == 0 ? 0 : static_cast<std::uint64_t>(ms);
+  return *ttl == 0 ? 0 : shift(static_cast<std::uint64_t>(ms));
 }
 
 Reply refusal(const Execution& execution, DumpError error) {
@@ -58,12 +61,20 @@ Reply refusal(const Execution& execution, DumpError error) {
   return syntax_error();
 }
 
+std::string dump_with_unix_times(const Keyspace& keyspace, const Entry& entry,
+                                 std::uint32_t rules) {
+  if (!keyspace.to_unix() || entry.type() == Type::kString) return dump(entry, rules);
+  const EntryHandle copy = resident_copy(entry);
+  shift_inner_times(copy, keyspace.to_unix());
+  return dump(*copy, rules);
+}
+
 Reply do_dump(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   const Entry* entry = keyspace.find(args[1]);
   if (entry == nullptr) return Reply::null();
   if (is_structure(entry->type()) && weight_of(entry->content()) > ReplyLimit::bytes())
     return reply_too_long();
-  std::string payload = dump(*entry, rules);
+  std::string payload = dump_with_unix_times(keyspace, *entry, rules);
   const bool is_too_long = entry->type() != Type::kString && payload.size() > ReplyLimit::bytes();
   return is_too_long ? reply_too_long() : Reply::bulk(std::move(payload));
 }
@@ -75,8 +86,7 @@ Reply do_restore(Execution& execution, Args args) {
   if (!options->replace && execution.keyspace().find(args[1]) != nullptr) {
     return Reply::error("BUSYKEY Target key name already exists.");
   }
-  const std::uint64_t now_ms = execution.keyspace().now_ms();
-  const auto expires_ms = parse_restored_expiry(args[2], options->absolute ? 0 : now_ms);
+  const auto expires_ms = parse_restored_expiry(args[2], options->absolute, execution.keyspace());
   if (!expires_ms) return expires_ms.error();
   auto entry = load_dump(args[1], args[3], execution.value_bytes_max, execution.rules);
   const bool has_footer = entry || entry.error() != DumpError::kFooter;
@@ -88,6 +98,7 @@ Reply do_restore(Execution& execution, Args args) {
     delete_key(execution.keyspace(), args[1]);
   } else {
     entry->set_expiry(*expires_ms);
+    shift_inner_times(*entry, execution.keyspace().from_unix());
     execution.keyspace().put(std::move(*entry));
     execution.keyspace().report(EventClass::kGeneric, "restore", args[1]);
   }

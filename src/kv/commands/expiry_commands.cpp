@@ -88,7 +88,8 @@ Reply do_expire(Execution& execution, Args args) {
 }
 
 Reply do_expireat(Execution& execution, Args args) {
-  return expire(execution, args, {.in_seconds = true}, "expireat");
+  return expire(execution, args, {.in_seconds = true, .shift = execution.keyspace().from_unix()},
+                "expireat");
 }
 
 Reply do_pexpire(Execution& execution, Args args) {
@@ -96,7 +97,7 @@ Reply do_pexpire(Execution& execution, Args args) {
 }
 
 Reply do_pexpireat(Execution& execution, Args args) {
-  return expire(execution, args, {}, "pexpireat");
+  return expire(execution, args, {.shift = execution.keyspace().from_unix()}, "pexpireat");
 }
 
 Reply do_persist(Execution& execution, Args args) {
@@ -109,11 +110,13 @@ Reply do_persist(Execution& execution, Args args) {
 }
 
 Reply do_expiretime(const Keyspace& keyspace, Args args) {
-  return reply_for_expiry(keyspace, args[1], rounded_seconds);
+  return reply_for_expiry(keyspace, args[1], [&](std::uint64_t expires_ms) {
+    return rounded_seconds(keyspace.to_unix()(expires_ms));
+  });
 }
 
 Reply do_pexpiretime(const Keyspace& keyspace, Args args) {
-  return reply_for_expiry(keyspace, args[1], [](std::uint64_t expires_ms) { return expires_ms; });
+  return reply_for_expiry(keyspace, args[1], keyspace.to_unix());
 }
 
 Reply do_ttl(const Keyspace& keyspace, const ReadContext& context, Args args) {

@@ -1,5 +1,6 @@
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
@@ -9,7 +10,7 @@
 #include "kv/store/live_hash.hpp"
 
 // Commands that set, read or remove the expiry of single fields of a hash, as in Redis 8 and Valkey
-// 9. Apart from the time that is left, they see cluster time only.
+// 9. The fields' expiries are stored as cluster time.
 
 namespace holdfast::kv {
 namespace {
@@ -18,7 +19,7 @@ using collection::Hash;
 using Field = LiveHash::Field;
 
 // The latest expiry that Redis accepts, in milliseconds.
-constexpr std::int64_t kFieldExpiryMax = (std::int64_t{1} << 46) - 1;
+constexpr std::uint64_t kFieldExpiryMax = (std::uint64_t{1} << 46) - 1;
 
 Reply unmatched_field_count() {
   return Reply::error("ERR The `numfields` parameter must match the number of arguments");
@@ -80,7 +81,8 @@ std::expected<std::uint64_t, Reply> parse_field_expiry(std::string_view text, Ex
     return std::unexpected(Reply::error("ERR invalid expire time, must be >= 0"));
   }
   const auto ms = parse_expiry(text, form, command);
-  if (!ms || *ms > kFieldExpiryMax) return std::unexpected(invalid_field_expiry(command));
+  if (!ms || std::cmp_greater(*ms, form.shift(kFieldExpiryMax)))
+    return std::unexpected(invalid_field_expiry(command));
   return std::max<std::uint64_t>(static_cast<std::uint64_t>(*ms), 1);  // zero would mean never
 }
 
@@ -166,17 +168,19 @@ struct FieldOptions {
   Args words;  // after FIELDS and the count
 };
 
-std::optional<ExpiryForm> parse_expiry_form(std::string_view word, std::uint64_t now_ms) {
+std::optional<ExpiryForm> parse_expiry_form(std::string_view word, const Keyspace& keyspace) {
+  const std::uint64_t now_ms = keyspace.now_ms();
+  const TimeShift shift = keyspace.from_unix();
   if (same_word(word, "ex")) return ExpiryForm{.in_seconds = true, .from_ms = now_ms};
   if (same_word(word, "px")) return ExpiryForm{.from_ms = now_ms};
-  if (same_word(word, "exat")) return ExpiryForm{.in_seconds = true};
-  if (same_word(word, "pxat")) return ExpiryForm{};
+  if (same_word(word, "exat")) return ExpiryForm{.in_seconds = true, .shift = shift};
+  if (same_word(word, "pxat")) return ExpiryForm{.shift = shift};
   return std::nullopt;
 }
 
 // `words_each` is 1 for HGETEX, and 2 for HSETEX, which has a value after each field.
 std::expected<FieldOptions, Reply> parse_field_options(Args args, std::size_t words_each,
-                                                       std::uint64_t now_ms,
+                                                       const Keyspace& keyspace,
                                                        std::string_view command) {
   FieldOptions options;
   const bool sets = words_each == 2;
@@ -191,7 +195,7 @@ std::expected<FieldOptions, Reply> parse_field_options(Args args, std::size_t wo
       const std::size_t size = words_each * in.count("ERR invalid number of fields", 1, INT32_MAX);
       if (size > in.rest().size()) in.fail(wrong_arity(command));
       if (!in.error) options.words = in.words(size);
-    } else if (const auto form = parse_expiry_form(in.rest()[0], now_ms)) {
+    } else if (const auto form = parse_expiry_form(in.rest()[0], keyspace)) {
       if (in.rest().size() < 2) return std::unexpected(Reply::error("ERR missing expire time"));
       options.expires_ms = in.checked(parse_field_expiry(in.words(2)[1], *form, command));
       ++lifetimes;
@@ -244,11 +248,13 @@ ReplyItems values_of(const Execution& execution, const LiveHash& hash, Args name
 }
 
 Reply do_hexpiretime(const Keyspace& keyspace, Args args) {
-  return reply_for_fields(keyspace, args, whole_seconds);
+  return reply_for_fields(keyspace, args, [&](std::uint64_t expires_ms) {
+    return whole_seconds(keyspace.to_unix()(expires_ms));
+  });
 }
 
 Reply do_hpexpiretime(const Keyspace& keyspace, Args args) {
-  return reply_for_fields(keyspace, args, [](std::uint64_t ms) { return ms; });
+  return reply_for_fields(keyspace, args, keyspace.to_unix());
 }
 
 Reply do_hpttl(const Keyspace& keyspace, const ReadContext& context, Args args) {
@@ -269,7 +275,8 @@ Reply do_hexpire(Execution& execution, Args args) {
 }
 
 Reply do_hexpireat(Execution& execution, Args args) {
-  return expire_fields(execution, args, {.in_seconds = true}, "hexpireat");
+  const ExpiryForm form{.in_seconds = true, .shift = execution.keyspace().from_unix()};
+  return expire_fields(execution, args, form, "hexpireat");
 }
 
 Reply do_hpexpire(Execution& execution, Args args) {
@@ -277,7 +284,7 @@ Reply do_hpexpire(Execution& execution, Args args) {
 }
 
 Reply do_hpexpireat(Execution& execution, Args args) {
-  return expire_fields(execution, args, {}, "hpexpireat");
+  return expire_fields(execution, args, {.shift = execution.keyspace().from_unix()}, "hpexpireat");
 }
 
 // Replies for each field -2 if it does not exist, -1 if it has no expiry, and 1 if it had one.
@@ -306,7 +313,7 @@ Reply do_hgetdel(Execution& execution, Args args) {
 
 Reply do_hgetex(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
-  const auto options = parse_field_options(args, 1, keyspace.now_ms(), "hgetex");
+  const auto options = parse_field_options(args, 1, keyspace, "hgetex");
   if (!options) return options.error();
   const auto hash = LiveHash::find(keyspace, args[1]);
   if (!hash) return hash.error();
@@ -324,8 +331,7 @@ Reply do_hgetex(Execution& execution, Args args) {
 // Replies 1 if all fields were set, and 0 if none was, because a condition does not hold.
 Reply do_hsetex(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
-  const std::uint64_t now_ms = keyspace.now_ms();
-  const auto options = parse_field_options(args, 2, now_ms, "hsetex");
+  const auto options = parse_field_options(args, 2, keyspace, "hsetex");
   if (!options) return options.error();
   const auto old = LiveHash::find(keyspace, args[1]);
   if (!old) return old.error();

@@ -12,6 +12,7 @@
 #include "kv/commands/stream/stream_groups.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/store/live_hash.hpp"
+#include "kv/store/shifted_times.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -35,16 +36,18 @@ Reply unloadable(const Execution& execution, std::string_view key, DumpError err
 std::optional<Reply> restore_value(Execution& execution, unsigned version, Args words) {
   Keyspace& keyspace = execution.keyspace();
   const std::string_view key = words[0];
-  const auto expires_ms = parse_integer(words[1]);
-  if (!expires_ms || *expires_ms < 0) return not_an_integer();
-  if (*expires_ms != 0 && std::cmp_less_equal(*expires_ms, keyspace.expired_until_ms())) {
+  const auto unix_ms = parse_integer(words[1]);
+  if (!unix_ms || *unix_ms < 0) return not_an_integer();
+  const std::uint64_t expires_ms = keyspace.from_unix()(static_cast<std::uint64_t>(*unix_ms));
+  if (expires_ms != 0 && expires_ms <= keyspace.expired_until_ms()) {
     delete_key(keyspace, key);
     return std::nullopt;
   }
   auto entry = load_rdb_value(key, words[2], version, execution.value_bytes_max, execution.rules);
   if (!entry && entry.error() == DumpError::kEmpty) return std::nullopt;
   if (!entry) return unloadable(execution, key, entry.error());
-  entry->set_expiry(static_cast<std::uint64_t>(*expires_ms));
+  entry->set_expiry(expires_ms);
+  shift_inner_times(*entry, keyspace.from_unix());
   keyspace.put(std::move(*entry));
   keyspace.report(EventClass::kGeneric, "restore", key);
   return std::nullopt;
@@ -145,6 +148,7 @@ Reply do_import_append(Execution& execution, Args args) {
   auto part = load_rdb_value(key, args[4], *version, execution.value_bytes_max, execution.rules);
   if (!part && part.error() == DumpError::kEmpty) return Reply::ok();
   if (!part) return unloadable(execution, key, part.error());
+  shift_inner_times(*part, keyspace.from_unix());
   const Entry* whole = keyspace.find(key);
   if (whole != nullptr && whole->type() != (*part)->type()) return wrong_type();
   bool fits = true;

@@ -6,6 +6,7 @@
 
 #include "kv/core/batch.hpp"
 #include "kv/store/expiry.hpp"
+#include "kv/store/keyspace.hpp"
 
 namespace holdfast::kv {
 
@@ -40,8 +41,9 @@ struct SetOptions {
 
   bool has(unsigned options) const { return (given & options) != 0; }
   // REQUIRES: one of kExpiries is given.
-  ExpiryForm expiry_form(std::uint64_t now_ms) const {
-    return {.in_seconds = has(kEx | kExAt), .from_ms = has(kEx | kPx) ? now_ms : 0};
+  ExpiryForm expiry_form(const Keyspace& keyspace) const {
+    if (has(kEx | kPx)) return {.in_seconds = has(kEx), .from_ms = keyspace.now_ms()};
+    return {.in_seconds = has(kExAt), .shift = keyspace.from_unix()};
   }
 };
 

@@ -63,7 +63,7 @@ bool allows(const SetOptions& options, const Entry* old) {
 std::expected<std::uint64_t, Reply> expiry_in(const SetOptions& options, const Keyspace& keyspace,
                                               std::string_view command) {
   if (!options.has(SetOptions::kExpiries)) return 0;
-  return parse_lifetime(options.expiry, options.expiry_form(keyspace.now_ms()), command);
+  return parse_lifetime(options.expiry, options.expiry_form(keyspace), command);
 }
 
 bool any_exists(const Keyspace& keyspace, Args pairs) {
@@ -194,8 +194,7 @@ Reply do_getex(Execution& execution, Args args) {
     if (expired_later) execution.keyspace().report(EventClass::kGeneric, "persist", args[1]);
   }
   if (!options->has(SetOptions::kExpiries)) return reply;
-  const std::uint64_t now_ms = execution.keyspace().now_ms();
-  const auto expires_ms = parse_lifetime(options->expiry, options->expiry_form(now_ms), "getex");
+  const auto expires_ms = expiry_in(*options, execution.keyspace(), "getex");
   if (!expires_ms) return expires_ms.error();
   if (*expires_ms <= execution.keyspace().expired_until_ms()) {
     delete_key(execution.keyspace(), args[1]);

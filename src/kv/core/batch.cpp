@@ -15,7 +15,8 @@ enum class BatchKind : std::uint8_t {
   kCommandsWithBudget = 4,
   kEvict = 5,
   kRenumber = 6,
-  kCommandsWithLimit = 7
+  kCommandsWithLimit = 7,
+  kClockOffset = 8
 };
 
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;  // leaves room to add a count
@@ -71,6 +72,12 @@ std::optional<Batch> get_evict(Reader& in) {
 
 std::optional<Batch> get_renumber(Reader& in) {
   const Renumber batch{.cluster = in.u64(), .cluster_ms = in.u64()};
+  if (!in.ok()) return std::nullopt;
+  return batch;
+}
+
+std::optional<Batch> get_clock_offset(Reader& in) {
+  const SetClockOffset batch{.offset_ms = in.u64()};
   if (!in.ok()) return std::nullopt;
   return batch;
 }
@@ -190,6 +197,10 @@ void put_batch(const Batch& batch, Writer& out) {
                    out.put(b.cluster);
                    out.put(b.cluster_ms);
                  },
+                 [&](const SetClockOffset& b) {
+                   out.put(static_cast<std::uint8_t>(BatchKind::kClockOffset));
+                   out.put(b.offset_ms);
+                 },
              },
              batch);
 }
@@ -208,6 +219,8 @@ std::optional<Batch> get_validated_batch(Reader& in) {
       return get_evict(in);
     case BatchKind::kRenumber:
       return get_renumber(in);
+    case BatchKind::kClockOffset:
+      return get_clock_offset(in);
   }
   in.fail();
   return std::nullopt;

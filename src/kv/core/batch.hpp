@@ -72,7 +72,13 @@ struct Renumber {
   std::uint64_t cluster_ms = 0;  // the new numbers are derived from this time
 };
 
-using Batch = std::variant<CommandBatch, OpenEpoch, RaiseRules, Evict, Renumber>;
+// Says how far the cluster time is ahead of Unix time from now on; see Keyspace::clock_offset_ms().
+// It is the only batch of its entry. From feature::kClockOffset on.
+struct SetClockOffset {
+  std::uint64_t offset_ms = 0;
+};
+
+using Batch = std::variant<CommandBatch, OpenEpoch, RaiseRules, Evict, Renumber, SetClockOffset>;
 
 // How far the commands of a source node have been applied. The epoch is zero if the node has never
 // opened one.

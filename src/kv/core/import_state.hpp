@@ -23,7 +23,7 @@ struct ImportProgress {
   };
 
   std::uint64_t writes = 0;      // writes executed for the current ImportState::owner
-  std::uint64_t stepped_ms = 0;  // cluster time of the last IMPORT STEP or IMPORT BEGIN
+  std::uint64_t stepped_ms = 0;  // Unix time of the last IMPORT STEP or IMPORT BEGIN
   // The position in the source's replication stream. The id is empty while the source's snapshot is
   // still being copied.
   std::string replication_id = {};

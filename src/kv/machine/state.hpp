@@ -43,6 +43,7 @@ struct State {
   void apply(const RaiseRules& batch, ApplyEvents& events);
   void apply(const Evict& batch, ApplyEvents& events);
   void apply(const Renumber& batch, ApplyEvents& events);
+  void apply(const SetClockOffset& batch, ApplyEvents& events);
   Reply execute(const CommandBatch& batch, const Call& call, Execution& execution);
   Reply execute(const Call& call, Execution& execution);
   // Executes the request and reports its reply. Returns false, and sets `halt`, if the request

@@ -31,6 +31,7 @@ bool StateBuilder::load(StateHeader header) {
   state_->cluster_time_ms = header.cluster_time_ms;
   state_->session_time_ms = header.session_time_ms;
   state_->databases.advance(header.cluster_time_ms, 0);
+  state_->databases.set_clock_offset(header.clock_offset_ms);
   for (std::uint32_t number = 0; const Revisions& revisions : header.databases) {
     // No real keyspace has had so many changes, and further ones must still fit into an entry.
     if (revisions.last > Entry::kRevisionMax / 2) return false;

@@ -285,7 +285,7 @@ void State::apply(const Renumber& batch, ApplyEvents&) {
   if (has(rules, feature::kShortNumbers) && batch.cluster % kShortNumbersIdFactor == 0) {
     std::uint64_t highest = databases.revision_floor();
     for (const Keyspace& keyspace : databases) highest = std::max(highest, keyspace.revision());
-    const std::uint64_t backup_ms = cluster_time_ms;
+    const std::uint64_t backup_ms = databases[0].unix_ms();
     floor = floor_after({highest, backup_ms}, batch.cluster_ms);
     // In a store with shards, the ids of sessions are long from the beginning.
     if (!shards.has_several()) {
@@ -301,6 +301,12 @@ void State::apply(const Renumber& batch, ApplyEvents&) {
   for (const std::uint32_t number : with_feeds) {
     feed_writer.note_change(number, std::nullopt, KeyChange::kWritten);
   }
+}
+
+void State::apply(const SetClockOffset& batch, ApplyEvents&) {
+  if (!has(rules, feature::kClockOffset)) return;
+  databases.set_clock_offset(batch.offset_ms);
+  shards.slots.set_back_to(databases[0].unix_ms());
 }
 
 StateMachine::StateMachine(Limits limits) : state_(std::make_unique<State>(limits)) {}

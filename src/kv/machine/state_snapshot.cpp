@@ -96,7 +96,8 @@ void StateMachine::begin_snapshot() {
               .shards = state.shards.encoded(),
               .runaways = state.script_guard.encoded(state.rules),
               .indexes = state.databases.indexes().encoded(),
-              .tiering = state.databases.tiering().encoded()},
+              .tiering = state.databases.tiering().encoded(),
+              .clock_offset_ms = state.databases[0].clock_offset_ms()},
              out);
   put_scripts(scripts, state.first_chunks);
 }

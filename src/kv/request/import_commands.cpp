@@ -167,7 +167,7 @@ Reply do_import_begin(Execution& execution, Args args) {
   state.owner = owner;
   for (ImportProgress* progress : progress_in(state)) {
     progress->writes = 0;
-    progress->stepped_ms = execution.keyspace().now_ms();
+    progress->stepped_ms = execution.keyspace().unix_ms();
   }
   sum_up_import(state);
   return describe_import(state, execution.rules);
@@ -220,7 +220,7 @@ Reply do_import_step(Execution& execution, Args args) {
   }
   execution.aborts_at_error = !is_lenient;
   progress = {.writes = last,
-              .stepped_ms = execution.keyspace().now_ms(),
+              .stepped_ms = execution.keyspace().unix_ms(),
               .replication_id = std::string(replication_id),
               .offset = offset,
               .database = database,

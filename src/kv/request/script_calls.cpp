@@ -127,7 +127,7 @@ Reply replicated_info(const Reading& reading, std::uint64_t now_ms, Args args) {
   if (text.begin("Server")) {
     text.add("redis_version", kRedisVersion);
     text.add("server_name", "holdfast");
-    text.add("server_time_usec", now_ms * 1000);
+    text.add("server_time_usec", reading.databases[0].to_unix()(now_ms) * 1000);
   }
   if (text.begin("Memory")) {
     text.add("number_of_cached_scripts", reading.scripts.size());
@@ -300,8 +300,9 @@ Reply ScriptCalls::answer(std::string_view own_command, Args args) {
   }
   const std::uint64_t now_ms =
       std::max(reading_.context.now_ms, reading_.databases[reading_.database].now_ms());
-  if (own_command == "time") return clock_reply(now_ms);
-  if (own_command == "lastsave") return size_reply(now_ms / 1000);
+  const std::uint64_t unix_ms = reading_.databases[0].to_unix()(now_ms);
+  if (own_command == "time") return clock_reply(unix_ms);
+  if (own_command == "lastsave") return size_reply(unix_ms / 1000);
   if (own_command == "info") {
     constexpr std::uint64_t kPartWork = 2000;  // for an argument, or for a database
     const auto in_use =

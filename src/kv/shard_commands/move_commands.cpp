@@ -88,8 +88,12 @@ Reply apply_move(Execution& execution, const ReleaseMove& release) {
     return step_is_over();
   if (auto wait = wait_until(execution, release.sealed_ms)) return *wait;
   step->phase = MovePhase::kReleased;
+  // The target would wait for the time of an earlier handover between shards that were ahead.
+  if (has(execution.rules, feature::kClockOffset) &&
+      shards.slots.last_handover().time_ms > keyspace.unix_ms() + kHintWaitMaxMs)
+    shards.slots.set_back_to(keyspace.unix_ms());
   shards.slots.give(step->span.first, step->span.last, shards.own, step->to,
-                    {keyspace.revision(), keyspace.now_ms()});
+                    {keyspace.revision(), keyspace.unix_ms()});
   execution.feeds.forget(step->span);
   return Reply::ok();
 }
@@ -342,7 +346,7 @@ Reply learn_slots(Execution& execution, const SlotMap& other) {
   Moves& moves = shards.moves;
   const SlotMap merged = shards.slots.merged_with(other);
   SlotSet gained = merged.gained_since(shards.slots, shards.own);
-  const std::uint64_t given_ms = merged.last_handover().time_ms;
+  const std::uint64_t given_ms = execution.databases[0].from_unix()(merged.last_handover().time_ms);
   const bool is_soon = given_ms <= execution.databases[0].now_ms() + kHintWaitMaxMs;
   if (is_soon || !gained.empty()) {
     if (auto wait = wait_until(execution, given_ms)) return *wait;

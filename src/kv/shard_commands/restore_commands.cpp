@@ -24,6 +24,7 @@
 #include "kv/store/feed_writer.hpp"
 #include "kv/store/feeds.hpp"
 #include "kv/store/moving_keys.hpp"
+#include "kv/store/shifted_times.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 #include "resp/errors.hpp"
 
@@ -77,15 +78,20 @@ Reply do_import_check(Execution& execution, Args) {
   const ImportState& state = execution.import;
   const auto yes_if = [](bool holds) { return Reply::integer(holds ? 1 : 0); };
   const std::uint64_t last = std::max(execution.shards.catalog_version, state.owner);
-  return Reply::map({Reply::bulk("phase"), Reply::bulk_of(state.phase_name()),             //
-                     Reply::bulk("source"), Reply::bulk(state.source),                     //
-                     Reply::bulk("attempt"), size_reply(state.owner),                      //
-                     Reply::bulk("next-attempt"), size_reply(last + kVersionsPerRestore),  //
-                     Reply::bulk("records"), size_reply(state.writes),                     //
-                     Reply::bulk("checksum"), size_reply(state.offset),                    //
-                     Reply::bulk("has-data"), yes_if(has_client_data(execution)),          //
-                     Reply::bulk("is-changed"),
-                     yes_if(state.offset != execution.databases.revision())});
+  Reply::Array fields({Reply::bulk("phase"), Reply::bulk_of(state.phase_name()),             //
+                       Reply::bulk("source"), Reply::bulk(state.source),                     //
+                       Reply::bulk("attempt"), size_reply(state.owner),                      //
+                       Reply::bulk("next-attempt"), size_reply(last + kVersionsPerRestore),  //
+                       Reply::bulk("records"), size_reply(state.writes),                     //
+                       Reply::bulk("checksum"), size_reply(state.offset),                    //
+                       Reply::bulk("has-data"), yes_if(has_client_data(execution)),          //
+                       Reply::bulk("is-changed"),
+                       yes_if(state.offset != execution.databases.revision())});
+  if (has(execution.rules, feature::kClockOffset)) {
+    fields.push_back(Reply::bulk("time-ms"));
+    fields.push_back(size_reply(execution.databases[0].unix_ms()));
+  }
+  return Reply::map(std::move(fields));
 }
 
 // IMPORT PREPARE attempt backup slots. Begins a restore, and closes the shard to clients. If an
@@ -111,7 +117,7 @@ Reply do_import_prepare(Execution& execution, Args args) {
   state.phase = ImportState::Phase::kRestoring;
   state.source = source;
   state.owner = attempt;
-  state.stepped_ms = execution.databases[0].now_ms();
+  state.stepped_ms = execution.databases[0].unix_ms();
   execution.databases.hold_expiry(true);
   return Reply::ok();
 }
@@ -127,7 +133,8 @@ bool load_restored_pair(Execution& execution, Reader& in) {
     return false;
   Keyspace& keyspace = execution.databases[database];
   raise_revisions(keyspace, pair.revision, 0);
-  return stage_key(keyspace, pair);
+  std::string buffer;
+  return stage_key(keyspace, shifted_pair(pair, keyspace.from_unix(), buffer));
 }
 
 bool load_restored_script(Execution& execution, Reader& in) {
@@ -187,7 +194,7 @@ bool load_restored_swap(Execution& execution, Reader& in) {
 bool load_restored_numbers(Execution& execution, Reader& in) {
   const RestoredNumbers old = RestoredNumbers::decode(in);
   if (!in.ok() || old.revision > kRestoredNumberMax || old.session_id > INT64_MAX / 2) return false;
-  const std::uint64_t now_ms = execution.databases[0].now_ms();
+  const std::uint64_t now_ms = execution.databases[0].unix_ms();
   const std::uint64_t least = old.are_long ? floor_at(now_ms) : 0;
   const std::uint64_t floor = std::max({least, execution.databases.revision_floor(),
                                         floor_after({old.revision, old.cluster_ms}, now_ms)});
@@ -287,7 +294,7 @@ Reply do_import_load(Execution& execution, Args args) {
     return Reply::error("ERR a record of the backup is malformed");
   }
   state.offset = after;
-  state.stepped_ms = execution.databases[0].now_ms();
+  state.stepped_ms = execution.databases[0].unix_ms();
   return Reply::ok();
 }
 

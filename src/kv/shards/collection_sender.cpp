@@ -6,6 +6,7 @@
 
 #include "kv/shards/moved_types.hpp"
 #include "kv/shards/structure_patches.hpp"
+#include "kv/store/shifted_times.hpp"
 
 namespace holdfast::kv {
 
@@ -81,6 +82,16 @@ void put_patch(const Entry& entry, StructurePatches& patches, ChunkWriter& chunk
   chunk.charge(kPatchBytes);
   CollectionChange{.kind = CollectionChange::Kind::kPatch, .remainder = patch.bytes}.put(entry,
                                                                                          chunk);
+}
+
+// The last change carries the key's expiry and revision, and lets the target compare the digests.
+// A copy whose times were shifted has another digest, so it gets an empty insertion instead.
+void put_last_change(const Entry& entry, ChunkWriter& chunk) {
+  if (chunk.shift() && has_inner_times(entry.content())) {
+    CollectionChange{.kind = CollectionChange::Kind::kInsert}.put(entry, chunk);
+  } else {
+    CollectionChange{.number = digest_of(entry.content())}.put(entry, chunk);
+  }
 }
 
 std::uint64_t backlog_of_patches(StructurePatches patches, const Entry& entry,
@@ -259,8 +270,7 @@ bool CollectionSender::put_rest(ChunkWriter& chunk) {
     left -= std::min(left, rest.begin - first);
     held_ = rest.begin;
   }
-  if (rest.empty())
-    CollectionChange{.number = digest_of(version_->content())}.put(*version_, chunk);
+  if (rest.empty()) put_last_change(*version_, chunk);
   const bool is_done = rest.empty() || left == 0;
   rest_left_ = is_done ? std::nullopt : std::optional(left);
   return is_done;

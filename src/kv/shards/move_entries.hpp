@@ -35,7 +35,7 @@ struct FreezeMove {
 struct ReleaseMove {
   static constexpr std::string_view kName = "|move-release";
   Index step;
-  std::uint64_t sealed_ms = 0;  // the target's cluster time when it applied SealMove
+  std::uint64_t sealed_ms = 0;  // when the target applied SealMove, in the source's cluster time
   SlotSpan span;
   ShardId to;
   auto fields() { return std::tie(step, sealed_ms, span, to); }
@@ -82,7 +82,8 @@ struct MovedRevisions {
 struct BeginMove {
   static constexpr std::string_view kName = "|move-begin";
   ChunkId id = {};
-  // `cluster`, `rules` and `time_ms` are the source's cluster id, rules version and cluster time.
+  // `cluster`, `rules` and `time_ms` are the source's cluster id, rules version and time. The
+  // source translates that time, and those of all keys, into the target's cluster time.
   std::uint64_t cluster = 0;
   SlotSpan span;
   std::uint64_t rules = 0;

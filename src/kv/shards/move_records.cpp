@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kv/shards/string_sender.hpp"
+#include "kv/store/shifted_times.hpp"
 
 namespace holdfast::kv {
 
@@ -44,14 +45,15 @@ void ChunkWriter::put(const MoveRecord& record) {
 }
 
 void ChunkWriter::put_value(const Entry& entry, std::string_view value, std::uint32_t piece) {
-  put({MoveRecord::Kind::kPair,
-       {entry.key(), value, entry.expires_ms(), entry.revision(), entry.type(), piece}});
+  const Pair pair{entry.key(), value, entry.expires_ms(), entry.revision(), entry.type(), piece};
+  std::string buffer;
+  put({MoveRecord::Kind::kPair, shifted_pair(pair, shift_, buffer)});
 }
 
 void ChunkWriter::put_change(const Entry& entry, std::string_view change) {
   put({entry.type() == Type::kString ? MoveRecord::Kind::kStringChange
                                      : MoveRecord::Kind::kCollectionChange,
-       {entry.key(), change, entry.expires_ms(), entry.revision()}});
+       {entry.key(), change, shift_(entry.expires_ms()), entry.revision()}});
 }
 
 std::string ChunkWriter::finish() {

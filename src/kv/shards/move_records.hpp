@@ -47,8 +47,11 @@ void for_each_moved_key(
 // to build at the source (add_effort()) and to apply at the target (charge()).
 class ChunkWriter {
  public:
-  explicit ChunkWriter(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  // `shift` translates the source's cluster time into the target's.
+  explicit ChunkWriter(std::size_t bytes_max, TimeShift shift = {})
+      : bytes_max_(bytes_max), shift_(shift) {}
 
+  TimeShift shift() const { return shift_; }
   std::size_t used() const { return records_.size() + charged_bytes_; }
   std::size_t room() const { return bytes_max_ - std::min(bytes_max_, used()); }
   bool is_full() const { return room() == 0 || effort_ >= kEffortMax; }
@@ -56,6 +59,7 @@ class ChunkWriter {
   void put(const MoveRecord& record);
   // Adds a whole string, or one piece of a collection. `piece` is the index of that piece.
   void put_value(const Entry& entry, std::string_view value, std::uint32_t piece = 0);
+  // REQUIRES: the times in `change` are shifted already.
   void put_change(const Entry& entry, std::string_view change);
   // Counts `bytes` against the size limit without adding data, for records that are slow to apply.
   void charge(std::size_t bytes) { charged_bytes_ += bytes; }
@@ -75,6 +79,7 @@ class ChunkWriter {
 
   std::string records_;
   std::size_t bytes_max_;
+  TimeShift shift_;
   std::size_t charged_bytes_ = 0;
   std::uint64_t effort_ = 0;
 };

@@ -84,7 +84,7 @@ void take(const Hash& hash, Taking& to) {
   hash.visit(to.range.begin, to.range.size(), [&](const Hash::Field& field) {
     to.out.put_bytes(field.name);
     to.out.put_bytes(field.value.view());
-    to.out.put(field.expires_ms);
+    to.out.put(to.chunk.shift()(field.expires_ms));
     return to.took_first();
   });
 }
@@ -237,7 +237,7 @@ void erase(Structure auto& /*value*/, CellRange /*range*/, Garbage& /*garbage*/)
 
 void take_of_group(const ConsumerGroup& group, ValueSection::Kind kind, Taking& to) {
   const auto put = [&](const auto& element) {
-    element.encode(to.out);
+    element.shifted(to.chunk.shift()).encode(to.out);
     return to.took_first();
   };
   if (kind == ValueSection::Kind::kConsumers) {

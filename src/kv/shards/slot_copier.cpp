@@ -55,7 +55,7 @@ std::string SlotCopier::next_chunk(const Keyspace& keyspace, const Scripts& scri
                                    std::size_t bytes) {
   if (was_flushed_) return {};
   const std::optional<ValueHold> fetched = std::exchange(fetched_, {});
-  ChunkWriter chunk(bytes);
+  ChunkWriter chunk(bytes, shift_);
   const auto has_more = [&] {
     return large_.is_sending() || unfinished_ || !due_.empty() || find_more_keys(keyspace);
   };

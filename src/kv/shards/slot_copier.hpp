@@ -20,9 +20,12 @@ namespace holdfast::kv {
 // lost, so the caller must discard() the copier and abort the step.
 class SlotCopier {
  public:
-  // `rules` must be in force at the target. LargeKeys explains `kept_bytes_max`.
-  SlotCopier(SlotSpan span, std::uint32_t rules, std::uint64_t kept_bytes_max = UINT64_MAX)
+  // `rules` must be in force at the target. LargeKeys explains `kept_bytes_max`, and ChunkWriter
+  // `shift`.
+  SlotCopier(SlotSpan span, std::uint32_t rules, std::uint64_t kept_bytes_max = UINT64_MAX,
+             TimeShift shift = {})
       : span_(span),
+        shift_(shift),
         sends_changes_(has(rules, feature::kMovedChanges)),
         next_slot_(span.first),
         large_(kept_bytes_max) {}
@@ -31,6 +34,7 @@ class SlotCopier {
   // database was flushed. To be called by the watcher given to Keyspace::watch().
   void note_change(std::optional<std::string_view> key, ChangedBytes bytes);
   bool was_flushed() const { return was_flushed_; }
+  TimeShift shift() const { return shift_; }
 
   // Starts background reads of the cold values in the next `bytes`. Returns true when they have
   // ended, so that next_chunk() need not wait for the disk.
@@ -67,6 +71,7 @@ class SlotCopier {
   void put_next_piece(ChunkWriter& chunk);
 
   SlotSpan span_;
+  TimeShift shift_;
   bool sends_changes_;
   std::uint16_t next_slot_;  // with next_position_, the scan cursor of the first round
   std::uint64_t next_position_ = 0;

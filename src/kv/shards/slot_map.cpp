@@ -7,6 +7,9 @@
 
 namespace holdfast::kv {
 
+// In the encoding, the bits above the time of the last handover count how often it was set back.
+constexpr int kHandoverTimeBits = 48;
+
 const SlotRange& SlotMap::range_of(std::uint16_t slot) const {
   return *std::ranges::lower_bound(ranges_, slot, {}, &SlotRange::last);
 }
@@ -55,6 +58,12 @@ void SlotMap::note(Handover handover) {
                     std::max(last_handover_.time_ms, handover.time_ms)};
 }
 
+void SlotMap::set_back_to(std::uint64_t unix_ms) {
+  if (last_handover_.time_ms <= unix_ms) return;
+  last_handover_.time_ms = unix_ms;
+  ++setbacks_;
+}
+
 void SlotMap::give(std::uint16_t first, std::uint16_t last, ShardId from, ShardId to,
                    Handover handover) {
   note(handover);
@@ -74,8 +83,11 @@ void SlotMap::give(std::uint16_t first, std::uint16_t last, ShardId from, ShardI
 SlotMap SlotMap::merged_with(const SlotMap& other) const {
   SlotMap merged;
   merged.ranges_.clear();
-  merged.note(last_handover_);
-  merged.note(other.last_handover_);
+  merged.setbacks_ = std::max(setbacks_, other.setbacks_);
+  for (const SlotMap* map : {this, &other}) {
+    const auto [revision, time_ms] = map->last_handover_;
+    merged.note({revision, map->setbacks_ == merged.setbacks_ ? time_ms : 0});
+  }
   for (std::uint16_t slot = 0; slot < kSlotCount;) {
     const SlotRange& mine = range_of(slot);
     const SlotRange& theirs = other.range_of(slot);
@@ -89,7 +101,7 @@ SlotMap SlotMap::merged_with(const SlotMap& other) const {
 
 void SlotMap::encode(Writer& out) const {
   out.put(last_handover_.revision);
-  out.put(last_handover_.time_ms);
+  out.put(last_handover_.time_ms | std::uint64_t{setbacks_} << kHandoverTimeBits);
   for (const SlotRange& range : ranges_) {
     out.put(range.last);
     out.put(range.owner);
@@ -101,6 +113,8 @@ SlotMap SlotMap::decode(Reader& in) {
   SlotMap map;
   map.ranges_.clear();
   map.last_handover_ = {in.u64(), in.u64()};
+  map.setbacks_ = static_cast<std::uint16_t>(map.last_handover_.time_ms >> kHandoverTimeBits);
+  map.last_handover_.time_ms &= (std::uint64_t{1} << kHandoverTimeBits) - 1;
   for (std::uint16_t first = 0; first < kSlotCount;) {
     const SlotRange range{first, in.u16(), in.id<ShardId>(), in.u64()};
     if (range.last < first || range.last >= kSlotCount || !range.owner ||

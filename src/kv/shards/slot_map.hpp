@@ -26,7 +26,7 @@ struct SlotRange {
 // given away.
 class SlotMap {
  public:
-  // The highest revision and the cluster time of a shard at the moment when it gave slots away.
+  // The highest revision and the Unix time of a shard at the moment when it gave slots away.
   struct Handover {
     std::uint64_t revision = 0;
     std::uint64_t time_ms = 0;
@@ -46,6 +46,10 @@ class SlotMap {
   // The highest revision and the latest time over all handovers.
   const Handover& last_handover() const { return last_handover_; }
 
+  // Replaces the time of the last handover if that is after `unix_ms`, because it came from a clock
+  // that was ahead. The new time also wins when this map is merged with one that has the old time.
+  void set_back_to(std::uint64_t unix_ms);
+
   // Makes `to` the owner of those slots in [first, last] that `from` owns.
   void give(std::uint16_t first, std::uint16_t last, ShardId from, ShardId to, Handover handover);
   // Returns a map that takes each slot's owner from whichever map has the higher epoch for it.
@@ -63,6 +67,7 @@ class SlotMap {
 
   std::vector<SlotRange> ranges_ = {SlotRange()};
   Handover last_handover_;
+  std::uint16_t setbacks_ = 0;  // how often set_back_to() has replaced the time
 };
 
 }  // namespace holdfast::kv

@@ -81,6 +81,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
   while (count() <= number) {
     Keyspace& keyspace = keyspaces_.emplace_back();
     keyspace.advance(now_ms, 0);
+    keyspace.set_clock_offset(keyspaces_.front().clock_offset_ms());
     keyspace.hold_expiry(keyspaces_.front().holds_expiry());
     keyspace.numbering().set_floor(revision_floor_);
     keyspace.report_to(notifier_, count() - 1);
@@ -123,6 +124,10 @@ void Databases::report_expired(std::uint64_t after_ms) const {
 
 void Databases::hold_expiry(bool holds) {
   for (Keyspace& keyspace : activate_all()) keyspace.hold_expiry(holds);
+}
+
+void Databases::set_clock_offset(std::uint64_t ms) {
+  for (Keyspace& keyspace : keyspaces_) keyspace.set_clock_offset(ms);
 }
 
 void Databases::set_revision_floor(std::uint64_t floor) {

@@ -54,6 +54,7 @@ class Databases {
   std::size_t advance(std::uint64_t now_ms, std::size_t count);
   void report_expired(std::uint64_t after_ms) const;  // see Keyspace; must follow advance()
   void hold_expiry(bool holds);                       // see Keyspace::expired_until_ms()
+  void set_clock_offset(std::uint64_t ms);            // see Keyspace::clock_offset_ms()
   // All further revisions are above `floor`, also in databases that are not in use yet.
   void set_revision_floor(std::uint64_t floor);
   std::uint64_t revision_floor() const { return revision_floor_; }

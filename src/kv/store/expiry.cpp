@@ -22,7 +22,7 @@ std::expected<std::int64_t, Reply> parse_expiry(std::string_view text, ExpiryFor
       __builtin_add_overflow(ms, static_cast<std::int64_t>(form.from_ms), &ms)) {
     return std::unexpected(invalid_expiry(command));
   }
-  return ms;
+  return ms < 0 ? ms : static_cast<std::int64_t>(form.shift(static_cast<std::uint64_t>(ms)));
 }
 
 std::expected<std::uint64_t, Reply> parse_lifetime(std::string_view text, ExpiryForm form,

@@ -355,6 +355,7 @@ const Entry* Keyspace::find(std::string_view key) const {
 Keyspace Keyspace::excerpt(std::span<const Entry* const> entries) const {
   Keyspace copy;
   copy.now_ms_ = now_ms_;
+  copy.clock_offset_ms_ = clock_offset_ms_;
   copy.holds_expiry_ = holds_expiry_;
   copy.stored_.tables() = KeyTables::of_copies(entries);
   return copy;

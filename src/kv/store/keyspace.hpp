@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/time_shift.hpp"
 #include "kv/store/key_journal.hpp"
 #include "kv/store/key_revisions.hpp"
 #include "kv/store/notifier.hpp"
@@ -62,8 +63,15 @@ class Keyspace {
   // then expired fields of hashes. Returns how many it has removed.
   // REQUIRES: the time does not go back.
   std::size_t advance(std::uint64_t now_ms, std::size_t count);
-  // Cluster time, in milliseconds of Unix time.
+  // Cluster time, in milliseconds.
   std::uint64_t now_ms() const { return now_ms_; }
+  // How far the cluster time is ahead of Unix time. It is zero unless the clocks were once ahead.
+  // Commands translate each absolute time that they take from a client, or give to one.
+  std::uint64_t clock_offset_ms() const { return clock_offset_ms_; }
+  void set_clock_offset(std::uint64_t ms) { clock_offset_ms_ = ms; }
+  TimeShift from_unix() const { return {0, clock_offset_ms_}; }
+  TimeShift to_unix() const { return {clock_offset_ms_, 0}; }
+  std::uint64_t unix_ms() const { return to_unix()(now_ms_); }
   // Keys and fields whose expiry is at or before this time count as deleted. It is now_ms(), or
   // zero while expiry is held for an import; see ImportState.
   std::uint64_t expired_until_ms() const { return holds_expiry_ ? 0 : now_ms_; }
@@ -259,6 +267,7 @@ class Keyspace {
   void keep_staged_keys(const KeyTables& cleared);
 
   std::uint64_t now_ms_ = 0;
+  std::uint64_t clock_offset_ms_ = 0;
   bool holds_expiry_ = false;
   std::uint64_t expired_ = 0;
   std::uint64_t expired_fields_ = 0;

@@ -144,8 +144,10 @@ void put_header(const StateHeader& header, Writer& out) {
   if (has(header.rules, feature::kIndexes)) out.put_bytes(header.indexes);
   // Further fields need `shards` before them even if it is empty, because older backup tools read
   // up to there. See "Newer clusters" in docs/internals/snapshot-format.md.
-  if (!header.shards.empty() || !header.tiering.empty()) out.put_bytes(header.shards);
-  if (!header.tiering.empty()) out.put_bytes(header.tiering);
+  const bool needs_tiering = !header.tiering.empty() || header.clock_offset_ms != 0;
+  if (!header.shards.empty() || needs_tiering) out.put_bytes(header.shards);
+  if (needs_tiering) out.put_bytes(header.tiering);
+  if (header.clock_offset_ms != 0) out.put(header.clock_offset_ms);
 }
 
 StateHeader get_header(Reader& in) {
@@ -214,6 +216,8 @@ StateHeader get_header(Reader& in) {
   if (!in.at_end()) header.shards = in.bytes();
   const bool knows_rest = has(header.rules, feature::kTiering) && !are_newer(header.rules, kRules);
   if (!in.at_end() && knows_rest) header.tiering = in.bytes();
+  if (!in.at_end() && knows_rest && has(header.rules, feature::kClockOffset))
+    header.clock_offset_ms = in.u64();
   return header;
 }
 

@@ -79,9 +79,11 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               From version 7 on: bytes search indexes, empty if there are none: u32 their number,
 //                 and for each: u32 database, bytes arguments of FT.CREATE (see put_command). Then
 //                 for each alias: u32 database, bytes name, bytes name of its index
-//               only in a store with shards or with tiering: bytes ShardState, which may be empty
-//               only with tiering: bytes Tiering: u32 number of members, and for each: u64 node,
+//               The last three fields are left out as long as they are empty or zero, from the end:
+//               bytes ShardState
+//               bytes Tiering: u32 number of members, and for each: u64 node,
 //                 u8 whether it has told its room, u64 room in memory, u64 room on disk
+//               u64 offset of the cluster time from Unix time
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -147,10 +149,13 @@ struct StateHeader {
   std::string declarations = {};  // see Declarations::encoded()
   std::uint64_t renumbered_cluster = 0;
   std::uint64_t revision_floor = 0;
-  std::string shards = {};    // see ShardState::encoded()
-  std::string runaways = {};  // see ScriptGuard::encoded()
-  std::string indexes = {};   // see IndexDefinitions::encoded()
-  std::string tiering = {};   // see Tiering::encoded()
+  std::string shards = {};            // see ShardState::encoded()
+  std::string runaways = {};          // see ScriptGuard::encoded()
+  std::string indexes = {};           // see IndexDefinitions::encoded()
+  std::string tiering = {};           // see Tiering::encoded()
+  std::uint64_t clock_offset_ms = 0;  // see Keyspace::clock_offset_ms()
+
+  std::uint64_t unix_ms() const { return TimeShift(clock_offset_ms, 0)(cluster_time_ms); }
 };
 
 // Whether this version of Holdfast can't use the snapshot with this chunk, because it has a newer

@@ -101,16 +101,25 @@ void Mover::maybe_start(Instant now) {
   node_.own_writes.submit(topic_, kv::move_words(kv::StartMove{next->span, next->to}), started);
 }
 
+// Translates this shard's cluster time into the target's. The target refuses a step whose shift is
+// wrong, because it compares the time in BeginMove with its own.
+TimeShift Mover::shift_for(ShardId target) const {
+  const ShardReport* report = links_.report_of(links_.contact_of(target));
+  if (report == nullptr) return step_ ? step_->copier.shift() : TimeShift();
+  return {machine().keyspace(0).clock_offset_ms(), report->clock_offset_ms};
+}
+
 void Mover::begin_copy(Term term, Index id, SlotSpan span, ShardId to) {
+  const TimeShift shift = shift_for(to);
   step_.emplace(
-      term, id, kv::SlotCopier(span, node_.rules(), chooser_.step_bytes_max()),
+      term, id, kv::SlotCopier(span, node_.rules(), chooser_.step_bytes_max(), shift),
       ChunkStream(node_, links_, calls_, to, id, std::bind_front(&Mover::chunk_staged, this)));
   machine().keyspace(0).watch(
       [this](auto key, auto bytes) { step_->copier.note_change(key, bytes); });
   step_->stream.add(kv::BeginMove{.cluster = node_.raft().membership().cluster,
                                   .span = span,
                                   .rules = node_.rules(),
-                                  .time_ms = machine().cluster_time_ms()});
+                                  .time_ms = shift(machine().cluster_time_ms())});
   meter_.begin_step(span);
   node_.has_work = true;
 }
@@ -214,7 +223,11 @@ void Mover::hand_over(Instant now, const kv::Outgoing& outgoing) {
   if (!step_->is_sealed || !step_->stream.is_confirmed()) return;
   const auto sealed_ms = parse_unsigned<std::uint64_t>(step_->stream.last_reply());
   if (!sealed_ms) return abort(outgoing, "its answer to the last keys is malformed");
-  write(kv::move_words(kv::ReleaseMove{outgoing.step, *sealed_ms, outgoing.span, outgoing.to}));
+  // If only one of the shards has corrected its offset, they disagree on the handover's time.
+  const TimeShift shift = step_->copier.shift();
+  if (shift != shift_for(outgoing.to)) return abort(outgoing, {});
+  write(kv::move_words(
+      kv::ReleaseMove{outgoing.step, shift.reversed()(*sealed_ms), outgoing.span, outgoing.to}));
 }
 
 // Finishes the move of these slots once the target serves them. The target activates the slots and

@@ -37,6 +37,7 @@ class Mover {
 
   void follow_plan(bool leads);
   void maybe_start(Instant now);
+  TimeShift shift_for(ShardId target) const;
   void begin_copy(Term term, Index id, SlotSpan span, ShardId to);
   void copy(Instant now, const kv::Outgoing& outgoing);
   void chunk_staged(std::size_t bytes, Instant sent_at, const kv::Reply& reply);

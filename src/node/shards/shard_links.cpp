@@ -132,7 +132,8 @@ ShardReport ShardLinks::own_report() const {
           .process = process_,
           .learners = own_members(false),
           .unready = unready_members(),
-          .settings = machine.digest_of_settings()};
+          .settings = machine.digest_of_settings(),
+          .clock_offset_ms = machine.keyspace(0).clock_offset_ms()};
 }
 
 std::set<NodeId> ShardLinks::unready_members() const {

@@ -2,6 +2,9 @@
 
 namespace holdfast::node {
 
+// This flag says that the report has a clock offset. Release 0.5.0 sent 0 or 1 in its byte.
+constexpr std::uint8_t kReportHasOffset = 2;
+
 std::string ShardReport::encoded() const {
   std::string bytes;
   Writer out(bytes);
@@ -31,7 +34,7 @@ std::string ShardReport::encoded() const {
   out.put(static_cast<std::uint32_t>(unready.size()));
   for (const NodeId node : unready) out.put(node);
   out.put(standing.rules);
-  out.put(std::uint8_t{0});  // unused; release 0.5.0 had a forwarding flag here
+  out.put(clock_offset_ms != 0 ? kReportHasOffset : std::uint8_t{0});
   moves.encode_details(out);
   out.put(std::uint8_t{standing.is_ready});
   out.put(std::uint8_t{standing.is_asking});
@@ -42,6 +45,7 @@ std::string ShardReport::encoded() const {
   out.put(settings);
   out.put_bytes(health);
   out.put(standing.rules_known);
+  if (clock_offset_ms != 0) out.put(clock_offset_ms);
   if (moves.tiered) moves.tiered->encode(out);
   return bytes;
 }
@@ -67,7 +71,7 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
     report.unready.insert(in.id<NodeId>());
   report.standing.rules = in.u32();
-  in.u8();
+  const bool has_offset = in.u8() == kReportHasOffset;
   report.moves.decode_details(in);
   report.standing.is_ready = in.u8() != 0;
   report.standing.is_asking = in.u8() != 0;
@@ -78,6 +82,7 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
   report.settings = in.u64();
   report.health = in.bytes();
   if (!in.at_end()) report.standing.rules_known = in.u32();
+  if (has_offset) report.clock_offset_ms = in.u64();
   if (!in.at_end()) report.moves.tiered = kv::TieredStatus::decode(in);
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;
 }

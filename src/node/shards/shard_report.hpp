@@ -52,6 +52,7 @@ struct ShardReport {
   std::string health = {};                   // an encoded health::ShardHealth
   kv::CommitMark mark = {};                  // the commit position; set only by a serving leader
   Testimony testimony = {};                  // what the sender knows about the receiver's shard
+  std::uint64_t clock_offset_ms = 0;         // see kv::Keyspace::clock_offset_ms()
 
   std::string encoded() const;
   // Returns nullopt if `bytes` is malformed. Ignores trailing bytes, which a later version may add.

@@ -65,7 +65,7 @@ bool Archive::load() {
     if (!opened) continue;
     if (!bucket::is_url(dir_) && bases_.size() < kBasesHeldMax / archives_)
       held_[base.path] = opened;
-    bases_.push_back(base);
+    bases_.push_back({base.index, head_.offsets.unix_ms(base.time_ms), base.path});
   }
   return has_all;
 }
@@ -119,18 +119,20 @@ void Archive::correct_ends(std::uint64_t now_ms) {
   const auto is_after = [](std::uint64_t ms, std::uint64_t other_ms) {
     return ms > other_ms && ms - other_ms > kClockErrorMaxMs;
   };
-  if (!head_damage_ && is_after(head_.complete_ms, now_ms)) head_.complete_ms = head_.last_ms;
+  const std::uint64_t last_ms = head_.offsets.unix_ms(head_.last_ms);
+  complete_ms_ = head_.offsets.unix_ms(head_.complete_ms);
+  if (!head_damage_ && is_after(complete_ms_, now_ms)) complete_ms_ = last_ms;
   for (ArchiveLogHeader& gap : gaps_) {
+    gap.previous_ms = head_.offsets.unix_ms(gap.previous_ms);
     const auto next = std::ranges::lower_bound(bases_, gap.first.prev(), {}, &BaseFile::index);
-    if (!is_after(gap.previous_ms, next == bases_.end() ? head_.complete_ms : next->time_ms))
-      continue;
-    gap.previous_ms = head_.last < gap.first ? head_.last_ms : 0;
+    if (!is_after(gap.previous_ms, next == bases_.end() ? complete_ms_ : next->time_ms)) continue;
+    gap.previous_ms = head_.last < gap.first ? last_ms : 0;
     if (head_.last < gap.first) continue;
     try {
       const auto first_of = [](const Log& log) { return log.file.first; };
       const std::string& path = std::ranges::find(logs_, gap.first, first_of)->file.path;
-      gap.previous_ms =
-          read_archive_block(*open(path), path, kArchiveLogHeaderBytes, head_.cluster).before_ms;
+      gap.previous_ms = head_.offsets.unix_ms(
+          read_archive_block(*open(path), path, kArchiveLogHeaderBytes, head_.cluster).before_ms);
     } catch (const Damage&) {  // NOLINT(bugprone-empty-catch): read_log() reports it
     }
   }
@@ -156,7 +158,7 @@ ArchiveSpan Archive::span_of(const BaseFile& base) const {
   const auto gap = std::ranges::upper_bound(gaps_, base.index.next(), {}, &ArchiveLogHeader::first);
   const bool is_last = gap == gaps_.end();
   const Index last = is_last ? head_.last : gap->previous;
-  const std::uint64_t until_ms = is_last ? head_.complete_ms : gap->previous_ms;
+  const std::uint64_t until_ms = is_last ? complete_ms_ : gap->previous_ms;
   return {base, std::max(last, base.index), std::max(until_ms, base.time_ms + 1)};
 }
 
@@ -258,7 +260,7 @@ bool Archive::read_log(const Log& log, Index first, const EntryVisitor& visit) c
         const auto entry = replica::get_entry_view(in);
         if (!entry) throw misplaced();
         time_ms = cluster_time_after(*entry, time_ms);
-        if (next >= first && !visit({next, time_ms, *entry})) return false;
+        if (next >= first && !visit({next, head_.offsets.unix_ms(time_ms), *entry})) return false;
       }
     }
     next = end;
@@ -268,7 +270,8 @@ bool Archive::read_log(const Log& log, Index first, const EntryVisitor& visit) c
 }
 
 void Archive::check_base(const BaseFile& base, const raft::SnapshotMeta& meta,
-                         std::uint64_t time_ms) const {
+                         std::uint64_t cluster_ms) const {
+  const std::uint64_t time_ms = head_.offsets.unix_ms(cluster_ms);
   const bool is_of_cluster = head_.cluster == 0 || meta.membership.cluster == head_.cluster;
   if (is_of_cluster && meta.last.index == base.index && time_ms == base.time_ms) return;
   throw Damage(base.path, 0, "the file has another name or another archive");

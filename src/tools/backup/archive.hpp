@@ -16,7 +16,7 @@ namespace holdfast::tools {
 
 struct ArchivedEntry {
   Index index;
-  std::uint64_t time_ms = 0;  // the cluster time after the entry
+  std::uint64_t time_ms = 0;  // the Unix time after the entry
   replica::EntryView entry;
 };
 
@@ -35,7 +35,7 @@ struct ArchiveSpan {
 };
 
 // Reads an archive as it was when this object was constructed, without a lock or write permission.
-// Errors are thrown as Failure.
+// Errors are thrown as Failure. All times except those in head() are Unix times; see OffsetHistory.
 //
 // `backup --follow` may remove files meanwhile. On a disk that is harmless, because this class
 // holds the files open. In a bucket, reading a removed object throws bucket::Removed.
@@ -55,6 +55,7 @@ class Archive {
   // Returns the contents of the head file, which says where the archive ends. If that file is
   // damaged, `last` and `complete_ms` are INT64_MAX.
   const ArchiveHead& head() const { return head_; }
+  std::uint64_t complete_ms() const { return complete_ms_; }  // see ArchiveHead::complete_ms
   const std::optional<Damage>& head_damage() const { return head_damage_; }
   bool has_log_in_head() const { return has_log_in_head_; }
   Index first_entry() const { return logs_.empty() ? Index() : logs_.front().file.first; }
@@ -79,7 +80,7 @@ class Archive {
   void read(Index first, const EntryVisitor& visit, const DamageVisitor& damaged) const;
   // Throws if the backup read from `base` does not match its file name or this archive.
   void check_base(const BaseFile& base, const raft::SnapshotMeta& meta,
-                  std::uint64_t time_ms) const;
+                  std::uint64_t cluster_ms) const;
 
  private:
   struct Log {
@@ -106,6 +107,7 @@ class Archive {
   std::string dir_;
   std::size_t archives_;
   ArchiveHead head_;
+  std::uint64_t complete_ms_ = 0;
   std::optional<Damage> head_damage_;
   bool has_log_in_head_ = false;
   std::vector<BaseFile> bases_;

@@ -49,8 +49,8 @@ Reader open_header(std::string_view bytes, std::string_view magic, const std::st
     throw Damage(path, 0, "the header is damaged or cut off");
   }
   const std::uint32_t version = in.u32();
-  if (version == kArchiveVersion || (magic == kHeadMagic && version == kHeadWithLogVersion))
-    return in;
+  const bool is_later_head = version == kHeadWithLogVersion || version == kHeadWithOffsetsVersion;
+  if (version == kArchiveVersion || (magic == kHeadMagic && is_later_head)) return in;
   throw_error(storage::too_new(path, fmt::format("the archive has version {}", version)));
 }
 
@@ -77,6 +77,17 @@ std::string begin_head(const ArchiveHead& head, std::uint32_t version) {
     Writer(bytes).put(number);
   }
   return bytes;
+}
+
+std::string encode_with_offsets(const ArchiveHead& head, std::optional<std::string_view> log) {
+  std::string bytes = begin_head(head, kHeadWithOffsetsVersion);
+  Writer out(bytes);
+  out.put(head.generation);
+  out.put(head.oldest_base);
+  head.offsets.encode(out);
+  out.put(std::uint8_t{log.has_value()});
+  out.put_raw(log.value_or(""));
+  return with_checksum(std::move(bytes));
 }
 
 // Parses the part of a log file's name that has its indexes: FIRST or FIRST-LAST.
@@ -118,12 +129,14 @@ std::string archive_head_path(const std::string& dir) {
 }
 
 std::string encode(const ArchiveHead& head) {
+  if (!head.offsets.empty()) return encode_with_offsets(head, std::nullopt);
   std::string bytes = begin_head(head, kArchiveVersion);
   if (head.generation != 0) Writer(bytes).put(head.generation);
   return with_checksum(std::move(bytes));
 }
 
 std::string encode(const ArchiveHead& head, std::string_view log) {
+  if (!head.offsets.empty()) return encode_with_offsets(head, log);
   std::string bytes = begin_head(head, kHeadWithLogVersion);
   Writer(bytes).put(head.generation);
   Writer(bytes).put(head.oldest_base);
@@ -137,10 +150,14 @@ StoredHead decode_archive_head(std::string_view bytes, const std::string& path) 
                      in.u64(), in.u64(),
                      in.at_end() ? 0 : in.u64(),  // old archives lack the last two fields
                      in.at_end() ? 0 : in.u64()}};
-  if (Reader(bytes.substr(kHeadMagic.size())).u32() == kHeadWithLogVersion) {
-    stored.head.oldest_base = in.id<Index>();
-    stored.log = in.raw(in.remaining());
+  const std::uint32_t version = Reader(bytes.substr(kHeadMagic.size())).u32();
+  if (version == kArchiveVersion) return stored;
+  stored.head.oldest_base = in.id<Index>();
+  if (version == kHeadWithOffsetsVersion) {
+    stored.head.offsets = OffsetHistory::decode(in);
+    if (!in.ok()) throw Damage(path, 0, "the header is damaged or cut off");
   }
+  if (version == kHeadWithLogVersion || in.u8() != 0) stored.log = in.raw(in.remaining());
   return stored;
 }
 
@@ -222,6 +239,14 @@ std::uint64_t cluster_time_after(const replica::EntryView& entry, std::uint64_t 
   if (entry.kind != raft::EntryKind::kCommand) return before_ms;
   Reader in(entry.payload);
   return std::max(before_ms, kv::get_entry_header(in).value_or(kv::EntryHeader()).cluster_ms);
+}
+
+std::optional<std::uint64_t> clock_offset_in(const replica::EntryView& entry) {
+  Reader in(entry.payload);
+  if (entry.kind != raft::EntryKind::kCommand || !kv::get_entry_header(in)) return std::nullopt;
+  const auto batch = kv::get_validated_batch(in);
+  const auto* set = batch ? std::get_if<kv::SetClockOffset>(&*batch) : nullptr;
+  return set == nullptr ? std::nullopt : std::optional(set->offset_ms);
 }
 
 std::string base_file_path(const std::string& dir, Index index, std::uint64_t time_ms) {

@@ -9,6 +9,7 @@
 #include "replica/entry_reads.hpp"
 #include "storage/disk/disk.hpp"
 #include "storage/snapshot/compression.hpp"
+#include "tools/backup/offset_history.hpp"
 #include "tools/common/environment.hpp"
 
 // The files of an archive; docs/internals/snapshot-format.md describes them. Errors are thrown as
@@ -17,6 +18,7 @@ namespace holdfast::tools {
 
 inline constexpr std::uint32_t kArchiveVersion = 1;
 inline constexpr std::uint32_t kHeadWithLogVersion = 2;
+inline constexpr std::uint32_t kHeadWithOffsetsVersion = 3;
 // While the store is idle, the end of an archive in a bucket moves on this often.
 inline constexpr std::chrono::seconds kIdleSaveInterval{12};
 
@@ -39,6 +41,7 @@ struct ArchiveHead {
   // gone. Such a backup can appear when an old archiver finishes an upload after another archiver
   // has taken over.
   Index oldest_base = {};
+  OffsetHistory offsets = {};
 };
 std::string archive_head_path(const std::string& dir);
 std::string encode(const ArchiveHead& head);
@@ -92,6 +95,9 @@ std::string read_archive_entries(storage::File& file, const std::string& path, s
 std::uint64_t entry_checksum(const replica::EntryView& entry);  // never zero
 // Returns the cluster time after the entry. `before_ms` is the cluster time before the entry.
 std::uint64_t cluster_time_after(const replica::EntryView& entry, std::uint64_t before_ms);
+
+// Returns the offset that the entry sets, if any; see kv::SetClockOffset.
+std::optional<std::uint64_t> clock_offset_in(const replica::EntryView& entry);
 
 // A backup in an archive. Its name has the index and the cluster time of its last entry.
 struct BaseFile {

@@ -102,7 +102,7 @@ class EntryFormatter {
     if (json_) {
       const auto& [term, kind, payload] = entry.entry;
       return entry_as_json(entry.index, {term, kind, Payload(std::string(payload))},
-                           history_ ? log.shard : ShardId(), name) +
+                           history_ ? log.shard : ShardId(), name, entry.time_ms) +
              "\n";
     }
     if (found.empty()) found.emplace_back("no requests");
@@ -140,7 +140,7 @@ class EntryFormatter {
         history_ ? history_->missing_at(entry.unix_ms) : std::set<ShardId>();
     missing.erase(log.shard);
     for (const ShardLog& other : archive_.logs()) {
-      if (archive_.is_growing(other) && other.archive.head().complete_ms < entry.unix_ms)
+      if (archive_.is_growing(other) && other.archive.complete_ms() < entry.unix_ms)
         missing.erase(other.shard);
     }
     if (!missing.empty()) return "the archive lacks " + name_shards(missing) + " at this time";

@@ -124,7 +124,7 @@ ArchiveLogHeader ArchiveWriter::skip_to(Index first, std::uint64_t cluster,
                                         std::uint64_t generation, std::uint64_t skipped_checksum) {
   head_.cluster = cluster;
   head_.generation = std::max(head_.generation, generation);
-  const ArchiveLogHeader gap{cluster, first, head_.last, head_.complete_ms};
+  const ArchiveLogHeader gap{cluster, first, head_.last, head_.offsets.unix_ms(head_.complete_ms)};
   begin_log(first);
   head_.last_checksum = skipped_checksum;
   write_head();
@@ -142,6 +142,7 @@ void ArchiveWriter::append(std::string_view entries, std::uint64_t complete_ms) 
       const auto entry = replica::get_entry_view(in);
       CHECK(entry.has_value());
       head_.last_ms = cluster_time_after(last = *entry, head_.last_ms);
+      if (const auto offset_ms = clock_offset_in(last)) note_offset({head_.last_ms, *offset_ms});
     }
     const std::string bytes = encode_archive_block(block, entries, head_.cluster, compressor_);
     store_->append(head_, bytes);
@@ -190,6 +191,7 @@ void ArchiveWriter::note_base(const BackupSummary& backup) {
   const Index index = backup.file.meta.last.index;
   const std::uint64_t time_ms = backup.state.cluster_time_ms;
   base_ = {index, time_ms, base_file_path(dir_, index, time_ms)};
+  if (!backup.is_newer) note_offset({time_ms, backup.state.clock_offset_ms});
   base_bytes_ = backup.file_bytes;
   log_bytes_since_base_ = 0;
   end_log_file();
@@ -230,11 +232,12 @@ ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_
   find_base(files);
   spare_bytes_ = head_.bytes_max;
   if (files.bases.empty()) return SizeState::kEnough;
-  const std::uint64_t end_ms = std::min(now_ms, std::max(head_.last_ms, cluster_ms));
+  const std::uint64_t end_ms =
+      std::min(now_ms, head_.offsets.unix_ms(std::max(head_.last_ms, cluster_ms)));
   std::size_t needed = 0;  // the newest base backup that is older than --keep
   while (needed + 1 < files.bases.size() &&
          (files.bases[needed].index < head_.oldest_base ||
-          files.bases[needed + 1].time_ms + head_.keep_ms < end_ms)) {
+          head_.offsets.unix_ms(files.bases[needed + 1].time_ms) + head_.keep_ms < end_ms)) {
     ++needed;
   }
   const SizeState size_state = head_.bytes_max == 0 ? SizeState::kEnough : fit_limit(files, needed);

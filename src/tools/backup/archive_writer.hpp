@@ -58,6 +58,12 @@ class ArchiveWriter {
   // non-zero `complete_ms` says that the archive now has all entries up to that cluster time.
   void append(std::string_view entries, std::uint64_t complete_ms);
 
+  // Notes an offset that a node has reported, because the archive may lack the entry that set it.
+  // The next append() stores it.
+  void note_offset(OffsetHistory::Step step) {
+    if (head_.offsets.note(step)) is_head_stored_ = false;
+  }
+
   // Whether a base backup exists after the last gap, so that the newest entry can be restored.
   bool has_base() const { return base_ && base_->index.next() >= gap_end_; }
   // Updates has_base() if someone else has removed the newest base backup. prune() does that too.

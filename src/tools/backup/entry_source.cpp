@@ -147,6 +147,8 @@ EntrySource::Delivery EntrySource::poll(const ArchivePosition& head, bool confir
         if (is_new && delivery.entries.empty() && !delivery.skip_to)
           delivery = read(node, head, true);
         checked_ = node.link.address();
+        delivery.offset = {node.status.number("cluster_time_ms"),
+                           node.status.number("clock_offset_ms")};
         if (!delivery.entries.empty() || delivery.complete_ms != 0) note_success(node.link, head);
         return delivery;
       } catch (const Refusal&) {

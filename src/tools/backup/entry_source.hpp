@@ -29,6 +29,7 @@ class EntrySource {
     Index skip_to;
     std::uint64_t cluster = 0;
     std::uint64_t skipped_checksum = 0;  // of the entry before `skip_to`, if the node has it
+    OffsetHistory::Step offset = {};     // from the status of the node
   };
 
   // With `from_birth`, a new archive begins with the cluster's first entry if the node has it.

@@ -71,7 +71,9 @@ ArchivePosition LogCopier::position() {
 EntrySource::Delivery LogCopier::poll(bool confirms) {
   try {
     EntrySource::Delivery delivery = source_.poll(position(), confirms);
-    if (delivery.complete_ms != 0) check_clock(delivery.complete_ms);
+    archive_.note_offset(delivery.offset);
+    if (delivery.complete_ms != 0)
+      check_clock(archive_.head().offsets.unix_ms(delivery.complete_ms));
     return delivery;
   } catch (const Failure&) {
     if (held_.count > 0) save(0);

@@ -116,6 +116,11 @@ Content describe_batch(std::string_view payload) {
                  [&](const kv::Renumber&) {
                    content.text += "\n           the numbers go on above those before the restore";
                    commands.push_back(boost::json::object{{"renumbers", true}});
+                 },
+                 [&](const kv::SetClockOffset& set) {
+                   content.text += fmt::format(
+                       "\n           the cluster time is {} ms ahead of Unix time", set.offset_ms);
+                   commands.push_back(boost::json::object{{"clock_offset_ms", set.offset_ms}});
                  }},
         *batch);
   }
@@ -157,8 +162,9 @@ std::string origin_text(NodeId source, std::uint64_t seq, const kv::Call& call) 
 }
 
 std::string entry_as_json(Index index, const raft::Entry& entry, ShardId shard,
-                          const std::string& name) {
+                          const std::string& name, std::uint64_t unix_ms) {
   boost::json::object json = describe(entry).json;
+  if (unix_ms != 0 && json.contains("cluster_time_ms")) json["cluster_time_ms"] = unix_ms;
   if (shard) {
     json["shard"] = shard.value();
     json["entry"] = name;

@@ -26,9 +26,9 @@ using TextSink = std::function<void(const std::string&)>;
 std::string readable(std::string_view bytes);
 // Says who sent a request, as in "node 1 #7, user ann". The user `default` is left out.
 std::string origin_text(NodeId source, std::uint64_t seq, const kv::Call& call);
-// The entry of a shard also has its `name` for --until.
+// The entry of a shard also has its `name` for --until, and that of an archive its `unix_ms`.
 std::string entry_as_json(Index index, const raft::Entry& entry, ShardId shard = {},
-                          const std::string& name = {});
+                          const std::string& name = {}, std::uint64_t unix_ms = 0);
 
 // Prints the records of a log in the order in which they were written, including entries that were
 // overwritten later. Bytes that are not printable ASCII appear as \xNN; long arguments are

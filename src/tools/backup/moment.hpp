@@ -12,8 +12,8 @@ namespace holdfast::tools {
 // A point in the log: just before entry `index`, or just before the first entry whose time is at
 // least `unix_ms`.
 struct Moment {
-  Index index;                // zero: the moment is a time
-  std::uint64_t unix_ms = 0;  // compared with the cluster time
+  Index index;  // zero: the moment is a time
+  std::uint64_t unix_ms = 0;
 
   bool is_reached_by(Index entry, std::uint64_t entry_ms) const {
     return index ? entry >= index : entry_ms >= unix_ms;

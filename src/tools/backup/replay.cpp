@@ -298,7 +298,7 @@ Replay replay_archive(Environment& environment, const Archive& archive, const Mo
   } catch (const Damage& error) {
     const std::string text = fmt::format("{} The last sound entry is {}, at {}.", error.what(),
                                          replay.end().last.index.value(),
-                                         local_time_text(replay.state().cluster_time_ms()));
+                                         local_time_text(replay.state().keyspace(0).unix_ms()));
     if (!options.stops_at_damage) {
       throw Damage(text + " To restore up to there and lose the rest, add --stop-at-damage.");
     }

@@ -100,15 +100,14 @@ std::uint64_t idle_lag_ms(const std::string& dir) {
 }
 
 bool StoreArchive::is_growing(const ShardLog& log) const {
-  return log.archive.head().complete_ms + end_age_max_ms(dir_) >= environment_.unix_ms();
+  return log.archive.complete_ms() + end_age_max_ms(dir_) >= environment_.unix_ms();
 }
 
 void StoreArchive::await(std::uint64_t unix_ms) {
   if (unix_ms > environment_.unix_ms() + kArchiverLagMaxMs) return;
   const Instant end = environment_.now() + std::chrono::milliseconds(end_age_max_ms(dir_));
   for (ShardLog& log : logs_) {
-    while (log.archive.head().complete_ms < unix_ms && is_growing(log) &&
-           environment_.now() < end) {
+    while (log.archive.complete_ms() < unix_ms && is_growing(log) && environment_.now() < end) {
       environment_.pause(std::chrono::milliseconds(bucket::is_url(dir_) ? 500 : 100));
       Archive later(bucket::disk_for(environment_, dir_), log.archive.dir(), environment_.unix_ms(),
                     logs_.size());

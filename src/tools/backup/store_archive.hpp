@@ -57,7 +57,7 @@ class StoreArchive {
   std::vector<ShardLog> logs_;
 };
 
-// Returns the cluster time of an entry. `index` may also be one past the end of a gap-free run of
+// Returns the Unix time of an entry. `index` may also be one past the end of a gap-free run of
 // entries (an ArchiveSpan), in which case the run's end time is returned.
 std::optional<std::uint64_t> time_of_entry(const Archive& archive, Index index);
 

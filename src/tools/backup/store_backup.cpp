@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/checksum.hpp"
+#include "kv/store/shifted_times.hpp"
 
 namespace holdfast::tools {
 namespace {
@@ -137,7 +138,18 @@ void StoreBackup::expect_whole(Environment& environment, bool is_partial) const 
   environment.notice("warning: " + text);
 }
 
-BackupSummary StoreBackup::read(const Part& part, BackupVisitor visitor) {
+BackupSummary StoreBackup::read(const Part& part, BackupVisitor visitor, std::uint64_t now_ms) {
+  constexpr std::uint64_t kAheadMaxMs = 5000;
+  const kv::StateHeader& state = part.head.state;
+  const TimeShift shift(state.cluster_time_ms,
+                        state.unix_ms() > now_ms + kAheadMaxMs ? now_ms : state.unix_ms());
+  const PairVisitor take_pair = visitor.pair;
+  std::string buffer;
+  if (shift && take_pair) {
+    visitor.pair = [&](std::uint32_t database, const kv::Pair& pair) {
+      take_pair(database, kv::shifted_pair(pair, shift, buffer));
+    };
+  }
   const auto take_session = visitor.session;
   SlotSet excluded = slots_except(settled_slots_of(part));
   visitor.slots = part.slots;

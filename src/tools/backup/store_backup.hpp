@@ -50,7 +50,11 @@ class StoreBackup {
   // Reads and verifies one shard's backup. Each client session that `visitor` gets is marked as
   // invalid outside `part.slots`; see kv::Session::excluded. With `part.has_arrival`, a session may
   // be visited a second time, for the slots that were arriving.
-  static BackupSummary read(const Part& part, BackupVisitor visitor);
+  //
+  // The visited keys have Unix times. If the backup's time is well after `now_ms`, its clocks were
+  // ahead, and the keys get the time that they had left from `now_ms` on.
+  static BackupSummary read(const Part& part, BackupVisitor visitor,
+                            std::uint64_t now_ms = INT64_MAX);
 
  private:
   void choose_slots();

@@ -21,7 +21,7 @@ namespace {
 constexpr std::uint64_t kEndsApartMaxMs = 5'000;
 
 std::uint64_t end_of_cut_log(const Cut& cut) {
-  return cut.log->archive.head().complete_ms;
+  return cut.log->archive.complete_ms();
 }
 
 std::vector<Cut> cuts_in(const std::map<ShardId, Cut>& by_shard) {

@@ -111,7 +111,7 @@ void apply_stored_entries(Environment& environment, Link& link, Index last, Repl
       replay.apply(*entry, executing);
     }
     if (line.is_due())
-      line.show("applying the log: " + local_time_text(replay.state().cluster_time_ms()));
+      line.show("applying the log: " + local_time_text(replay.state().keyspace(0).unix_ms()));
   }
 }
 
@@ -280,7 +280,7 @@ void warn_of_survivors(Environment& environment, const StoreBackup& backup) {
     if (!is_of_survivor(part.head)) continue;
     environment.notice(fmt::format(
         "warning: {} was saved without a quorum, so it may lack the last writes. It ends at {}",
-        part.stored.name, local_time_text(part.head.state.cluster_time_ms)));
+        part.stored.name, local_time_text(part.head.state.unix_ms())));
   }
 }
 

@@ -51,7 +51,7 @@ std::string summary_text(const std::string& path, const BackupSummary& backup, c
   row("values", fmt::format("{} bytes", sums.value_bytes));
   row("sessions", std::to_string(backup.state.sessions));
   if (sums.indexes > 0) row("indexes", std::to_string(sums.indexes));
-  row("cluster time", time_text(backup.state.cluster_time_ms));
+  row("cluster time", time_text(backup.state.unix_ms()));
   if (is_of_survivor(backup)) row("saved", "without a quorum, so it may lack the last writes");
   row("file", fmt::format("{} bytes", backup.file_bytes));
   return lines;
@@ -73,7 +73,7 @@ boost::json::object summary_json(const std::string& path, const BackupSummary& b
   object["value_bytes"] = sums.value_bytes;
   object["sessions"] = backup.state.sessions;
   object["search_indexes"] = sums.indexes;
-  object["cluster_time_ms"] = backup.state.cluster_time_ms;
+  object["cluster_time_ms"] = backup.state.unix_ms();
   if (is_of_survivor(backup)) object["without_quorum"] = true;
   return object;
 }

@@ -242,11 +242,14 @@ class LiveRestore {
   }
 
   void load(const MergedStore& store, const kv::Feeds& feeds, bool long_numbers) {
+    const std::uint64_t now_ms = home().state().number("time-ms");  // zero from older nodes
     const auto send_all = [&] {
       store.for_each_pair(
-          environment_, "restoring", [&](std::uint32_t database, const kv::Pair& pair) {
+          environment_, "restoring",
+          [&](std::uint32_t database, const kv::Pair& pair) {
             send_restored_pair(database, pair, targets_[shards_.owner_of(pair.key, database)]);
-          });
+          },
+          now_ms != 0 ? now_ms : INT64_MAX);
       for (RestoreTarget& target : targets_) send_all_but_keys(store, feeds, long_numbers, target);
     };
     try {

@@ -73,6 +73,8 @@ MergedStore::MergedStore(Environment& environment, const StoreBackup& backup,
     : backup_(backup), header_(backup.with_catalog().head.state) {
   StatusLine line(environment);
   header_.keys = 0;
+  // The keys of all shards are read with Unix times.
+  header_.cluster_time_ms = header_.clock_offset_ms = 0;
   for (const StoreBackup::Part& part : backup.parts()) {
     refuse_half_restored(part.head.state);
     add_numbers(part);
@@ -100,7 +102,7 @@ void MergedStore::add_numbers(const StoreBackup::Part& part) {
   const auto raise = [](auto& number, auto least) { number = std::max(number, least); };
   const kv::StateHeader& state = part.head.state;
   raise(header_.applied_index, state.applied_index);
-  raise(header_.cluster_time_ms, state.cluster_time_ms);
+  raise(header_.cluster_time_ms, state.unix_ms());
   raise(header_.rules, state.rules);
   raise(header_.revision_floor, state.revision_floor);
   raise(header_.databases[0].last,
@@ -167,7 +169,7 @@ std::vector<kv::Session> MergedStore::sessions_for(const SlotSet& slots) const {
 }
 
 void MergedStore::for_each_pair(Environment& environment, std::string_view activity,
-                                const PairVisitor& visit) const {
+                                const PairVisitor& visit, std::uint64_t now_ms) const {
   StatusLine line(environment);
   std::uint64_t done_bytes = 0;
   const auto take = [&](std::uint32_t database, const kv::Pair& pair) {
@@ -175,7 +177,8 @@ void MergedStore::for_each_pair(Environment& environment, std::string_view activ
     done_bytes += pair.key.size() + pair.value.size();
     line.show_progress(activity, done_bytes, pair_bytes_);
   };
-  for (const StoreBackup::Part& part : backup_.parts()) StoreBackup::read(part, {.pair = take});
+  for (const StoreBackup::Part& part : backup_.parts())
+    StoreBackup::read(part, {.pair = take}, now_ms);
 }
 
 void MergedStore::save(Environment& environment, storage::SnapshotDraft& draft) const {

@@ -23,9 +23,10 @@ class MergedStore {
   // Returns the sessions for a shard that owns `slots`, least recently used first. Omits recorded
   // replies that concern other slots, and sessions that are valid only for other slots.
   std::vector<kv::Session> sessions_for(const SlotSet& slots) const;
-  // Reads the backup again and visits each key-value pair. `activity` labels the progress bar.
-  void for_each_pair(Environment& environment, std::string_view activity,
-                     const PairVisitor& visit) const;
+  // Reads the backup again and visits each key-value pair. `activity` labels the progress bar. See
+  // StoreBackup::read() for the times, and for `now_ms`.
+  void for_each_pair(Environment& environment, std::string_view activity, const PairVisitor& visit,
+                     std::uint64_t now_ms = INT64_MAX) const;
 
   // Writes the merged state to the empty file `draft`, as the backup of an unsharded cluster.
   void save(Environment& environment, storage::SnapshotDraft& draft) const;

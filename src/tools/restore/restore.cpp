@@ -154,7 +154,7 @@ void restore_any(Environment& environment, RestoreOptions options) {
             : fmt::format("Restore all other nodes with --until '{}'.\n", until));
   } else if (from_archive) {
     environment.print(fmt::format("That entry is of {}. Restore all other nodes with --until {}.\n",
-                                  local_time_text(made.state.cluster_time_ms),
+                                  local_time_text(made.state.unix_ms()),
                                   made.file.meta.last.index.next().value()));
   }
 }
@@ -170,7 +170,7 @@ void mention_indexes(Environment& environment, const kv::StateHeader& state) {
 }
 
 void warn_of_numbers(Environment& environment, const kv::StateHeader& state, bool long_numbers) {
-  kv::KnownNumber known{state.revision_floor, state.cluster_time_ms};
+  kv::KnownNumber known{state.revision_floor, state.unix_ms()};
   for (const kv::Revisions& revisions : state.databases)
     known.highest = std::max(known.highest, revisions.last);
   const std::uint64_t floor = kv::floor_after(known, environment.unix_ms());

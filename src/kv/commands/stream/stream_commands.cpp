@@ -75,7 +75,7 @@ Reply do_xadd(Execution& execution, Args args) {
     return Reply::error(
         "ERR The stream has exhausted the last possible ID, unable to add more items");
   }
-  const auto id = new_id->after(last, keyspace.now_ms());
+  const auto id = new_id->after(last, keyspace.unix_ms());
   if (!id) {
     return Reply::error(
         "ERR The ID specified in XADD is equal or smaller than the target stream top item");

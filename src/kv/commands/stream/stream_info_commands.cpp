@@ -67,8 +67,8 @@ MapItems describe(const Stream& stream) {
 // Replies with everything about a stream, but with at most `count` elements of each list.
 class FullReply {
  public:
-  FullReply(const Stream& stream, std::uint64_t count, std::uint32_t rules)
-      : stream_(stream), count_(count), rules_(rules) {}
+  FullReply(const Stream& stream, std::uint64_t count, std::uint32_t rules, TimeShift to_unix)
+      : stream_(stream), count_(count), rules_(rules), to_unix_(to_unix) {}
 
   Reply reply() const {
     const Range first_entries{0, std::min(stream_.count(), count_)};
@@ -92,9 +92,9 @@ class FullReply {
     ReplyItems pending;
     group.visit_pending(
         0, std::min(group.pending(), count_), [&](const ConsumerGroup::Pending& entry) {
-          return pending.add(
-              Reply::array({stream_id_reply(entry.id), Reply::bulk_of(entry.consumer),
-                            size_reply(entry.delivered_ms), size_reply(entry.deliveries)}));
+          return pending.add(Reply::array(
+              {stream_id_reply(entry.id), Reply::bulk_of(entry.consumer),
+               size_reply(to_unix_(entry.delivered_ms)), size_reply(entry.deliveries)}));
         });
     ReplyItems consumers;
     for (const ConsumerGroup::Consumer& consumer : sorted_consumers(group)) {
@@ -118,13 +118,14 @@ class FullReply {
     Reply::Array pending;
     group.visit_pending_of(consumer.name, 0, std::min(count, count_), [&](StreamId id) {
       const auto entry = group.find_pending(id);
-      pending.push_back(Reply::array(
-          {stream_id_reply(id), size_reply(entry->delivered_ms), size_reply(entry->deliveries)}));
+      pending.push_back(
+          Reply::array({stream_id_reply(id), size_reply(to_unix_(entry->delivered_ms)),
+                        size_reply(entry->deliveries)}));
     });
     return MapItems()
         .add("name", Reply::bulk_of(consumer.name))
-        .add("seen-time", size_reply(consumer.seen_ms))
-        .add("active-time", time_reply(consumer.active_ms))
+        .add("seen-time", size_reply(to_unix_(consumer.seen_ms)))
+        .add("active-time", time_reply(to_unix_(consumer.active_ms)))
         .add("pel-count", size_reply(count))
         .add("pending", Reply::array(std::move(pending)))
         .take();
@@ -133,6 +134,7 @@ class FullReply {
   const Stream& stream_;
   std::uint64_t count_;
   std::uint32_t rules_;
+  TimeShift to_unix_;
 };
 
 // The first or the last entry.
@@ -161,7 +163,8 @@ Reply do_xinfo_stream(const Keyspace& keyspace, std::uint32_t rules, Args args) 
   const auto count = has_count ? parse_integer(options[2]) : std::optional(kDefaultCount);
   if (!count) return not_an_integer();
   const auto count_max = static_cast<std::uint64_t>(*count < 0 ? kDefaultCount : *count);
-  return FullReply(**stream, count_max == 0 ? UINT64_MAX : count_max, rules).reply();
+  return FullReply(**stream, count_max == 0 ? UINT64_MAX : count_max, rules, keyspace.to_unix())
+      .reply();
 }
 
 // XINFO GROUPS key

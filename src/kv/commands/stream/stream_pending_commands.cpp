@@ -83,6 +83,7 @@ struct Claim {
   std::int64_t idle_min_ms = 0;
   std::uint64_t now_ms = 0;
   std::uint64_t delivered_ms = 0;
+  TimeShift from_unix = {};
   std::optional<std::uint64_t> deliveries = {};  // nullopt: one more than before
   bool only_ids = false;  // replies with ids only, and does not count as a delivery
   bool force = false;     // also claims entries that are not pending
@@ -153,16 +154,17 @@ std::optional<Reply> parse_claim_options(Args words, Claim& claim) {
       return Reply::error("ERR Invalid " + option + " option argument for XCLAIM");
     });
   };
+  const std::uint64_t unix_ms = claim.from_unix.reversed()(claim.now_ms);
   // Returns `otherwise` for a time in the future or before 1970.
   const auto valid_time = [&](std::int64_t ms, std::uint64_t otherwise) {
-    const bool is_valid = ms >= 0 && static_cast<std::uint64_t>(ms) <= claim.now_ms;
+    const bool is_valid = ms >= 0 && static_cast<std::uint64_t>(ms) <= unix_ms;
     return is_valid ? static_cast<std::uint64_t>(ms) : otherwise;
   };
   while (in.has_more()) {
     if (in.take("idle", 1)) {
       claim.delivered_ms = claim.now_ms - valid_time(number_of("IDLE"), 0);
     } else if (in.take("time", 1)) {
-      claim.delivered_ms = valid_time(number_of("TIME"), claim.now_ms);
+      claim.delivered_ms = claim.from_unix(valid_time(number_of("TIME"), unix_ms));
     } else if (in.take("retrycount", 1)) {
       if (const std::int64_t count = number_of("RETRYCOUNT"); count >= 0) claim.deliveries = count;
     } else if (in.take("lastid", 1)) {
@@ -183,8 +185,11 @@ std::expected<Claim, Reply> begin_claim(const Execution& execution, Args args, c
         Reply::error(std::string("ERR Invalid min-idle-time argument for ") + name));
   }
   const std::uint64_t now_ms = execution.keyspace().now_ms();
-  return Claim{
-      .consumer = args[3], .idle_min_ms = *idle_ms, .now_ms = now_ms, .delivered_ms = now_ms};
+  return Claim{.consumer = args[3],
+               .idle_min_ms = *idle_ms,
+               .now_ms = now_ms,
+               .delivered_ms = now_ms,
+               .from_unix = execution.keyspace().from_unix()};
 }
 
 // XPENDING key group [[IDLE min-idle-time] start end count [consumer]]

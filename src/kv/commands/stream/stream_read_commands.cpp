@@ -179,7 +179,7 @@ std::uint64_t futile_until_ms(const Keyspace& keyspace, const StreamReading& rea
   if (group == nullptr || reading.ids[i] != ">") return 0;
   const auto consumer = group->find_consumer(reading.consumer);
   const bool has_news = entries_after(*stream, group->last_delivered, 1).count > 0;
-  return consumer && !has_news ? consumer->seen_ms + kSeenLagMaxMs : 0;
+  return consumer && !has_news ? keyspace.to_unix()(consumer->seen_ms) + kSeenLagMaxMs : 0;
 }
 
 std::optional<Waiting> waits_for_entries(const Keyspace& keyspace, Args args,
