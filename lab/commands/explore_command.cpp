@@ -166,6 +166,8 @@ void add_bounds(CLI::App& command, Bounds& bounds) {
   add("--changes", bounds.changes, 0, 9, "Membership changes, each to any set of voters");
   add("--snapshots", bounds.snapshots, 0, 9,
       "Snapshots; each can be sent and installed at any time");
+  add("--put-backs", bounds.put_backs, 0, 9,
+      "Disks that are copied, and later put back to that copy");
   add("--voters", bounds.voters, 1, explore::kNodesMax, "Nodes that are members at the start");
   command.add_flag("--learners", bounds.learners,
                    "A membership change keeps the nodes without a vote as learners");

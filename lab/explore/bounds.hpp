@@ -26,6 +26,7 @@ struct Bounds {
   std::size_t transfers = 0;
   std::size_t changes = 0;    // of the membership, to any set of voters
   std::size_t snapshots = 0;  // each can be sent and installed any number of times
+  std::size_t put_backs = 0;  // a disk is copied, and later put back to that copy
 
   std::size_t voters = kNodesMax;  // this many nodes are members at the start
   bool learners = false;           // a change makes all nodes that get no vote learners

@@ -65,6 +65,10 @@ void Model::expand(const State& state, std::vector<Successor>& successors) {
 void Model::deliver_all(const State& state, std::vector<Successor>& successors) {
   for (const MessageRef message : in_flight(state)) {
     const auto node = static_cast<std::uint8_t>(universe_.summary(message).to - 1);
+    // Each late request of a suspect can add an entry, so only the room in the log limits them.
+    const std::size_t entries = universe_.summary(state.nodes[node]).log_size;
+    const bool is_full = entries + longest_log(bounds_) >= kEntriesMax;
+    if (universe_.summary(message).adds_entry && is_full) continue;
     const Input input{Kind::kDeliver, static_cast<std::uint32_t>(message)};
     State next = state;
     remove(next, message);
@@ -110,6 +114,11 @@ void Model::act(const State& state, std::size_t node, std::vector<Successor>& su
   for (std::size_t last = summary.snapshot + 1u; last <= summary.commit; ++last) {
     try_input(Kind::kSnapshot, last, &EventCounts::snapshots, bounds_.snapshots);
   }
+  if (!summary.has_copy) {
+    try_input(Kind::kCopyDisk, 0, &EventCounts::put_backs, bounds_.put_backs);
+  } else if (survives_putting_back(state, node, universe_, bounds_)) {
+    put_disk_back(state, node, successors);
+  }
   if (summary.has_received) return try_input(Kind::kInstall, 0, nullptr, 0);
   // A node only receives a snapshot from the leader of its term, and only if the leader wants to
   // send one. Servers do the same.
@@ -120,6 +129,16 @@ void Model::act(const State& state, std::size_t node, std::vector<Successor>& su
       leader.snapshot > summary.commit) {
     try_input(Kind::kReceive, static_cast<std::size_t>(leader.snapshot_ref), nullptr, 0);
   }
+}
+
+// The messages to the node are lost with its connections.
+void Model::put_disk_back(const State& state, std::size_t node,
+                          std::vector<Successor>& successors) {
+  State next = state;
+  for (const MessageRef message : in_flight(state)) {
+    if (universe_.summary(message).to == node + 1) remove(next, message);
+  }
+  take(next, {static_cast<std::uint8_t>(node), false, {Kind::kPutBack}}, successors);
 }
 
 // REQUIRES: `state` no longer has what the step uses up: the delivered message, or a part of the
@@ -196,9 +215,9 @@ Fingerprint Model::fingerprint(const State& state, std::size_t renaming) {
     words[at++] = half;
   }
   const EventCounts& counts = state.counts;
-  words[at++] = std::bit_cast<std::uint64_t>(
-      std::array<std::uint8_t, 8>{counts.proposals, counts.crashes, counts.duplicates, counts.reads,
-                                  counts.transfers, counts.changes, counts.snapshots, 0});
+  words[at++] = std::bit_cast<std::uint64_t>(std::array<std::uint8_t, 8>{
+      counts.proposals, counts.crashes, counts.duplicates, counts.reads, counts.transfers,
+      counts.changes, counts.snapshots, counts.put_backs});
   words[at++] = renamed(state.voters.votes, rename) << 8 | renamed(state.voters.voted, rename);
   return checksum({reinterpret_cast<const char*>(words.data()), at * sizeof(words[0])});
 }

@@ -44,6 +44,7 @@ class Model {
  private:
   void deliver_all(const State& state, std::vector<Successor>& successors);
   void act(const State& state, std::size_t node, std::vector<Successor>& successors);
+  void put_disk_back(const State& state, std::size_t node, std::vector<Successor>& successors);
   void take(State state, Step step, std::vector<Successor>& successors);
   void send(const State& state, const Turn& turn);
   void keep_each_choice(const Successor& base, std::vector<Successor>& successors);

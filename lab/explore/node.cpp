@@ -54,6 +54,11 @@ class NodeDriver {
         return;
       case Input::Kind::kInstall:
         return install();
+      case Input::Kind::kCopyDisk:
+        node_.copy = node_.disk;
+        return;
+      case Input::Kind::kPutBack:
+        return put_disk_back();
     }
   }
 
@@ -68,7 +73,7 @@ class NodeDriver {
     }
   }
 
-  // REQUIRES: the input was not a crash.
+  // REQUIRES: the node has not restarted.
   void check_step(const raft::Core& before) {
     const raft::Core& after = node_.core;
     require(after.term() >= before.term(), "a node's term never falls");
@@ -87,7 +92,7 @@ class NodeDriver {
   void time_out() {
     if (node_.core.is_leader()) return depose();
     node_.core.tick(kNow);
-    if (bounds_.pre_votes || node_.core.is_candidate()) return;
+    if (bounds_.pre_votes || node_.core.is_candidate() || node_.core.is_suspect()) return;
     // The pre-vote requests are lost, and as many peers as necessary grant their pre-votes.
     node_.core.take_effects(kNow);
     for (std::uint64_t id = 1; node_.core.is_pre_candidate(); ++id) {
@@ -138,8 +143,18 @@ class NodeDriver {
     if (crash.has_received) keep_received();
     node_ = {.core = raft::Core(config_of(node_.core.id(), bounds_), node_.disk, kNow),
              .disk = std::move(node_.disk),
-             .read_ids = node_.read_ids};
+             .read_ids = node_.read_ids,
+             .copy = std::move(node_.copy),
+             .put_backs = node_.put_backs};
     node_.handed_out = node_.disk.snapshot.last.index;
+  }
+
+  // A suspect may count up from its number, so the numbers are far apart.
+  void put_disk_back() {
+    constexpr std::uint64_t kNumbersApart = 100;
+    node_.disk = *std::exchange(node_.copy, std::nullopt);
+    node_.disk.suspicion = kNumbersApart * ++node_.put_backs;
+    crash({});
   }
 
   void finish_write(bool tell) {
@@ -160,6 +175,7 @@ class NodeDriver {
 
   void take(raft::Effects effects) {
     node_.core.check_invariants();
+    if (!node_.core.is_suspect()) node_.disk.suspicion = 0;
     require(!node_.core.fault(), "election safety: no two leaders in a term (reported by a core)");
     for (const Envelope& envelope : effects.messages) {
       if (!is_backed_by_disk(envelope.to, envelope.message) && !outcome_.promise) {
@@ -269,7 +285,8 @@ Outcome take_turn(const Node& before, Input input, Operand operand, const Bounds
     NodeDriver driver(outcome, bounds);
     driver.apply(input, operand);
     driver.settle();
-    if (input.kind != Input::Kind::kCrash) driver.check_step(before.core);
+    const bool restarts = input.kind == Input::Kind::kCrash || input.kind == Input::Kind::kPutBack;
+    if (!restarts) driver.check_step(before.core);
   } catch (const CheckFailed& failed) {
     outcome.violation = failed.what();
     outcome.check_failed = true;

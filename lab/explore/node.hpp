@@ -41,10 +41,12 @@ struct Node {
   std::uint64_t read_ids = 0;  // the id of the newest read; it survives a crash
   std::vector<OpenRead> reads{};
   std::optional<ReceivedSnapshot> received{};
+  std::optional<raft::Restored> copy{};  // the disk may be put back to this
+  std::uint64_t put_backs = 0;
 
   template <class Visitor>
   void describe(Visitor& visit) const {
-    visit(core.id(), core, disk, writing, handed_out, read_ids, reads, received);
+    visit(core.id(), core, disk, writing, handed_out, read_ids, reads, received, copy, put_backs);
   }
   Fingerprint fingerprint(const Renaming& renaming) const;
 };
@@ -63,6 +65,8 @@ struct Input {
     kSnapshot,  // argument: the last entry in the snapshot
     kReceive,   // argument: the snapshot
     kInstall,   // the snapshot that was received
+    kCopyDisk,
+    kPutBack,  // and restart as a suspect
   };
   Kind kind = Kind::kDeliver;
   std::uint32_t argument = 0;

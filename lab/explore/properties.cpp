@@ -78,6 +78,21 @@ bool logs_match(const NodeSummary& a, const NodeSummary& b) {
 
 }  // namespace
 
+bool survives_putting_back(const State& state, std::size_t node, const Universe& universe,
+                           const Bounds& bounds) {
+  const std::size_t committed = committed_count(state);
+  for (std::size_t i = 0; i < bounds.nodes; ++i) {
+    const NodeSummary& other = universe.summary(state.nodes[i]);
+    const auto later_leaders = std::span(state.leader_of).subspan(other.disk_term);
+    const bool knows_terms = std::ranges::all_of(later_leaders, [](auto id) { return id == 0; });
+    if (i != node && !other.is_suspect && knows_terms &&
+        has_committed(other.disk, other.disk_size, state, committed)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 std::string_view record_and_check(State& state, std::size_t changed, const Universe& universe,
                                   const Bounds& bounds) {
   const NodeSummary& own = universe.summary(state.nodes[changed]);
@@ -96,7 +111,9 @@ std::string_view record_and_check(State& state, std::size_t changed, const Unive
     if (!logs_match(own, summary)) {
       return "log matching: logs with the same entry are equal up to it";
     }
-    if (has_committed(summary.disk, summary.disk_size, state, committed)) on_disk |= 1u << i;
+    // A suspect may have lost entries that it had acknowledged.
+    if (summary.is_suspect || has_committed(summary.disk, summary.disk_size, state, committed))
+      on_disk |= 1u << i;
   }
   // A joint membership is committed by majorities of both sets of voters. Entries after it need at
   // least a majority of the new set.

@@ -14,4 +14,9 @@ namespace holdfast::explore {
 std::string_view record_and_check(State& state, std::size_t changed, const Universe& universe,
                                   const Bounds& bounds);
 
+// Whether another intact disk has all committed entries, and the newest term that had a leader.
+// Otherwise no algorithm could keep the properties if this node's disk were put back.
+bool survives_putting_back(const State& state, std::size_t node, const Universe& universe,
+                           const Bounds& bounds);
+
 }  // namespace holdfast::explore

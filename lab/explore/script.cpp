@@ -127,6 +127,10 @@ class Writer {
       case Kind::kInstall:
         return line("install " + id + " " + text(node.received->from) + " " +
                     text(node.received->meta.last.index));
+      case Kind::kCopyDisk:
+        return line("copy-disk " + id);
+      case Kind::kPutBack:
+        return line("put-back " + id);
     }
   }
 
@@ -142,7 +146,7 @@ class Writer {
 
   void write_timeout(const Node& node, const std::string& id) {
     line("timeout " + id);
-    if (bounds_.pre_votes || node.core.is_leader()) return;
+    if (bounds_.pre_votes || node.core.is_leader() || node.core.is_suspect()) return;
     raft::Core core = node.core;
     core.tick(kNow);
     for (std::uint64_t peer = 1; core.is_pre_candidate(); ++peer) {

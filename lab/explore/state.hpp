@@ -36,6 +36,7 @@ struct EventCounts {
   std::uint8_t transfers = 0;
   std::uint8_t changes = 0;
   std::uint8_t snapshots = 0;
+  std::uint8_t put_backs = 0;
 };
 
 // The state of a cluster, with those facts about its past that are needed to check it later. It is

@@ -84,7 +84,10 @@ NodeSummary summarize(const Node& node) {
                       .snapshot = small(node.disk.snapshot.last.index),
                       .has_received = node.received.has_value(),
                       .voters = voters_of(core.membership_at(core.commit_index())),
-                      .is_change_last = is_change(core.log(), core.commit_index())};
+                      .is_change_last = is_change(core.log(), core.commit_index()),
+                      .disk_term = small(node.disk.hard_state.term),
+                      .has_copy = node.copy.has_value(),
+                      .is_suspect = core.is_suspect()};
   for (const NodeId peer : core.peers_behind_log()) summary.behind = with(summary.behind, peer);
   return summary;
 }
@@ -99,7 +102,8 @@ MessageSummary summarize(const raft::Envelope& envelope) {
                        std::holds_alternative<raft::AppendResponse>(message) ||
                        std::holds_alternative<raft::HeartbeatResponse>(message) ||
                        std::holds_alternative<raft::ReadIndexResponse>(message),
-          .starts_term = std::holds_alternative<raft::TimeoutNow>(message)};
+          .starts_term = std::holds_alternative<raft::TimeoutNow>(message),
+          .adds_entry = std::holds_alternative<raft::SuspicionRequest>(message)};
 }
 
 std::uint64_t key_of(NodeRef node, Input input) {

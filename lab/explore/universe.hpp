@@ -30,6 +30,9 @@ struct NodeSummary {
   bool has_received = false;
   Voters voters;                // of the membership that is in force at `commit`
   bool is_change_last = false;  // the entry at `commit` is a membership
+  std::uint8_t disk_term = 0;
+  bool has_copy = false;  // of its disk
+  bool is_suspect = false;
 };
 inline constexpr std::uint8_t kInSnapshot = 255;
 
@@ -40,6 +43,7 @@ struct MessageSummary {
   std::uint8_t term = 0;
   bool is_answer = false;    // ignored in a later term
   bool starts_term = false;  // makes the receiver start the next term
+  bool adds_entry = false;   // may make a leader append an entry
 };
 
 // The result of a node's turn, as a Universe stores it.

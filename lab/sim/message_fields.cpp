@@ -66,6 +66,12 @@ Fields fields_of(const raft::Message& message) {
                [](const raft::TimeoutNow& m) -> Fields {
                  return {{"term", m.term.value()}};
                },
+               [](const raft::SuspicionRequest& m) -> Fields {
+                 return {{"term", m.term.value()}, {"number", low_half(m.number)}};
+               },
+               [](const raft::SuspicionResponse& m) -> Fields {
+                 return {{"term", m.term.value()}, {"clearing", m.clearing.value()}};
+               },
                [](const raft::Removed& m) -> Fields {
                  return {{"term", m.term.value()}};
                }},

@@ -114,7 +114,9 @@ std::string_view name_of(const wire::PeerMessage& message) {
                [](const raft::ReadIndexRequest&) -> View { return "ReadIndex"; },
                [](const raft::ReadIndexResponse&) -> View { return "ReadIndexAnswer"; },
                [](const raft::TimeoutNow&) -> View { return "TimeoutNow"; },
-               [](const raft::Removed&) -> View { return "Removed"; }},
+               [](const raft::Removed&) -> View { return "Removed"; },
+               [](const raft::SuspicionRequest&) -> View { return "Suspicion"; },
+               [](const raft::SuspicionResponse&) -> View { return "SuspicionAnswer"; }},
       std::get<raft::Message>(message));
 }
 

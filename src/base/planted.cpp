@@ -40,6 +40,8 @@ constexpr auto kBugs = std::to_array<PlantedBug>({
      "a follower that rejects an AppendRequest drops all entries that it does not know to be "
      "committed"},
     {Bug::kQuorumTooSmall, "quorum-too-small", "half of the nodes count as a majority"},
+    {Bug::kSuspectCounts, "suspect-counts",
+     "a node whose disk was put back counts for a majority like any other"},
     {Bug::kLateReadAnswerTaken, "late-read-answer-taken",
      "the response to an earlier read-index request is taken for the response to a later one"},
     {Bug::kSnapshotWrongTerm, "snapshot-wrong-term",

@@ -30,6 +30,7 @@ enum class Bug : std::uint8_t {
   kConflictKept,
   kCommittedTruncated,
   kQuorumTooSmall,
+  kSuspectCounts,
   kLateReadAnswerTaken,
   kSnapshotWrongTerm,
   kSnapshotWithoutMembership,

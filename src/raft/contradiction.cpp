@@ -48,6 +48,12 @@ bool Core::differs(Position theirs) const {
   return own ? *own != theirs.term : theirs.term > log_.base().term;
 }
 
+bool Core::conflicts_with(Position committed) const {
+  if (!committed.term) return false;
+  const Position own = last_committed();
+  return committed.index <= own.index ? differs(committed) : committed.term < own.term;
+}
+
 bool Core::contradicts(const AppendRequest& request) const {
   const Index committed = std::max(commit_index_, committed_before_);
   Index index = request.prev_index;

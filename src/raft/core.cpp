@@ -11,6 +11,11 @@ namespace holdfast::raft {
 
 namespace {
 constexpr Term kTermEnd(std::uint64_t{1} << 62);  // terms are lower, so next() cannot overflow
+
+bool is_of_leader(const Message& message) {
+  return std::holds_alternative<AppendRequest>(message) ||
+         std::holds_alternative<Heartbeat>(message);
+}
 }  // namespace
 
 Core::Core(Config config, Restored restored, Instant now)
@@ -24,6 +29,7 @@ Core::Core(Config config, Restored restored, Instant now)
       handed_out_(snapshot_.index),
       durability_(log_.last_index()),
       logs_commits_(restored.logged_commit) {
+  if (restored.suspicion != 0) suspicion_ = Suspicion{.number = restored.suspicion};
   Membership first = std::move(restored.snapshot.membership);
   if (first.members.empty()) first = Membership::of(config_.voters);
   memberships_ = MembershipLog(snapshot_.index, std::move(first));
@@ -77,11 +83,11 @@ void Core::append_to_log(Entry entry) {
 }
 
 bool Core::is_quorum_alone() const {
-  return membership().has_quorum([this](NodeId node) { return node == id(); });
+  return has_quorum([this](NodeId node) { return node == id(); });
 }
 
 void Core::tick(Instant now) {
-  if (fault_) return;
+  if (fault_ || is_held_back_) return;
   if (is_leader()) {
     tick_leader(now);
   } else if (now >= election_deadline_) {
@@ -93,7 +99,7 @@ void Core::tick(Instant now) {
 }
 
 void Core::receive(Instant now, const Envelope& envelope) {
-  if (fault_) return;
+  if (fault_ || is_held_back_) return;
   if (envelope.to != id() || envelope.from == id() || !envelope.from) {
     trace("dropped a misaddressed message, from node " + std::to_string(envelope.from.value()) +
           " to node " + std::to_string(envelope.to.value()));
@@ -108,6 +114,8 @@ void Core::receive(Instant now, const Envelope& envelope) {
 }
 
 void Core::dispatch(Instant now, NodeId from, const Message& message) {
+  if (must_tell_suspicion() && !is_leader() && is_of_leader(message))
+    return tell_suspicion(now, from);
   std::visit([&](const auto& m) { on(now, from, m); }, message);
 }
 
@@ -132,9 +140,7 @@ bool Core::admit(Instant now, NodeId from, const Message& message) {
           ": a leader is alive");
     return false;
   }
-  const bool from_leader =
-      std::holds_alternative<AppendRequest>(message) || std::holds_alternative<Heartbeat>(message);
-  become_follower(now, theirs, from_leader ? from : NodeId());
+  become_follower(now, theirs, is_of_leader(message) ? from : NodeId());
   return true;
 }
 
@@ -204,6 +210,7 @@ void Core::commit_to(Index index) {
 
 Effects Core::take_effects(Instant now) {
   if (!fault_) {
+    maybe_clear_suspicion();
     maybe_continue_change(now);
     start_reads(now);
     // The entries are sent to the peers while our own disk writes them (Thesis §10.2.1).
@@ -286,7 +293,7 @@ Instant Core::next_deadline() const {
 }
 
 Instant Core::tick_due() const {
-  if (fault_) return Instant::max();
+  if (fault_ || is_held_back_) return Instant::max();
   const auto* leader = std::get_if<Leader>(&role_);
   if (!leader) return election_deadline_;
   return leader->reads.empty() ? leader->heartbeat_due

@@ -169,7 +169,7 @@ class Core {
   const std::optional<std::string>& fault() const { return fault_; }
 
   // Raft assumes that no disk is lost or put back to an earlier state. These optional calls
-  // detect such a disk.
+  // detect such a disk, and deal with it.
 
   Position votes_from() const { return hard_state_.votes_from; }
   // The last entry that this node, or an earlier process on its disk, has known to be committed.
@@ -189,6 +189,15 @@ class Core {
   // The leader lacks entries that are committed here, which Raft rules out (§5.4.3). So a node
   // whose disk was put back has helped to elect it. This node can't follow it with this log.
   bool is_contradicted() const { return is_contradicted_; }
+  // Whether this node's committed entries rule out that another node has committed this entry.
+  bool conflicts_with(Position committed) const;
+  // While this is set, the node drops all messages and does not campaign. This gives the caller
+  // time to find out whether the disk was put back. REQUIRES: it is set before the first turn.
+  void hold_back(Instant now, bool holds);
+  // This node has started with a Restored::suspicion, and has not caught up since.
+  bool is_suspect() const { return suspicion_.has_value(); }
+  // Lets a suspect count again at once. Committed entries may be lost by that.
+  void accept_loss(Instant now);
 
   // These calls are for tests and for the model checker.
 
@@ -203,7 +212,8 @@ class Core {
   void describe(Visitor& visit) const {
     visit(hard_state_, log_, unreadable_, snapshot_, memberships_, commit_index_, handed_out_,
           replayed_, role_, election_deadline_, promised_until_, commit_limit_, verified_,
-          durability_, removed_, has_forgotten_, is_contradicted_, fault_);
+          durability_, removed_, has_forgotten_, is_contradicted_, suspicion_, is_held_back_,
+          fault_);
   }
 
  private:
@@ -219,10 +229,12 @@ class Core {
   };
   struct PreCandidate {
     std::set<NodeId> granted;
+    std::set<NodeId> suspects = {};  // among `granted`
     bool operator==(const PreCandidate&) const = default;
   };
   struct Candidate {
     std::set<NodeId> granted;
+    std::set<NodeId> suspects;  // among `granted`
     bool operator==(const Candidate&) const = default;
   };
   struct PendingRead {
@@ -243,8 +255,22 @@ class Core {
     Instant sent;
     bool operator==(const SentRound&) const = default;
   };
+  // A peer that has told this leader that its disk was put back.
+  struct Suspect {
+    std::uint64_t number = 0;
+    Index clearing;  // the peer counts again when this entry is committed
+    bool operator==(const Suspect&) const = default;
+  };
+  // This node's own disk was put back.
+  struct Suspicion {
+    std::uint64_t number = 0;
+    // The entry that clears this node. It is unknown unless its term is the current one.
+    Position clearing = {};
+    bool operator==(const Suspicion&) const = default;
+  };
   struct Leader {
     std::map<NodeId, Progress> peers;
+    std::map<NodeId, Suspect> suspects;
     std::set<NodeId> to_notify;  // removed members that do not know of their removal yet
     Index term_start;            // the no-op; no read is answered before it is committed
     Index awaited;               // the last entry that other nodes wait for
@@ -278,6 +304,13 @@ class Core {
   void append_to_log(Entry entry);
   void note_membership(Index index, const Entry& entry);
   bool is_quorum_alone() const;
+  // These two apply the functions of the current membership, with the suspects that are known.
+  bool has_quorum(const auto& condition) const {
+    return membership().has_quorum(condition, suspects());
+  }
+  auto reached_by_quorum(const auto& value_of) const {
+    return membership().reached_by_quorum(value_of, suspects());
+  }
 
   // election.cpp
   void become_follower(Instant now, Term term, NodeId leader);
@@ -285,6 +318,7 @@ class Core {
   void become_candidate(Instant now, bool forced);
   void become_leader(Instant now);
   void reset_election_timer(Instant now);
+  Instant soon_after(Instant now);
   bool hears_leader(Instant now) const;
   bool may_campaign() const;
   void ask_voters(const VoteRequest& request);
@@ -303,6 +337,14 @@ class Core {
   // contradiction.cpp
   bool differs(Position theirs) const;
   bool contradicts(const AppendRequest& request) const;
+
+  // suspects.cpp
+  std::set<NodeId> suspects() const;
+  bool must_tell_suspicion() const;
+  void tell_suspicion(Instant now, NodeId leader);
+  void on(Instant now, NodeId from, const SuspicionRequest& request);
+  void on(Instant now, NodeId from, const SuspicionResponse& response);
+  void maybe_clear_suspicion();
 
   // leader.cpp
   void on(Instant now, NodeId from, const AppendResponse& response);
@@ -368,6 +410,8 @@ class Core {
   bool has_forgotten_ = false;
   bool is_contradicted_ = false;
   bool logs_commits_ = false;
+  bool is_held_back_ = false;
+  std::optional<Suspicion> suspicion_;
   std::optional<std::string> fault_;
   std::set<NodeId> peers_behind_;  // see Hints::set_peers_behind()
   Effects effects_;

@@ -22,6 +22,14 @@ void Core::reset_election_timer(Instant now) {
   election_deadline_ = now + Duration(prng_.between(low, high));
 }
 
+// Several nodes may have the same reason to campaign at the same time. They wait for random times,
+// so that one of them asks first and gets the votes of the others.
+Instant Core::soon_after(Instant now) {
+  const auto low = static_cast<std::uint64_t>(config_.peer_lost_wait_min.count());
+  const auto high = static_cast<std::uint64_t>(config_.peer_lost_wait_max.count());
+  return now + Duration(prng_.between(low, high));
+}
+
 // Whether this node leads, has recently heard from a leader, or has promised a lease. It then helps
 // no other node to become the leader, except in a leadership transfer.
 bool Core::hears_leader(Instant now) const {
@@ -111,7 +119,9 @@ void Core::on(Instant now, NodeId from, const VoteRequest& request) {
       const bool is_ahead = last != log_.last();
       if (is_pre_candidate() && (is_ahead || from > id())) role_ = Follower{};
     }
-    return send(from, VoteResponse{.term = answer, .pre = true, .granted = granted});
+    return send(
+        from,
+        VoteResponse{.term = answer, .pre = true, .granted = granted, .is_suspect = is_suspect()});
   }
   // A leader may rely on this node's promise, also if this node has learned of a newer term since.
   // A leader that transfers its leadership does not.
@@ -124,7 +134,8 @@ void Core::on(Instant now, NodeId from, const VoteRequest& request) {
     election_deadline_ += 2 * durability_.write_time();  // as the candidate itself waits
   }
   // The vote must be on disk before it is sent. Otherwise this node could vote again after a crash.
-  send(from, VoteResponse{.term = term(), .granted = granted}, durability_.hard_state_ticket());
+  send(from, VoteResponse{.term = term(), .granted = granted, .is_suspect = is_suspect()},
+       durability_.hard_state_ticket());
 }
 
 void Core::on(Instant now, NodeId from, const VoteResponse& response) {
@@ -133,11 +144,15 @@ void Core::on(Instant now, NodeId from, const VoteResponse& response) {
     auto* candidate = std::get_if<PreCandidate>(&role_);
     if (!candidate || response.term != term().next()) return;
     candidate->granted.insert(from);
+    if (response.is_suspect) candidate->suspects.insert(from);
     const auto grants = [&](NodeId node) { return candidate->granted.contains(node); };
-    if (membership().has_quorum(grants)) become_candidate(now, false);
+    if (has_quorum(grants)) become_candidate(now, false);
     return;
   }
-  if (auto* candidate = std::get_if<Candidate>(&role_)) candidate->granted.insert(from);
+  if (auto* candidate = std::get_if<Candidate>(&role_)) {
+    candidate->granted.insert(from);
+    if (response.is_suspect) candidate->suspects.insert(from);
+  }
   count_votes(now);
 }
 
@@ -147,12 +162,13 @@ void Core::count_votes(Instant now) {
   if (!candidate) return;
   if (durability_.is_durable(durability_.hard_state_ticket())) candidate->granted.insert(id());
   const auto grants = [&](NodeId node) { return candidate->granted.contains(node); };
-  if (membership().has_quorum(grants)) become_leader(now);
+  if (has_quorum(grants)) become_leader(now);
 }
 
 void Core::become_leader(Instant now) {
   Leader& leader = role_.emplace<Leader>();
   leader.term_start = log_.last_index().next();
+  if (suspicion_) suspicion_->clearing = {leader.term_start, term()};
   leader.heartbeat_due = now + config_.heartbeat_interval;
   leader.committed_at = now;
   trace("leads in term " + std::to_string(term().value()));
@@ -166,17 +182,13 @@ void Core::peer_lost(Instant now, NodeId peer) {
   if (fault_ || !peer || is_leader() || leader() != peer) return;
   trace("the leader, node " + std::to_string(peer.value()) + ", has closed its connections");
   become_follower(now, term(), NodeId());
-  // All followers notice the loss at the same time. They wait for random times, so that one of them
-  // asks first and gets the votes of the others.
-  const auto low = static_cast<std::uint64_t>(config_.peer_lost_wait_min.count());
-  const auto high = static_cast<std::uint64_t>(config_.peer_lost_wait_max.count());
-  const Instant soon = now + Duration(prng_.between(low, high));
-  election_deadline_ = std::min(election_deadline_, std::max(soon, promised_until_));
+  election_deadline_ = std::min(election_deadline_, std::max(soon_after(now), promised_until_));
 }
 
 void Core::on(Instant now, NodeId from, const TimeoutNow&) {
   // Only the leader of this term can transfer leadership, and only to a follower of its own.
-  if (leader() != from || is_leader() || !may_campaign()) {
+  // A suspect needs pre-votes, which prove that it has not led the next term before.
+  if (leader() != from || is_leader() || !may_campaign() || is_suspect()) {
     return trace("ignored a TimeoutNow: not from the leader, or this node may not campaign");
   }
   trace("takes over leadership from node " + std::to_string(from.value()));

@@ -88,6 +88,11 @@ void Core::on(Instant now, NodeId from, const Heartbeat& heartbeat) {
   if (!follow(now, from)) return;
   // The leader names only entries that this node has acknowledged.
   if (heartbeat.commit > log_.last_index()) {
+    if (suspicion_) {
+      // This heartbeat, or an acknowledgement from before the disk was put back, has arrived late.
+      suspicion_ = Suspicion{.number = suspicion_->number + 1};
+      return tell_suspicion(now, from);
+    }
     has_forgotten_ = true;
     return trace("this node lacks log entries that it had acknowledged");
   }

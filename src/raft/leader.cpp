@@ -51,7 +51,7 @@ void Core::tick_leader(Instant now) {
   // Check-quorum (Thesis §6.2): if no majority answers, another node may already lead. The time by
   // which this call is late does not count: this node was busy, and answers may wait to be read.
   const Instant asked_until = std::max(leader.heartbeat_due, now - config_.election_timeout_max);
-  if (!membership().has_quorum([&](NodeId node) { return answers(asked_until, node); })) {
+  if (!has_quorum([&](NodeId node) { return answers(asked_until, node); })) {
     trace("no majority of the voters answers");
     return become_follower(now, term(), NodeId());
   }
@@ -249,8 +249,7 @@ Index Core::match_of(NodeId node) const {
 
 Index Core::stored_index() const {
   const Index own = durability_.durable_index();
-  return membership().reached_by_quorum(
-      [&](NodeId node) { return node == id() ? own : match_of(node); });
+  return reached_by_quorum([&](NodeId node) { return node == id() ? own : match_of(node); });
 }
 
 void Core::maybe_advance_commit() {

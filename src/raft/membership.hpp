@@ -4,6 +4,7 @@
 #include <concepts>
 #include <functional>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -55,15 +56,24 @@ struct Membership {
   bool is_joint() const;
   // Whether the condition holds for a majority of each set.
   template <std::predicate<NodeId> Condition>
-  bool has_quorum(Condition condition) const {
-    return reached_by_quorum([&](NodeId node) { return condition(node) ? 1 : 0; }) == 1;
+  bool has_quorum(Condition condition, const std::set<NodeId>& suspects = {}) const {
+    return reached_by_quorum([&](NodeId node) { return condition(node) ? 1 : 0; }, suspects) == 1;
   }
   // The highest value that a majority of each set has reached; a default value if there are no
   // voters.
+  //
+  // The disks of `suspects` were put back. A majority then counts only if its other nodes are half
+  // of the set, and so have a node in common with each earlier majority. The whole set counts too,
+  // because no further node could know more, unless it consists only of suspects.
   template <std::invocable<NodeId> ValueOf>
-  auto reached_by_quorum(ValueOf value_of) const {
-    const auto by_new = reached_by_majority(&Member::votes, value_of);
-    return std::min(by_new, reached_by_majority(&Member::voted, value_of));
+  auto reached_by_quorum(ValueOf value_of, const std::set<NodeId>& suspects = {}) const {
+    const auto reached_in = [&](bool Member::*is_counted) {
+      const auto by_majority = reached_by_majority(is_counted, value_of);
+      if (suspects.empty()) return by_majority;
+      return std::min(by_majority, reached_despite(suspects, is_counted, value_of));
+    };
+    const auto by_new = reached_in(&Member::votes);
+    return std::min(by_new, reached_in(&Member::voted));
   }
   // The membership at the end of the joint phase.
   Membership after_change() const;
@@ -82,6 +92,23 @@ struct Membership {
     std::ranges::sort(values, std::greater{});
     const std::size_t majority = values.size() / 2 + 1;
     return values[majority - 1];
+  }
+  template <class ValueOf>
+  auto reached_despite(const std::set<NodeId>& suspects, bool Member::*is_counted,
+                       ValueOf value_of) const {
+    using Value = decltype(value_of(NodeId()));
+    std::vector<Value> all;
+    std::vector<Value> intact;
+    for (const Member& member : members) {
+      if (!(member.*is_counted)) continue;
+      all.push_back(value_of(member.id));
+      if (!suspects.contains(member.id)) intact.push_back(all.back());
+    }
+    if (intact.empty()) return Value{};
+    const std::size_t half = (all.size() + 1) / 2;
+    if (intact.size() < half) return std::ranges::min(all);
+    std::ranges::sort(intact, std::greater{});
+    return intact[half - 1];
   }
 };
 

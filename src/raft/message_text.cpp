@@ -45,7 +45,7 @@ std::vector<std::string> words_of(const Message& message) {
           },
           [](const VoteResponse& m) {
             return Words{"vote_response", "term=" + number(m.term), "pre=" + number(m.pre),
-                         "granted=" + number(m.granted)};
+                         "granted=" + number(m.granted), "suspect=" + number(m.is_suspect)};
           },
           [](const AppendRequest& m) {
             return Words{"append",
@@ -85,6 +85,13 @@ std::vector<std::string> words_of(const Message& message) {
           },
           [](const Removed& m) {
             return Words{"removed", "term=" + number(m.term)};
+          },
+          [](const SuspicionRequest& m) {
+            return Words{"suspicion", "term=" + number(m.term), "number=" + number(m.number)};
+          },
+          [](const SuspicionResponse& m) {
+            return Words{"suspicion_response", "term=" + number(m.term),
+                         "number=" + number(m.number), "clearing=" + number(m.clearing)};
           },
       },
       message);

@@ -25,6 +25,7 @@ struct VoteResponse {
   Term term{};  // granted pre-vote: the term of the request, not the voter's own
   bool pre = false;
   bool granted = false;
+  bool is_suspect = false;  // see Restored::suspicion
 
   bool operator==(const VoteResponse&) const = default;
 };
@@ -109,9 +110,25 @@ struct Removed {
   bool operator==(const Removed&) const = default;
 };
 
-using Message =
-    std::variant<VoteRequest, VoteResponse, AppendRequest, AppendResponse, Heartbeat,
-                 HeartbeatResponse, ReadIndexRequest, ReadIndexResponse, TimeoutNow, Removed>;
+// A node tells its leader that its disk was put back; see suspects.cpp.
+struct SuspicionRequest {
+  Term term{};
+  std::uint64_t number = 0;  // see Restored::suspicion
+
+  bool operator==(const SuspicionRequest&) const = default;
+};
+
+struct SuspicionResponse {
+  Term term{};
+  std::uint64_t number = 0;  // of the request
+  Index clearing{};          // the receiver counts again when it has committed this entry
+
+  bool operator==(const SuspicionResponse&) const = default;
+};
+
+using Message = std::variant<VoteRequest, VoteResponse, AppendRequest, AppendResponse, Heartbeat,
+                             HeartbeatResponse, ReadIndexRequest, ReadIndexResponse, TimeoutNow,
+                             Removed, SuspicionRequest, SuspicionResponse>;
 
 struct Envelope {
   NodeId from{};

@@ -50,8 +50,7 @@ void Core::on(Instant, NodeId from, const ReadIndexRequest& request) {
   auto* leader = std::get_if<Leader>(&role_);
   if (!leader) return send(from, ReadIndexResponse{.term = term(), .read_id = request.read_id});
   PendingRead read{.from = from, .read_id = request.read_id, .index = {}, .round = {}};
-  const bool is_confirmed =
-      membership().has_quorum([&](NodeId node) { return node == id() || node == from; });
+  const bool is_confirmed = has_quorum([&](NodeId node) { return node == id() || node == from; });
   const bool knows_commit = commit_index_ >= leader->term_start;
   if (!is_confirmed || !knows_commit) return leader->reads.push_back(read);
   read.index = commit_index_;
@@ -95,7 +94,7 @@ Instant Core::lease_end() const {
   const auto* leader = std::get_if<Leader>(&role_);
   if (!leader || fault_ || !config_.lease_reads || leader->lease_is_void) return {};
   if (commit_index_ < leader->term_start || !membership().is_voter(id())) return {};
-  return membership().reached_by_quorum([&](NodeId node) {
+  return reached_by_quorum([&](NodeId node) {
     if (node == id()) return Instant::max();
     const auto peer = leader->peers.find(node);
     return peer == leader->peers.end() ? Instant() : peer->second.lease_until;
@@ -136,7 +135,7 @@ void Core::ask_for_reads(Instant now) {
     return peer != leader.peers.end() && now < peer->second.spare_until &&
            peer->second.has_acknowledged_all();
   };
-  if (is_late || !membership().has_quorum(is_free)) return broadcast_heartbeat(now);
+  if (is_late || !has_quorum(is_free)) return broadcast_heartbeat(now);
   begin_round(now);
   std::vector<std::pair<Duration, NodeId>> voters;
   for (const auto& [node, peer] : leader.peers) {
@@ -147,8 +146,7 @@ void Core::ask_for_reads(Instant now) {
   std::set<NodeId> asked{id()};
   Duration timeout{};
   const auto is_asked = [&](NodeId node) { return asked.contains(node); };
-  for (auto next = voters.begin(); next != voters.end() && !membership().has_quorum(is_asked);
-       ++next) {
+  for (auto next = voters.begin(); next != voters.end() && !has_quorum(is_asked); ++next) {
     asked.insert(next->second);
     Progress& peer = leader.peers.at(next->second);
     timeout = std::max(timeout, peer.answer_timeout());
@@ -160,7 +158,7 @@ void Core::ask_for_reads(Instant now) {
 void Core::maybe_grant_reads() {
   auto* leader = std::get_if<Leader>(&role_);
   if (!leader || leader->reads.empty()) return;
-  const Round confirmed = membership().reached_by_quorum([&](NodeId node) {
+  const Round confirmed = reached_by_quorum([&](NodeId node) {
     if (node == id()) return leader->round;
     const auto peer = leader->peers.find(node);
     return peer == leader->peers.end() ? Round() : peer->second.round_confirmed();

@@ -108,6 +108,10 @@ struct Restored {
   Position committed = {};  // Core::last_committed() of an earlier process, if that has stored it
   // The highest Persist::committed that the disk has kept. It is at most last_index().
   Index logged_commit = {};
+  // Not zero if the caller knows that this disk was put back to an earlier state. The node is then
+  // a suspect (see suspects.cpp), and must be started with the same number until
+  // Core::is_suspect() has become false. If the disk is put back again, the number must be another.
+  std::uint64_t suspicion = 0;
 
   Index first_in_memory() const {
     return (on_disk.empty() ? base : on_disk.back().last).index.next();

@@ -35,8 +35,12 @@ void fields(auto& io, Is<Waiters> auto& m) {
   io.field(m.is_complete);
   io.field(m.places);
 }
+void fields(auto& io, Is<Count> auto& m) {
+  io.field(m.directory);
+  io.field(m.count);
+}
 template <class M>
-concept ReportPart = Is<M, StateDigest> || Is<M, ServingState> || Is<M, Waiters>;
+concept ReportPart = Is<M, Count> || Is<M, StateDigest> || Is<M, ServingState> || Is<M, Waiters>;
 
 class FieldWriter {
  public:

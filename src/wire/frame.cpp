@@ -105,6 +105,10 @@ std::string encode(const Hello& hello) {
   fields.put_bytes(hello.shard_address);
   fields.put_bytes(hello.testimony);
   fields.put(std::uint8_t{hello.never_relays});
+  fields.put(hello.heard.directory);
+  fields.put(hello.heard.count);
+  fields.put(hello.committed.index);
+  fields.put(hello.committed.term);
   CHECK(content.size() <= kHelloBytesMax);
 
   std::string bytes;
@@ -190,6 +194,10 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_he
   if (!fields.finished()) hello.shard_address = fields.bytes();
   if (!fields.finished()) hello.testimony = fields.bytes();
   if (!fields.finished()) hello.never_relays = fields.u8() != 0;
+  if (!fields.finished()) {
+    hello.heard = {fields.u64(), fields.u64()};
+    hello.committed = {fields.id<Index>(), fields.id<Term>()};
+  }
   // A newer version of Holdfast may have added fields at the end.
   if (!fields.ok()) return std::unexpected(FrameError::kMalformed);
   consume(kHelloHead + length);

@@ -35,6 +35,9 @@ enum class Type : std::uint8_t {
   kColdFileChunk = 28,
   kValueRequest = 29,
   kValueCopy = 30,
+  kSuspectVoteResponse = 41,
+  kSuspicionRequest = 42,
+  kSuspicionResponse = 43,
 };
 
 void fields(auto& io, Is<raft::VoteRequest> auto& m) {
@@ -91,6 +94,15 @@ void fields(auto& io, Is<raft::TimeoutNow> auto& m) {
 }
 void fields(auto& io, Is<raft::Removed> auto& m) {
   io.field(m.term);
+}
+void fields(auto& io, Is<raft::SuspicionRequest> auto& m) {
+  io.field(m.term);
+  io.field(m.number);
+}
+void fields(auto& io, Is<raft::SuspicionResponse> auto& m) {
+  io.field(m.term);
+  io.field(m.number);
+  io.field(m.clearing);
 }
 void fields(auto& io, Is<Forward> auto& m) {
   io.field(m.term);
@@ -193,6 +205,8 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(26, m.peers_down);
   visit(27, m.halted_at);
   visit(28, m.compressed_health);
+  visit(41, m.count);
+  visit(42, m.is_suspect);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });
@@ -207,15 +221,19 @@ void fields(FieldReader& io, Report& m) {
   }
 }
 
+// A node becomes a suspect only under feature::kDiskCounts, so all members know its messages.
 Type type_of(const raft::Message& message) {
+  const auto* vote = std::get_if<raft::VoteResponse>(&message);
+  if (vote != nullptr && vote->is_suspect) return Type::kSuspectVoteResponse;
+  if (std::holds_alternative<raft::SuspicionRequest>(message)) return Type::kSuspicionRequest;
+  if (std::holds_alternative<raft::SuspicionResponse>(message)) return Type::kSuspicionResponse;
   return static_cast<Type>(message.index() + 1);
 }
 static_assert(std::same_as<std::variant_alternative_t<0, raft::Message>, raft::VoteRequest>);
 static_assert(std::same_as<std::variant_alternative_t<9, raft::Message>, raft::Removed>);
 
 template <class M>
-std::expected<PeerMessage, FrameError> get(Reader& in, std::string payloads) {
-  M message;
+std::expected<PeerMessage, FrameError> get(Reader& in, std::string payloads, M message = {}) {
   FieldReader io(in, std::move(payloads));
   fields(io, message);
   if (io.damaged()) return std::unexpected(FrameError::kDamaged);
@@ -277,6 +295,12 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<raft::TimeoutNow>(in, std::move(payloads));
     case Type::kRemoved:
       return get<raft::Removed>(in, std::move(payloads));
+    case Type::kSuspectVoteResponse:
+      return get(in, std::move(payloads), raft::VoteResponse{.is_suspect = true});
+    case Type::kSuspicionRequest:
+      return get<raft::SuspicionRequest>(in, std::move(payloads));
+    case Type::kSuspicionResponse:
+      return get<raft::SuspicionResponse>(in, std::move(payloads));
     case Type::kForward:
       return get<Forward>(in, std::move(payloads));
     case Type::kSnapshotChunk:

@@ -17,6 +17,14 @@ namespace holdfast::wire {
 // fields, and a new kind of message is sent only when newer rules are in force (see kv::kRules).
 inline constexpr std::uint16_t kVersion = 6;
 
+// A count of the data folder with this id, for one other member; see node::PutBackWatch.
+struct Count {
+  std::uint64_t directory = 0;
+  std::uint64_t count = 0;
+
+  bool operator==(const Count&) const = default;
+};
+
 // The first message in each direction of a peer connection. With it the receiver decides whether
 // the two nodes belong together (see node::Peers); if not, it closes the connection and logs why.
 // To answer a non-member peer, the node connects to `peer_address`: this is how it reaches a node
@@ -61,6 +69,8 @@ struct Hello {
   // Releases up to 0.5.0 lack this. Under old rules they forward through relays, which later ones
   // don't have; see node::StoreRules.
   bool never_relays = false;
+  Count heard = {};               // the last count that `from` has heard from `to`
+  raft::Position committed = {};  // see raft::Core::last_committed()
 
   bool operator==(const Hello&) const = default;
 };
@@ -236,6 +246,8 @@ struct Report {
   std::optional<std::uint64_t> halted_at = {};
   // Under feature::kCompressedFacts, this is sent instead of `health`; see node::CompressedFacts.
   std::optional<Payload> compressed_health = {};
+  std::optional<Count> count = {};  // the sender's count for the receiver, which is on its disk
+  bool is_suspect = false;          // counts only together with `serving`; see raft/suspects.cpp
 
   bool operator==(const Report&) const = default;
 };

@@ -136,6 +136,7 @@ void Script::execute(const Words& words) {
   Node& subject = node(words.at(1));
   if (command == "restart") return restart(subject);
   if (command == "wipe") return wipe_disk(subject);
+  if (command == "put-back") return put_disk_back(subject);
   if (!subject.core) fail("node " + words.at(1) + " is down");
   if (command == "timeout")
     timeout(subject);
@@ -147,6 +148,10 @@ void Script::execute(const Words& words) {
     disk(subject, words.at(2));
   else if (command == "crash")
     crash(subject);
+  else if (command == "copy-disk")
+    subject.copy = subject.disk;
+  else if (command == "accept-loss")
+    subject.core->accept_loss(subject.now);
   else if (command == "wait")
     subject.now += std::chrono::milliseconds(std::stoi(words.at(2)));
   else if (command == "tick")
@@ -240,6 +245,15 @@ void Script::restore(const Words& words) {
 void Script::wipe_disk(Node& subject) {
   subject.config.voters.clear();
   subject.disk = {};
+  restart(subject);
+}
+
+// The messages to the node are lost with its connections.
+void Script::put_disk_back(Node& subject) {
+  constexpr std::uint64_t kNumbersApart = 100;
+  subject.disk = subject.copy;
+  subject.disk.suspicion = kNumbersApart * ++subject.put_backs;
+  std::erase_if(wire_, [&](const Envelope& envelope) { return envelope.to == subject.config.id; });
   restart(subject);
 }
 
@@ -363,6 +377,7 @@ void Script::settle(Node& subject) {
   while (subject.core) {
     Effects effects = subject.core->take_effects(subject.now);
     subject.core->check_invariants();
+    if (!subject.core->is_suspect()) subject.disk.suspicion = 0;
     for (const Envelope& envelope : effects.messages) wire_.push_back(envelope);
     for (const Committed& entry : effects.committed) {
       if (entry.entry.kind != EntryKind::kCommand) continue;
@@ -466,6 +481,7 @@ std::string Script::value_of(const Node& subject, const std::string& field) cons
            : core.is_pre_candidate() ? "pre-candidate"
                                      : "follower";
   }
+  if (field == "suspect") return core.is_suspect() ? "yes" : "no";
   if (field == "term") return std::to_string(core.term().value());
   if (field == "vote") return std::to_string(core.voted_for().value());
   if (field == "leader") return std::to_string(core.leader().value());

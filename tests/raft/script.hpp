@@ -27,6 +27,8 @@ class Script {
     std::unique_ptr<Core> core;
     Config config;
     Restored disk;
+    Restored copy;  // of the disk
+    std::uint64_t put_backs = 0;
     std::map<Index, SnapshotMeta> snapshots;  // made or installed here, by last entry
     std::deque<Persist> writing;
     std::vector<LoadEntries> loads;  // wait until the disk has nothing to write
@@ -43,6 +45,7 @@ class Script {
   void make_cluster(const Words& words);
   static void make_timeless(Config& config);
   void wipe_disk(Node& node);
+  void put_disk_back(Node& node);
   static Membership parse_members(const Words& words);
   void change_members(Node& node, const Words& words);
   void snapshot(Node& node, Index last);

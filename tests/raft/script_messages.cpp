@@ -79,7 +79,8 @@ Message parse_message(const Words& words) {
                        f.number("pre") != 0, f.number("forced") != 0};
   }
   if (name == "vote_response") {
-    return VoteResponse{term, f.number("pre") != 0, f.number("granted") != 0};
+    return VoteResponse{term, f.number("pre") != 0, f.number("granted") != 0,
+                        f.number("suspect") != 0};
   }
   if (name == "append") {
     return AppendRequest{term, Index(f.number("prev")), Term(f.number("prev_term")),
