@@ -154,13 +154,14 @@ void ServerSettings::read_values() {
   settings_.read();
   options_.build = version_number() + " (" + commit() + ")";
   options_.id_is_given = settings_.source_of("id") != Source::kDefault;
-  config::follow_memory_limit(options_, [this](const std::string& name) {
-    return settings_.source_of(name) != Source::kDefault;
-  });
+  config::follow_memory_limit(
+      options_,
+      [this](const std::string& name) { return settings_.source_of(name) != Source::kDefault; },
+      {.machine_bytes = server::machine_memory(), .usable_bytes = server::usable_memory()});
   take_members(members_, settings_, options_);
   if (instance_ != 0) become_instance(instance_, options_);
   if (instance_ > 1 && !server::cgroup_memory_limit() &&
-      options_.memory_limit > server::usable_memory() / 2) {
+      options_.memory_limit_in_force() > server::usable_memory() / 2) {
     settings_.warn(
         "--memory-limit gives this node more than half of the machine's memory, and each other "
         "--instance takes as much. Set it to one node's share, or the kernel may kill a node "

@@ -99,6 +99,10 @@ struct Options {
   std::uint64_t value_bytes_max{};
 
   std::uint64_t memory_limit{};  // bytes for the whole process; other limits derive from it
+  // The limit that takes the place of `memory_limit` while nobody has set that or `maxmemory`, and
+  // otherwise zero. It never causes eviction.
+  std::uint64_t default_memory_limit{};
+  std::uint64_t usable_memory{};  // bytes of the machine or container; zero if not known
   std::uint64_t maxmemory{};
   bool defragments{};
   std::int64_t maxmemory_clients{};  // in bytes, or if negative, in percent of `maxmemory`
@@ -144,6 +148,12 @@ struct Options {
 
   // The maximum total size of one command's arguments, including their overhead.
   std::uint64_t argument_bytes_max() const { return value_bytes_max + value_bytes_max / 2; }
+  // The limit for the whole process, whether it was set or is the default. Zero means no limit.
+  std::uint64_t memory_limit_in_force() const {
+    return memory_limit != 0 ? memory_limit : default_memory_limit;
+  }
+  // The maxmemory that somebody has set, directly or by memory-limit. Zero if nobody has.
+  std::uint64_t chosen_maxmemory() const { return default_memory_limit == 0 ? maxmemory : 0; }
   // The memory that all clients together may take. Zero means no limit.
   std::uint64_t client_bytes_max() const {
     if (maxmemory_clients >= 0) return static_cast<std::uint64_t>(maxmemory_clients);

@@ -233,6 +233,7 @@ Parsed<void> Setting::parse(std::string_view text, Options& options) const {
 }
 
 void Setting::store(std::uint64_t number, Options& options) const {
+  if (follows != nullptr) options.*follows = 0;
   std::visit(
       [&]<class T>(T* target) {
         if constexpr (std::is_same_v<T, Duration>) {
@@ -267,6 +268,7 @@ bool Setting::is_equal(const Options& one, const Options& other) const {
 }
 
 void Setting::copy(const Options& from, Options& to) const {
+  if (follows != nullptr) to.*follows = from.*follows;
   std::visit([&]<class T>(T* target) { *target = *std::get<T*>(field_to_read(*this, from)); },
              in(to));
 }

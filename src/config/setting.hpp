@@ -92,6 +92,9 @@ struct Setting {
   // The default, in the syntax of CONFIG SET. If empty, the field keeps the initial value from the
   // struct that declares it, such as replica::Config.
   std::string_view initial = {};
+  // A field from which the value follows until somebody sets it. store() clears that field, and
+  // copy() copies it.
+  std::uint64_t Options::*follows = nullptr;
   // The range of a number, in bytes for a size, and in microseconds for a time.
   std::int64_t min = 0;
   std::uint64_t max = INT64_MAX;

@@ -300,17 +300,23 @@ constexpr Setting kLimitRows[] = {
 };
 
 constexpr Setting kMemoryRows[] = {
-    {.name = "memory-limit", .type = kSize, .field = at<&Options::memory_limit>, .initial = "0",
+    {.name = "memory-limit", .type = kSize, .field = at<&Options::memory_limit>,
      .may_be_auto = true, .is_shared = true,
+     .in_force = [](const Situation& now) {
+       return std::to_string(now.options.memory_limit_in_force());
+     },
      .help = "The process stays below this much memory. --maxmemory and the other limits follow "
-             "from it, unless they are set. auto: the limit of the cgroup, or else the machine's "
-             "memory. Set the same value on all nodes. 0: no limit",
+             "from it, unless they are set. Default: the limit of the cgroup, or else 3/4 of the "
+             "machine's memory; none if --maxmemory is set. auto: all of either. Set the same "
+             "value on all nodes. 0: no limit",
      .see = "memory.md#one-limit-for-the-process"},
-    {.name = "maxmemory", .type = kSize, .field = at<&Options::maxmemory>, .initial = "0",
-     .max = kNoLimit, .changes = kAnyTime, .is_shared = true,
+    {.name = "maxmemory", .type = kSize, .field = at<&Options::maxmemory>,
+     .follows = &Options::default_memory_limit, .max = kNoLimit, .changes = kAnyTime,
+     .is_shared = true,
      .help = "When this node uses more memory than this, it refuses its clients' writes with an "
              "OOM error, but still serves reads and deletes. Each node checks only its own memory, "
-             "so set the same value on all. 0: no limit", .see = "memory.md#the-memory-limit"},
+             "so set the same value on all. Default: it follows from --memory-limit. 0: no limit",
+     .see = "memory.md#the-memory-limit"},
     {.name = kv::kTieringSetting, .type = kSwitch, .field = at<&Options::data_tiering>,
      .owner = Owner::kCluster, .feature = kv::feature::kTiering, .changes = kAnyTime,
      .in_force = [](const Situation& now) {
@@ -324,7 +330,7 @@ constexpr Setting kMemoryRows[] = {
      .feature = kv::feature::kCaches, .changes = kAnyTime,
      .in_force = [](const Situation& now) {
        return std::string(now.status.cache_settings.policy_of(now.database)); },
-     .help = "Evict any key at --maxmemory, as Redis does",
+     .help = "Evict any key at --maxmemory, as Redis does. Needs --memory-limit or --maxmemory",
      .see = "caches.md#the-whole-store-as-in-redis"},
     {.name = kv::kCachesSetting, .type = kList, .field = at<&Options::caches>,
      .normalize = normalize_caches, .owner = Owner::kCluster,

@@ -294,6 +294,13 @@ class Examination {
         "waits for the disks of a majority.");
   }
 
+  static std::string_view how_to_raise_limit(const MemoryFacts& memory) {
+    if (memory.has_default_limit())
+      return "The default limit evicts nothing. Add memory, or set memory-limit or maxmemory,";
+    return memory.limit_bytes > memory.max_bytes ? "Raise memory-limit, and maxmemory if it is set,"
+                                                 : "Raise maxmemory";
+  }
+
   // With data tiering, it is normal that values in use fill the memory. So only the data that can't
   // be cold counts.
   void memory(NodeId id, const Facts& facts) {
@@ -313,11 +320,8 @@ class Examination {
                             size_text(used.used_bytes), size_text(limit));
       add("memory", is_full ? kCritical : kWarning, id,
           usage + (is_full ? " It refuses writes with OOM." : " It will soon refuse writes."),
-          fmt::format("Raise {} on all nodes{}.{}",
-                      used.limit_bytes > used.max_bytes
-                          ? "memory-limit, and maxmemory if it is set,"
-                          : "maxmemory",
-                      or_delete_keys(facts), tiering_advice(facts)));
+          fmt::format("{} on all nodes{}.{}", how_to_raise_limit(used), or_delete_keys(facts),
+                      tiering_advice(facts)));
     }
     if (is_near(used.resident_bytes, used.machine_bytes)) {
       add("memory", kWarning, id,

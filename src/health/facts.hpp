@@ -72,8 +72,10 @@ struct MemoryFacts {
   // such a policy, this memory does not count against maxmemory.
   std::uint64_t buffer_bytes = 0;
   std::uint64_t machine_id = 0;   // equal for nodes that compete for the same memory
-  std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory
+  std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory; zero if neither is set
 
+  // Whether `max_bytes` follows from the default of memory-limit, which never causes eviction.
+  bool has_default_limit() const { return max_bytes != 0 && limit_bytes == 0; }
   // The part of `used_bytes` that counts against maxmemory, and that no eviction can free.
   std::uint64_t lasting_bytes() const {
     return used_bytes - std::min(used_bytes, evictable_bytes + buffer_bytes);

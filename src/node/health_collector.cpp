@@ -112,6 +112,7 @@ void HealthCollector::end_turn(Instant now) {
   if (!status.making_snapshot) node_.activities.not_saving_at = now;
   health::Facts facts = own_facts(status, host);
   tiering_.update(now, node_.replica.machine(), status.tiering, facts.memory);
+  memory_.update(facts);
   node_.facts = Payload(health::encode(facts));
   if (facts.shard == 0) return node_.shard_health.clear();
   node_.shard_health = health::encode(health::judge_cluster(view_with(std::move(facts))));
@@ -165,8 +166,8 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                                  .resident_bytes = host.resident_bytes,
                                  .machine_bytes = host.memory_bytes,
                                  .machine_id = host.machine_id,
-                                 .limit_bytes = std::max<std::uint64_t>(node_.options.memory_limit,
-                                                                        node_.options.maxmemory)},
+                                 .limit_bytes = std::max(node_.options.memory_limit,
+                                                         node_.options.chosen_maxmemory())},
                       .load = load_,
                       .security = security_facts(host),
                       .drift = find_drift(node_),
@@ -192,6 +193,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
     facts.caches.budget_bytes += cache.rule.budget_bytes;
     if (!cache.rule.is_whole_store()) continue;
     facts.caches.budget_bytes = std::max(facts.caches.budget_bytes, cache.budget_bytes);
+    if (facts.memory.has_default_limit()) continue;
     facts.memory.evictable_bytes = cache.bytes;
     facts.memory.buffer_bytes =
         facts.memory.used_bytes - std::min(facts.memory.used_bytes, status.data_memory);
@@ -308,6 +310,8 @@ health::Settings HealthCollector::shared_settings() const {
             ? text
             : is_set(!text.empty());
   }
+  // The default limit follows from the machine, so it is no setting that could differ.
+  values["maxmemory"] = std::to_string(options.chosen_maxmemory());
   // Report "lease" or "read-index" even if the read mode is "local". `values` is used to find
   // settings that differ between nodes, and "local" can't differ, because it is cluster-wide.
   values[std::string(kv::kReadModeSetting)] = options.has_leader_lease() ? "lease" : "read-index";

@@ -5,6 +5,7 @@
 #include "node/exchange/backup_watch.hpp"
 #include "node/lease_watch.hpp"
 #include "node/lifecycle/shutdown.hpp"
+#include "node/memory_watch.hpp"
 #include "node/script_watch.hpp"
 #include "node/tiering_watch.hpp"
 
@@ -48,6 +49,7 @@ class HealthCollector {
   BackupWatch backups_{node_};
   ScriptWatch scripts_{node_};
   LeaseWatch lease_{node_};
+  MemoryWatch memory_{node_};
   TieringWatch tiering_;
   // The last seen ImportState::stepped_ms, and the local time since which the import counts as
   // idle.

@@ -23,7 +23,7 @@ void DataLimit::set_limits(Instant now, const MemoryLimits& limits) {
 
 std::uint64_t DataLimit::own_bytes() const {
   const kv::Eviction& eviction = machine_.eviction();
-  if (!eviction.settings().has_policy() || eviction.is_suspended()) return 0;
+  if (!limits_.may_evict || !eviction.settings().has_policy() || eviction.is_suspended()) return 0;
   if (machine_.tiering().is_on) return limits_.maxmemory / 16 * 13;
   return share_of(limits_.maxmemory);
 }

@@ -16,7 +16,8 @@ namespace holdfast::replica {
 // Without maxmemory-policy, `maxmemory` limits the heap. With a policy, the estimated size of the
 // data is limited instead, to share_of(maxmemory). That way, growing buffers never cause evictions;
 // they have their own limits. All nodes hold the same data, so the lowest limit of any voter
-// applies.
+// applies. A limit that nobody has set is treated as if there were no policy, and the other members
+// never hear of it.
 //
 // With data tiering, the limits concern only the memory that cooling can't free. They leave an
 // eighth of `maxmemory` for the values in use.

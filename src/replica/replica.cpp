@@ -69,8 +69,9 @@ void Replica::set_memory(const MemoryLimits& limits,
   s.snapshots.set_loading_bytes_max(Cooling::loading_bytes_max(s.config.tiering, limits.maxmemory));
   s.fetch_limits.request_bytes_max = limits.request_bytes_max;
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
-  if (auto error = s.machine.limit_indexes(limits.heap_bytes_max, heap_bytes); !error.empty())
-    s.output.errors.push_back(std::move(error));
+  auto error =
+      s.machine.limit_indexes(limits.heap_bytes_max, limits.kept_indexes_bytes_max, heap_bytes);
+  if (!error.empty()) s.output.errors.push_back(std::move(error));
   // The footprint says nothing while a snapshot is loaded.
   if (!s.snapshots.has_keys() || s.writes.unsent_bytes() == 0) return;
   const std::uint64_t heap = limits.maxmemory == 0 ? 0 : heap_bytes();

@@ -108,6 +108,10 @@ struct MemoryLimits {
   std::uint64_t maxmemory = 0;
   std::uint64_t heap_bytes_max = 0;     // writes are refused above it, whatever can be evicted
   std::uint64_t request_bytes_max = 0;  // see kv::MemoryBudget
+  // If this is above `heap_bytes_max`, it takes its place for the indexes that the node already
+  // has.
+  std::uint64_t kept_indexes_bytes_max = 0;
+  bool may_evict = true;  // whether maxmemory-policy applies at `maxmemory`
 };
 
 // Identifies a request by the number of the client's connection, which is never zero, and by that

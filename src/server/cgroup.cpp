@@ -115,9 +115,12 @@ std::optional<std::uint64_t> cgroup_processor_limit(const std::string& root) {
   return lowest_limit({"cpu", processor_limit_in}, root);
 }
 
+std::uint64_t machine_memory() {
+  return static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+}
+
 std::uint64_t usable_memory() {
-  const auto machine =
-      static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  const std::uint64_t machine = machine_memory();
   return std::min(machine, cgroup_memory_limit().value_or(machine));
 }
 

@@ -11,6 +11,7 @@ namespace holdfast::server {
 // all paths, so that tests can provide the files.
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
 
+std::uint64_t machine_memory();
 // The memory of the machine, or the limit of the control group if that is lower.
 std::uint64_t usable_memory();
 

@@ -28,7 +28,8 @@ PLAIN = ("follower", "single")
 WITH_SHARDS = ("sharded", "moving")
 TOPOLOGIES = (*PLAIN, *WITH_SHARDS)
 COLD_TOPOLOGIES = ("follower", "sharded", "single")
-COLD_OPTIONS = ("--data-tiering=yes", "--cool-at-once=yes")
+# With a memory limit, the nodes would log the free space of the disk, which other tests keep changing.
+COLD_OPTIONS = ("--data-tiering=yes", "--cool-at-once=yes", "--memory-limit=0")
 NAMES = (*TOPOLOGIES, "cold")
 OWNER = 3
 

@@ -40,6 +40,8 @@ class Table:
         assert "hz: this setting of Redis has no effect" in entry.node.log()
 
     def test_Reload_AppliesAllOfThemAndRemovesThemAgain(self, entry):
+        entry.node.options.append("--memory-limit=0")  # or maxmemory would change max-value-bytes on a small machine
+        entry.configure()
         entry.start()
         defaults = entry.node.redis().config_get(*CHANGED)
         for settings in (CHANGED, defaults):
@@ -48,7 +50,7 @@ class Table:
             wait_until(settings, lambda: entry.node.redis().config_get(*CHANGED) == settings)
 
     def test_EveryValueThatConfigGetShows_IsAcceptedByConfigSetAndTheFile(self, entry, holdfast):
-        entry.start()
+        entry.start("--memory-limit=0")  # to set maxmemory would end the default limit
         shown = entry.node.redis().config_get("*")
         for name, value in shown.items():
             entry.node.redis().config_set(name, value)
@@ -62,7 +64,7 @@ class Table:
     @shapeless("the names are translated before the node knows a cluster")
     def test_NamesOfRedis_WorkAsFlagsAndKeysButNotAsVariables(self, lone, folder):
         lone.configure({"data": None, "dir": lone.node.data, "requirepass": "of the file", "loglevel": "notice"})
-        lone.start("--maxclients", 55, HOLDFAST_DIR=str(folder / "other"))
+        lone.start("--maxclients", 55, "--memory-limit=0", HOLDFAST_DIR=str(folder / "other"))
         assert lone.node.redis(password="of the file").config_get("max*clients", "d[ai][tr]*", "log*level") == {
             "maxclients": "55", "max-clients": "55", "maxmemory-clients": str(1 << 30), "data": str(lone.node.data),
             "dir": str(lone.node.data), "databases": "16", "data-tiering": "no", "loglevel": "notice",

@@ -194,6 +194,7 @@ std::string form_of(const config::Setting& row) {
 
 std::string default_of(const config::Setting& row, const config::Options& defaults) {
   if (row.secret != config::Secret::kNo) return "";
+  if (row.may_be_auto || row.follows != nullptr) return "";  // it depends on the machine
   if (row.type == Type::kList) return std::string(row.initial);
   std::string text = row.shown({defaults, replica::Status()});
   Remarks unused;

@@ -93,7 +93,7 @@ Reply do_memory_doctor(LocalCall& call) {
   if (bound != 0 && used > bound) {
     return Reply::verbatim(
         "Used memory is above maxmemory: writes that may need more memory are refused with -OOM. "
-        "Delete keys, or raise the limit with CONFIG SET maxmemory.\n");
+        "Delete keys, or raise the limit with --memory-limit or CONFIG SET maxmemory.\n");
   }
   if (bound == 0) {
     return Reply::verbatim(

@@ -24,7 +24,7 @@ constexpr unsigned kCursorRandomBits = 28;
 // so that writes keep the rest, but between 1/16 and 1/4 of memory-limit.
 std::uint64_t cursor_bytes_max(const Settings& settings, std::uint64_t data_bytes) {
   constexpr std::uint64_t kBytesMax = 1 << 30;
-  const std::uint64_t limit = settings.memory_limit;
+  const std::uint64_t limit = settings.memory_limit_in_force();
   if (limit == 0) return kBytesMax;
   const std::uint64_t room = settings.maxmemory - std::min(settings.maxmemory, data_bytes);
   return std::min(std::clamp(room / 3 * 2, limit / 16, limit / 4), kBytesMax);

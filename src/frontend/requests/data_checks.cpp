@@ -162,9 +162,8 @@ bool is_over_maxmemory(const Settings& settings, const NodeServices& services) {
 // The default of maxmemory-clients is a sixteenth of memory-limit, which leaves room for a full
 // store. An operator who has set a lower value means it. The loan ends before writes get OOM.
 std::size_t loan_for_subscriptions(const Settings& settings, const NodeServices& services) {
-  if (settings.memory_limit == 0 || services.is_sentinel() ||
-      settings.client_bytes_max() < settings.memory_limit / 16)
-    return 0;
+  const std::uint64_t limit = settings.memory_limit_in_force();
+  if (limit == 0 || services.is_sentinel() || settings.client_bytes_max() < limit / 16) return 0;
   const std::size_t used = services.process.used_memory();
   const std::size_t subscribed = services.shared.subscriptions.bytes();
   const std::size_t lent = subscribed - std::min(subscribed, settings.client_bytes_max());

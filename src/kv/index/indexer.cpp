@@ -173,7 +173,10 @@ void Indexer::note_script(std::uint32_t database, Args args, std::size_t dirty_b
 std::string Indexer::limit_memory(const Memory& memory) {
   if (!retired_.empty()) return {};
   const std::uint64_t used_bytes = std::max(memory.data_bytes, memory.heap_bytes);
-  if (used_bytes > memory.limit_bytes) return give_up_largest(memory);
+  if (used_bytes > memory.limit_bytes) {
+    const bool is_tolerated = used_bytes <= memory.kept_bytes_max && is_rebuilding();
+    return is_tolerated ? std::string() : give_up_largest(memory);
+  }
   if (!is_any_incomplete()) return {};
   for (auto& [database, indexes] : by_database_)
     indexes.maybe_retry(keyspace(database), memory.limit_bytes - used_bytes);
@@ -184,9 +187,11 @@ std::string Indexer::limit_memory(const Memory& memory) {
 // index is dropped only if the data and indexes alone exceed the limit, never because of temporary
 // buffers on the heap.
 std::string Indexer::give_up_largest(const Memory& memory) {
+  const bool does_data_fit =
+      memory.data_bytes <= std::max(memory.limit_bytes, memory.kept_bytes_max);
   std::vector<IndexStatus> held = status();
   std::erase_if(held, [&](const IndexStatus& index) {
-    return index.lacks_memory || (index.percent == 100 && memory.data_bytes <= memory.limit_bytes);
+    return index.lacks_memory || (index.percent == 100 && does_data_fit);
   });
   if (held.empty()) return {};
   const IndexStatus& largest = *std::ranges::max_element(held, {}, [](const IndexStatus& index) {

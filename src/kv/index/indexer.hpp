@@ -55,6 +55,8 @@ class Indexer final : public ScriptObserver {
   void note_caught_up();
   struct Memory {
     std::uint64_t limit_bytes = 0;
+    // If this limit is higher, it applies to complete indexes, and while is_rebuilding().
+    std::uint64_t kept_bytes_max = 0;
     std::uint64_t data_bytes = 0;  // the estimated memory of the stored data and the indexes
     std::uint64_t heap_bytes = 0;  // the heap usage; needed only if is_any_incomplete()
   };

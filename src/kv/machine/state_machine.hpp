@@ -158,7 +158,7 @@ class StateMachine {
   // Whether the read needs further steps of the indexer.
   bool awaits_indexer(const Call& call) const;
   // See Indexer::limit_memory(). A limit of zero means that there is none.
-  std::string limit_indexes(std::uint64_t limit_bytes,
+  std::string limit_indexes(std::uint64_t limit_bytes, std::uint64_t kept_bytes_max,
                             const std::function<std::uint64_t()>& heap_bytes);
   const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
   // For tools only: a change outside the log would make a replica differ from the others.

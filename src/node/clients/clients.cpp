@@ -428,7 +428,7 @@ void Clients::tell_executors(Instant now,
 
 void Clients::limit_tracked_keys(Instant now) {
   frontend::Tracking& tracking = services_.shared.tracking;
-  while (tracking.is_too_large(settings_.tracking_keys_max, settings_.memory_limit)) {
+  while (tracking.is_too_large(settings_.tracking_keys_max, settings_.memory_limit_in_force())) {
     tell_readers(now, tracking.next_victim(), 0);
   }
 }

@@ -58,12 +58,17 @@ std::uint64_t whole_memory(const kv::StateMachine& machine) {
   return machine.memory() + machine.cold_totals().saved_memory;
 }
 
+bool evicts_at_maxmemory(const Context& node) {
+  return node.options.chosen_maxmemory() != 0 &&
+         node.replica.machine().eviction().settings().has_policy();
+}
+
 // Returns the part of whole_memory() that maxmemory-policy could free. Hidden keys don't count,
 // because they are never evicted. A key is hidden if its slot is still moving to this shard, or has
 // moved away.
 std::uint64_t evictable_memory(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
-  if (node.options.maxmemory == 0 || !machine.eviction().settings().has_policy()) return 0;
+  if (!evicts_at_maxmemory(node)) return 0;
   return std::min(machine.eviction().caches().back().bytes,
                   bytes_beyond(whole_memory(machine), kv::hidden_memory(machine.keyspace(0))));
 }
@@ -92,7 +97,7 @@ std::array<MemberRoom, 2> own_rooms(const Context& node) {
     data = node.replica.pinned_bytes();
     heap = data + buffers;
   }
-  const bool limits_data = is_tiered || machine.eviction().settings().has_policy();
+  const bool limits_data = is_tiered || evicts_at_maxmemory(node);
   const kv::Room disk =
       is_tiered ? kv::Room() : kv::Room{room_on_disk(node), node.options.id, Limit::kDisk};
   const auto without = [&](std::uint64_t evicted) {

@@ -144,7 +144,8 @@ void HostedListeners::end_turn(Instant now) {
   backlog_.trim(now, options.maxmemory == 0
                          ? kBacklogBytesMax
                          : std::min(kBacklogBytesMax, options.maxmemory / kBacklogDivisor));
-  while (has_caches() && tracking_.is_too_large(options.tracking_keys_max, options.memory_limit))
+  while (has_caches() &&
+         tracking_.is_too_large(options.tracking_keys_max, options.memory_limit_in_force()))
     note(replica::Notice::Changed{tracking_.next_victim()});
   tracking_.free_forgotten();
 }

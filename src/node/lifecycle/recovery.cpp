@@ -38,13 +38,14 @@ void note_possible_loss(replica::PersistentState& stored) {
 
 // On a full disk, a node with cold values frees space by copying a file's values and then making a
 // snapshot. So its reserve must also hold one cold file, and a snapshot of up to `maxmemory` bytes.
+// The default limit does not count, because it would take many gigabytes for a small store.
 std::uint64_t reserve_bytes_of(storage::Disk& disk, const Options& options) {
   const bool is_tiered =
       options.data_tiering == "yes" || disk.list(storage::cold_dir(options.data)).has_value();
   if (!is_tiered || options.disk_reserve_bytes == 0) return options.disk_reserve_bytes;
   const replica::TieringConfig& tiering = options.replica.tiering;
   return options.disk_reserve_bytes + tiering.file_bytes +
-         std::min<std::uint64_t>(options.maxmemory, tiering.reserve_bytes_max);
+         std::min<std::uint64_t>(options.chosen_maxmemory(), tiering.reserve_bytes_max);
 }
 
 Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
