@@ -87,7 +87,8 @@ holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend
 # See traversal.cpp, string_table.cpp, table_costs.cpp and inner_costs.cpp in src/script.
 foreach(function luaH_next luaS_newlstr luaH_getnum luaH_setnum luaH_set luaH_getn luaT_gettm
                  luaC_step luaC_fullgc luaD_call lua_pcall lua_lessthan luaL_addlstring luaX_next
-                 luaH_get luaK_concat luaK_infix luaF_findupval luaO_chunkid lua_getstack)
+                 luaH_get luaK_concat luaK_infix luaF_findupval luaO_chunkid lua_getstack
+                 luaH_getstr luaH_setstr luaF_getlocalname)
   target_link_options(holdfast_script INTERFACE LINKER:--wrap=${function})
 endforeach()
 # LLD would also wrap the calls within one of Lua's files. Scripts would then be charged differently,

@@ -82,6 +82,9 @@ class Arena {
   void charge_search(std::int64_t steps) {
     if (counts_searches(rules)) charge(steps);
   }
+  void charge_hidden_search(std::int64_t steps) {
+    if (counts_hidden_searches(rules)) charge(steps);
+  }
   std::int64_t steps_used() const { return steps_max_ - steps_left_; }
   std::int64_t steps_left() const { return steps_left_; }
 

@@ -109,6 +109,14 @@ inline constexpr std::size_t kFreeLinks = 8;  // a lookup skips this many collid
 inline constexpr Rate kChain = {0, 96};
 inline constexpr Rate kStackSlots = {0, 24};
 
+// These apply only under Rules::kHiddenSearches and later versions.
+inline constexpr std::size_t kFreeLocals = 32;  // a search for a variable passes so many at no cost
+inline constexpr Rate kLocals = {0, 64};        // units: the other local variables that it passes
+// To name a value in an error, Lua traces the code up to the error. The units are instructions.
+inline constexpr Rate kTracedCode = {0, 64 * 5};
+// The compiler may take this long for a new script. The units are bytes of its source.
+inline constexpr Rate kCompilingMax = {50'000'000, 64 * 256};
+
 // Parsing and writing Lua source, JSON and binary formats
 inline constexpr Rate kSource = {200, 64 * 5};
 inline constexpr std::int64_t kToken = 26;

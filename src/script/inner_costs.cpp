@@ -36,6 +36,19 @@ void charge_jumps(const LuaPrototype& function, int first) {
   charge_search(cost::kChain(2 * jumps));
 }
 
+void charge_locals(std::size_t count) {
+  if (count > cost::kFreeLocals)
+    Arena::get().charge_hidden_search(cost::kLocals(count - cost::kFreeLocals));
+}
+
+// Charges for the compiler's search for a name among the variables of all enclosing functions.
+void charge_name(const LuaLexer& lexer) {
+  std::size_t passed = 0;
+  for (const LuaOpenFunction* at = lexer.function; at != nullptr; at = at->enclosing)
+    passed += 1 + at->locals_in_scope;
+  charge_locals(passed);
+}
+
 // Charges for sweeping all strings once. The garbage collector visits them in hash order rather
 // than in memory order, so each string may cause a cache miss.
 void charge_strings(const LuaGlobals& globals) {
@@ -112,10 +125,22 @@ void __wrap_luaL_addlstring(luaL_Buffer* buffer, const char* bytes, std::size_t 
   }
 }
 
-void __real_luaX_next(void* lexer);
-void __wrap_luaX_next(void* lexer) {
+void __real_luaX_next(LuaLexer* lexer);
+void __wrap_luaX_next(LuaLexer* lexer) {
   charge_real(cost::kToken);
   __real_luaX_next(lexer);
+  if (lexer->token.kind == kNameToken) charge_name(*lexer);
+}
+
+// Charges for naming a value in an error message. Lua first searches the function's local
+// variables. If the value is in none of them, it traces the code up to the failed instruction.
+const char* __real_luaF_getlocalname(const LuaPrototype* function, int number, int instruction);
+const char* __wrap_luaF_getlocalname(const LuaPrototype* function, int number, int instruction) {
+  const char* const name = __real_luaF_getlocalname(function, number, instruction);
+  charge_locals(static_cast<std::size_t>(function->local_count));
+  if (name == nullptr && instruction > 0)
+    Arena::get().charge_hidden_search(cost::kTracedCode(static_cast<std::size_t>(instruction)));
+  return name;
 }
 
 // Charges for the compiler's walk over a list of jumps, which it repeats for each `elseif` and

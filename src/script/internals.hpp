@@ -81,6 +81,31 @@ struct LuaPrototype {
   std::uint8_t type, marked;
   LuaValue* constants;
   const std::uint32_t* code;
+  void *nested, *lines, *locals, *upvalue_names, *source;
+  int upvalue_count, constant_count, instruction_count, line_count, nested_count, local_count;
+};
+
+// A function that is being compiled.
+struct LuaOpenFunction {
+  LuaPrototype* prototype;
+  LuaTable* constants;
+  LuaOpenFunction* enclosing;
+  void *lexer, *thread, *block;
+  int next_instruction, last_target, pending_jumps, free_register, constant_count, nested_count;
+  short local_count;
+  std::uint8_t locals_in_scope;
+};
+
+struct LuaToken {
+  int kind;
+  double value;
+};
+inline constexpr int kNameToken = 285;
+
+struct LuaLexer {
+  int character, line, last_line;
+  LuaToken token, next_token;
+  LuaOpenFunction* function;
 };
 
 // An expression that is being compiled.

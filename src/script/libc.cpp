@@ -156,6 +156,9 @@ double holdfast_script_strtod(const char* text, char** end) {
   Arena::get().charge_inner_work(bytes / 8);
   Arena::get().charge_real(cost::kReadNumber(std::min(bytes, kDigitsMax)) +
                            cost::kSkipDigits(bytes));
+  // The C library has looked for the end of "nan(…)" in vain.
+  if (std::isnan(number) && **end == '(')
+    Arena::get().charge_hidden_search(cost::kSkipDigits(std::strlen(*end)));
   // Many digits and large exponents need arithmetic with long numbers.
   constexpr std::size_t kExactDigitsMax = 800;
   if (bytes > kDigitsMax)

@@ -19,11 +19,18 @@ enum class Rules : std::uint8_t {
   kRedis74,
   // Searches count: among colliding keys, in the lists of the compiler, and the like.
   kSearches,
+  // So do the searches that Lua makes for itself: for a metamethod, for a variable's name in an
+  // error, and the like.
+  kHiddenSearches,
 };
-inline constexpr Rules kNewestRules = Rules::kSearches;
+inline constexpr Rules kNewestRules = Rules::kHiddenSearches;
+
+constexpr bool counts_hidden_searches(Rules rules) {
+  return rules == Rules::kHiddenSearches;
+}
 
 constexpr bool counts_searches(Rules rules) {
-  return rules == Rules::kSearches;
+  return rules == Rules::kSearches || counts_hidden_searches(rules);
 }
 
 constexpr bool is_like_redis_74(Rules rules) {

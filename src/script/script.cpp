@@ -3,6 +3,7 @@
 #include <lua5.1/lua.hpp>
 
 #include "base/check.hpp"
+#include "script/costs.hpp"
 #include "script/first_line.hpp"
 #include "script/interpreter.hpp"
 #include "script/libraries.hpp"
@@ -90,7 +91,7 @@ void finish_run(Interpreter& interpreter, Run& run, int args, std::string_view n
 }  // namespace
 
 std::expected<Script, std::string> Script::compile(std::string_view source, Rules rules,
-                                                   std::size_t bytes_max) {
+                                                   std::optional<std::size_t> bytes_max) {
   Script script;
   script.rules_ = rules;
   script.hash_ = Sha1Hex(source).view();
@@ -103,9 +104,10 @@ std::expected<Script, std::string> Script::compile(std::string_view source, Rule
   NoCommands commands;
   Run run(commands);
   Limits limits = load_limits(rules);
-  limits.memory_bytes_max = std::min(limits.memory_bytes_max, bytes_max);
-  // Compiling ends with the source, and a script that older rules have kept must compile again.
+  limits.memory_bytes_max = std::min(limits.memory_bytes_max, bytes_max.value_or(SIZE_MAX));
   if (has_real_cost(rules)) limits.steps_max = INT64_MAX;
+  if (bytes_max && counts_hidden_searches(rules))
+    limits.steps_max = cost::kCompilingMax(source.size());
   try {
     const Rules compiling = rules == Rules::kInnerWork ? Rules::kInstructions : rules;
     Interpreter interpreter(empty_interpreter(rules), compiling, run, limits);

@@ -36,11 +36,12 @@ struct Call {
 // A script of EVAL or SCRIPT LOAD.
 class Script {
  public:
-  // The script runs by `rules`. `bytes_max` may lower the limit for the compiler's memory. On an
-  // error, returns the text of the reply.
+  // The script runs by `rules`. On an error, returns the text of the reply. `bytes_max` is given
+  // for a new script: it may lower the limit for the compiler's memory, and the compiler's work is
+  // limited too. A script that was accepted earlier must compile again, whatever that takes.
   static std::expected<Script, std::string> compile(std::string_view source,
                                                     Rules rules = kNewestRules,
-                                                    std::size_t bytes_max = SIZE_MAX);
+                                                    std::optional<std::size_t> bytes_max = {});
 
   // The SHA-1 hash of the source, by which EVALSHA names the script.
   const std::string& hash() const { return hash_; }

@@ -7,6 +7,7 @@
 
 #include <bit>
 #include <climits>
+#include <cmath>
 #include <cstdint>
 
 #include "script/arena.hpp"
@@ -23,6 +24,17 @@ namespace {
 
 bool counts_chains(const LuaTable& table) {
   return table.node_count() > cost::kFreeLinks && counts_searches(Arena::get().rules);
+}
+
+bool counts_hidden_chains(const LuaTable& table) {
+  return table.node_count() > cost::kFreeLinks && counts_hidden_searches(Arena::get().rules);
+}
+
+LuaValue string_key(LuaString* string) {
+  LuaValue key{};
+  key.string = string;
+  key.type = LUA_TSTRING;
+  return key;
 }
 
 LuaValue number_key(double number) {
@@ -86,12 +98,22 @@ bool is_same_key(const LuaValue& one, const LuaValue& other) {
   return value == nullptr ? &luaO_nilobject_ : value;
 }
 
-// Charges for a rehash, in which Lua looks up every key. The cost is estimated from a sample.
+// Charges for a rehash, in which Lua looks up every key. Older rules estimate the cost from a
+// sample, which other keys can fill.
 void charge_moved_keys(const LuaTable& table) {
-  constexpr std::size_t kStride = 17;
-  for (std::size_t at = 0; at < table.node_count(); at += kStride) {
-    if (table.nodes[at].value.type != LUA_TNIL) search_table(table, table.nodes[at].key, kStride);
+  const std::size_t stride = counts_hidden_chains(table) ? 1 : 17;
+  for (std::size_t at = 0; at < table.node_count(); at += stride) {
+    if (table.nodes[at].value.type != LUA_TNIL) search_table(table, table.nodes[at].key, stride);
   }
+}
+
+// If a key of another chain has taken the node of a new key, Lua walks that chain to move it away.
+void charge_displaced_key(const LuaTable& table, const LuaValue& key) {
+  const bool is_valid =
+      key.type != LUA_TNIL && (key.type != LUA_TNUMBER || !std::isnan(key.number));
+  if (!is_valid) return;
+  const LuaNode& home = *home_of(table, key);
+  if (home.value.type != LUA_TNIL) search_table(table, home.key);
 }
 
 // Charges for the lookups of `#t` if the sequence may continue in the table's hash part. Lua
@@ -115,6 +137,7 @@ LuaValue* insert_key(const LuaTable& table, const LuaValue& key, const Insert& i
     // Charge the lookup a second time, because insert() repeats it.
     Arena::get().charge(Arena::get().steps_used() - before);
   }
+  if (counts_hidden_chains(table)) charge_displaced_key(table, key);
   const LuaNode* const nodes = table.nodes;
   const unsigned array_size = table.array_size;
   LuaValue* const slot = insert();
@@ -146,6 +169,20 @@ const LuaValue* __wrap_luaH_get(LuaTable* table, const LuaValue* key) {
     }
   }
   return counts_chains(*table) ? value_or_nil(*table, *key) : __real_luaH_get(table, key);
+}
+
+// Lua calls this from another file only to look for a metamethod.
+const LuaValue* __real_luaH_getstr(LuaTable* table, LuaString* key);
+const LuaValue* __wrap_luaH_getstr(LuaTable* table, LuaString* key) {
+  if (counts_hidden_chains(*table)) return value_or_nil(*table, string_key(key));
+  return __real_luaH_getstr(table, key);
+}
+
+// The compiler calls this for each name and string, with the table that also has its numbers.
+LuaValue* __real_luaH_setstr(lua_State* lua, LuaTable* table, LuaString* key);
+LuaValue* __wrap_luaH_setstr(lua_State* lua, LuaTable* table, LuaString* key) {
+  const auto insert = [&] { return __real_luaH_setstr(lua, table, key); };
+  return counts_hidden_chains(*table) ? insert_key(*table, string_key(key), insert) : insert();
 }
 
 const LuaValue* __real_luaH_getnum(LuaTable* table, int key);

@@ -38,7 +38,11 @@ int find_next(lua_State* lua, LuaTable& table, LuaValue* key) {
   const std::optional<std::size_t> previous = slot_of(table, *key);
   if (!previous) {
     arena.charge(cost::kNext(0));
-    return __real_luaH_next(lua, &table, key);
+    const int found = __real_luaH_next(lua, &table, key);
+    // The position of a removed key is not known, so all nodes count. An ordinary loop comes here
+    // only after the collector has visited all nodes too.
+    arena.charge_hidden_search(cost::kNext(table.node_count()));
+    return found;
   }
   const std::size_t from = key->type == LUA_TNIL ? 0 : *previous + 1;
   std::size_t slot = from;

@@ -231,7 +231,7 @@ bool has_no_writes_flag(const Call& call, const Scripts& scripts, const Librarie
   }
   const bool is_by_hash = spec->name.starts_with("evalsha");
   const Scripts::Script script =
-      is_by_hash ? scripts.find(args[1]) : scripts.compile(args[1]).value_or(nullptr);
+      is_by_hash ? scripts.find(args[1]) : scripts.compile(args[1], SIZE_MAX).value_or(nullptr);
   return script != nullptr && script->flags() && script->flags()->test(script::kNoWrites);
 }
 

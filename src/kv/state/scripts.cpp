@@ -54,8 +54,8 @@ const std::string* Scripts::find_source(std::string_view hash) const {
   return found == scripts_.end() ? nullptr : &found->second.source;
 }
 
-std::expected<Scripts::Script, std::string> Scripts::compile(std::string_view source,
-                                                             std::size_t bytes_max) const {
+std::expected<Scripts::Script, std::string> Scripts::compile(
+    std::string_view source, std::optional<std::size_t> bytes_max) const {
   std::string& hash = recent_hashes_[source.size() % recent_hashes_.size()];
   auto found = scripts_.find(hash);
   if (found == scripts_.end() || found->second.source != source) {

@@ -6,6 +6,7 @@
 #include <expected>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,7 @@
 namespace holdfast::kv {
 
 constexpr script::Rules script_rules(std::uint32_t rules) {
+  if (has(rules, feature::kHiddenScriptWork)) return script::Rules::kHiddenSearches;
   if (has(rules, feature::kVisitedWork)) return script::Rules::kSearches;
   if (has(rules, feature::kRedis74Identity)) return script::Rules::kRedis74;
   if (has(rules, feature::kRealScriptCost)) return script::Rules::kRealCost;
@@ -44,10 +46,10 @@ class Scripts {
   // Returns null if no script with this hash is kept. Ignores case.
   Script find(std::string_view hash) const;
   const std::string* find_source(std::string_view hash) const;
-  // Returns the script with this source. If it is not kept, compiles it in at most `bytes_max` of
-  // memory. On an error, returns the text of the reply.
+  // Returns the script with this source. If it is not kept, compiles it; see
+  // script::Script::compile() for `bytes_max`. On an error, returns the text of the reply.
   std::expected<Script, std::string> compile(std::string_view source,
-                                             std::size_t bytes_max = SIZE_MAX) const;
+                                             std::optional<std::size_t> bytes_max = {}) const;
 
   // Keeps the script for SCRIPT LOAD. Returns false, and does nothing, if memory_of_loaded() would
   // exceed `bytes_max`.
