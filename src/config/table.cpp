@@ -130,7 +130,8 @@ constexpr Setting kSecurityRows[] = {
     {.name = "cluster-secret", .type = kKey, .field = at<&Options::cluster_secret>,
      .secret = Secret::kWithoutFlag,
      .help = "File with a secret by which the nodes prove to each other that they belong together. "
-             "The same on all nodes; it is never sent. The default is the password"},
+             "The same on all nodes; it is never sent. Without it or certificates, only nodes "
+             "on loopback are admitted"},
     {.name = "other-cluster-secret", .type = kKey, .field = at<&Options::other_cluster_secret>,
      .secret = Secret::kWithoutFlag,
      .help = "File with a second secret that this node accepts from the others, while the secret "
@@ -163,8 +164,8 @@ constexpr Setting kSecurityRows[] = {
      .help = "Also accept clients and nodes that don't use TLS, while a cluster changes to it"},
     {.name = "protected-mode", .type = kChoice, .field = at<&Options::protected_mode>,
      .initial = "yes",
-     .help = "yes: without a password or certificates, only this machine can connect. no: trust "
-             "everybody who can reach the ports"},
+     .help = "yes: without a password or certificates, only this machine can connect. no: a "
+             "node without them trusts everybody who can reach its ports"},
 };
 
 constexpr Setting kFailoverRows[] = {
