@@ -8,6 +8,7 @@
 #include "lincheck/check.hpp"
 #include "sim/any_node_check.hpp"
 #include "sim/cache_client.hpp"
+#include "sim/clock_jumps.hpp"
 #include "sim/folder_checks.hpp"
 #include "sim/message_client.hpp"
 #include "sim/pipeline_client.hpp"
@@ -119,6 +120,7 @@ void Clients::run() {
   world_.await_turn();
   world_.settle();
   check_data();
+  if (plan_.has_clock_jumps) check_clock_jumps(world_);
   check_nodes();
 }
 

@@ -255,7 +255,7 @@ Counters Cluster::counters() const {
   counters.add("network: client connections broken", streams_.broken());
   counters.add("entries committed", monitor_.committed().value());
   counters.add("terms with a leader", monitor_.terms_with_leader());
-  counters.add("wall clocks: a majority is wrong after a change of members",
+  counters.add("wall clocks: a majority is wrong, perhaps after a change of members",
                time_check_.is_over() ? 1 : 0);
   return counters;
 }

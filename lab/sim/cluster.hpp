@@ -141,7 +141,8 @@ class Cluster final : private Process::Surroundings,
   // See Process::set_wall_clock_ahead(). Returns false and does nothing if the wall clocks of a
   // majority would have been wrong then, or if there is no cluster yet.
   bool set_wall_clock_ahead(NodeId id, Duration ahead);
-  // True if a later change of members has given the wrong wall clocks a majority.
+  void allow_wrong_wall_clocks() { time_check_.end(); }
+  // True after that call, or if a change of members has given the wrong wall clocks a majority.
   bool keys_may_expire_early() const { return time_check_.is_over(); }
   void pause(NodeId id) { process(id).pause(), report_state(id); }
   void resume(NodeId id) { process(id).resume(), report_state(id); }

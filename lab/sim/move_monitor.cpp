@@ -14,6 +14,7 @@ namespace {
 
 struct SlotContents {
   std::uint64_t digest = 0;
+  std::uint64_t timeless_digest = 0;  // of the names and the revisions
   std::uint64_t highest_revision = 0;
 };
 
@@ -27,6 +28,7 @@ SlotContents contents_of(const kv::Keyspace& keyspace, SlotSpan span) {
   for (const kv::PositionedKey& key : keys) {
     const kv::Entry& entry = *keyspace.tables().find(key.key);
     contents.digest += digest_of(entry);
+    contents.timeless_digest += checksum(key.key, entry.revision());
     contents.highest_revision = std::max(contents.highest_revision, entry.revision());
   }
   return contents;
@@ -150,8 +152,10 @@ void MoveMonitor::follow_source(ShardId shard, const kv::StateMachine& state, Se
     // Record what the target must end up with: the keys' digest, and a minimum revision. Use
     // `seen.revision`, the source's revision before the freeze. The source's current revision could
     // be too high, because writes to other slots continue after the freeze.
-    const auto [digest, highest_revision] = contents_of(state.keyspace(0), step->span);
-    frozen_[{shard, step->step}] = {digest, std::max(highest_revision, seen.revision)};
+    const auto [digest, timeless_digest, highest_revision] =
+        contents_of(state.keyspace(0), step->span);
+    frozen_[{shard, step->step}] = {digest, timeless_digest,
+                                    std::max(highest_revision, seen.revision)};
     return aim_at("freeze", shard, step->to, 0.15);
   }
   releases_.push_back({shard, seen.applied, state.shards().slots.last_handover().time_ms});
@@ -174,7 +178,10 @@ void MoveMonitor::follow_target(ShardId shard, const kv::StateMachine& state, Se
     throw Monitor::Violation("the slots " + step->span.text() + " are sealed, but were not frozen");
   }
   const Frozen& frozen = frozen_.at({step->from, step->step});
-  if (!step->is_flushed && frozen.digest != contents_of(state.keyspace(0), step->span).digest)
+  const SlotContents arrived = contents_of(state.keyspace(0), step->span);
+  const bool is_equal = has_offsets_ ? frozen.timeless_digest == arrived.timeless_digest
+                                     : frozen.digest == arrived.digest;
+  if (!step->is_flushed && !is_equal)
     throw Monitor::Violation("the slots " + step->span.text() + " have arrived with other keys");
   if (state.keyspace(0).revision() < frozen.revision)
     throw Monitor::Violation("the revisions of the slots " + step->span.text() + " would fall");
@@ -182,12 +189,14 @@ void MoveMonitor::follow_target(ShardId shard, const kv::StateMachine& state, Se
 }
 
 void MoveMonitor::follow_owners(ShardId shard, const kv::StateMachine& state, Seen& seen) {
+  has_offsets_ |= state.keyspace(0).clock_offset_ms() != 0;
   if (state.shards().slots == seen.slots) return;
   const std::uint64_t given_ms = state.shards().slots.last_handover().time_ms;
+  const std::uint64_t now_ms = state.keyspace(0).unix_ms();
   // A shard must not learn of a slot handover before its own clock has reached the handover's time.
   // A shard whose clock is far behind is exempt; see kv::learn_slots().
-  if (given_ms != seen.slots.last_handover().time_ms && given_ms > state.cluster_time_ms() &&
-      given_ms < state.cluster_time_ms() + 1000 && world_.plan().has_right_clocks())
+  if (given_ms != seen.slots.last_handover().time_ms && given_ms > now_ms &&
+      given_ms < now_ms + 1000 && world_.plan().has_right_clocks())
     throw Monitor::Violation("a shard knows of a move before its time\n" + world_.describe());
   seen.slots = state.shards().slots;
   const SlotSet before = std::exchange(seen.owned, seen.slots.slots_of(shard));

@@ -60,6 +60,7 @@ class MoveMonitor {
   };
   struct Frozen {
     std::uint64_t digest = 0;
+    std::uint64_t timeless_digest = 0;
     std::uint64_t revision = 0;
   };
 
@@ -77,6 +78,7 @@ class MoveMonitor {
   std::vector<std::string> moving_keys_;
   bool is_busy_ = false;  // a workload is in move()
   bool has_given_up_ = false;
+  bool has_offsets_ = false;  // a shard has had a clock offset, so moves may change the keys' times
 };
 
 }  // namespace holdfast::sim

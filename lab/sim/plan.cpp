@@ -488,6 +488,7 @@ std::string Plan::text() const {
                                 : fmt::format("{} clerks, {} pipelines, ", clerks, pipeliners);
   }
   if (reads_locally) clients += "local reads, ";
+  if (has_clock_jumps) clients += "wall clocks that jump, ";
   if (has_tiering) clients += "data tiering, ";
   if (begins_old) clients += fmt::format("rules {} at first, ", old_rules);
   return fmt::format(

@@ -145,6 +145,7 @@ struct Plan {
   bool has_drift = false;           // see SettingsDrift
   bool has_small_memory = false;    // see MemoryClient, which replaces all other clients
   bool has_fragments = false;       // the nodes move their data in memory every second
+  bool has_clock_jumps = false;     // see check_clock_jumps()
   Mix mix;
   Pace pace;
 

@@ -53,7 +53,7 @@ void TimeCheck::written(Instant now, const raft::Membership& membership,
 }
 
 void TimeCheck::proposed(Instant now, Term term, const std::vector<raft::Persist>& batches) {
-  if (skew_ppm_max_ != 0 || jumps_ != Duration() || !wrong_.empty()) return;
+  if (is_over_ || skew_ppm_max_ != 0 || jumps_ != Duration() || !wrong_.empty()) return;
   for (const raft::Persist& batch : batches) {
     for (const raft::Entry& entry : batch.entries) {
       const auto time = cluster_time_in(entry);

@@ -32,6 +32,8 @@ class TimeCheck {
   void wall_clock_is_wrong(NodeId node) { wrong_.insert(node); }
   // Whether a majority of the voters has wrong wall clocks, or would if that of `node` was wrong.
   bool has_wrong_majority(const raft::Membership& membership, NodeId node = {}) const;
+  // From now on, a majority of the wall clocks may be wrong; see check_clock_jumps().
+  void end() { is_over_ = true; }
   bool is_over() const { return is_over_; }
 
   // A node with this membership gives the batches to its disk at the true time `now`. Throws

@@ -38,6 +38,13 @@ const Workload* workload_of_seed(std::uint64_t seed, std::size_t shards) {
   return fitting[seed / 5 % fitting.size()];
 }
 
+// Other workloads may leave a shard down, small limits may evict the check's keys, and a leader
+// can't correct a monotonic clock that is off by a tenth.
+bool allows_clock_jumps(const Plan& plan) {
+  return plan.workloads.empty() && !plan.has_small_memory && !plan.has_drift &&
+         plan.skew_ppm_max <= 50'000;
+}
+
 }  // namespace
 
 std::span<const Workload* const> all_workloads() {
@@ -72,6 +79,7 @@ Plan plan_of_seed(std::uint64_t seed, std::string_view workload, std::optional<s
   plan.has_tiering = has_tiering.value_or(Rng(seed ^ 0x54696572).chance(0.3));
   if (chosen != nullptr) add_workload(plan, *chosen);
   if (plan.has_tiering) plan.use_tiering();
+  plan.has_clock_jumps = allows_clock_jumps(plan) && Rng(seed ^ 0x436c6f63).chance(0.85);
   return plan;
 }
 
