@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 
 #include "base/time_shift.hpp"
 
@@ -17,27 +18,34 @@ bool OffsetHistory::note(Step step) {
   return true;
 }
 
-// If the cluster has returned to an earlier offset, the offsets in between came from clocks that
-// were wrong for a while. The earlier one was right all the time.
+// An offset falls when the clocks jump ahead, which has two causes:
+//  1. They have become wrong. Later, the offset returns to about its old value, and that value was
+//     right all the time. The fall is left out.
+//  2. They were behind, and are right again. The higher offsets before the fall were wrong.
 void OffsetHistory::find_lasting_steps() {
-  constexpr std::uint64_t kSameOffsetMs = 1000;
-  std::vector<Step> all{Step()};
-  all.insert(all.end(), steps_.begin(), steps_.end());
   lasting_.clear();
-  for (auto end = all.end(); end != all.begin();) {
-    const Step& last = *std::prev(end);
-    end = std::find_if(all.begin(), end, [&](const Step& step) {
-      const auto [low_ms, high_ms] = std::minmax(step.offset_ms, last.offset_ms);
-      return high_ms - low_ms < kSameOffsetMs;
-    });
-    lasting_.push_back(last);
-    if (*end != last) lasting_.push_back(*end);
+  for (auto step = steps_.begin(); step != steps_.end(); ++step) {
+    const std::uint64_t old_ms = lasting_.empty() ? 0 : lasting_.back().offset_ms;
+    if (step->offset_ms < old_ms) {
+      const std::uint64_t tolerance_ms = (old_ms - step->offset_ms) / 4;
+      const auto returned = std::find_if(step, steps_.end(), [&](const Step& later) {
+        return std::max(later.offset_ms, old_ms) - std::min(later.offset_ms, old_ms) <=
+               tolerance_ms;
+      });
+      if (returned != steps_.end()) {
+        step = returned;
+      } else {
+        for (Step& earlier : lasting_)
+          earlier.offset_ms = std::min(earlier.offset_ms, step->offset_ms);
+      }
+    }
+    lasting_.push_back(*step);
   }
 }
 
 std::uint64_t OffsetHistory::unix_ms(std::uint64_t cluster_ms) const {
   std::uint64_t ms = cluster_ms;
-  for (const Step& step : lasting_) {
+  for (const Step& step : lasting_ | std::views::reverse) {
     ms = std::min(ms, TimeShift(step.offset_ms, 0)(std::max(cluster_ms, step.cluster_ms)));
     if (step.cluster_ms <= cluster_ms) break;
   }

@@ -33,7 +33,7 @@ class OffsetHistory {
   void find_lasting_steps();
 
   std::vector<Step> steps_;    // by time
-  std::vector<Step> lasting_;  // those that were not taken back, the latest first
+  std::vector<Step> lasting_;  // the same without the effects of clocks that were wrong for a while
 };
 
 }  // namespace holdfast::tools
