@@ -74,6 +74,11 @@ class EntryText {
     put_batch(Renumber{cluster, cluster_ms}, out);
     return *this;
   }
+  EntryText& set_clock_offset(std::uint64_t ms) {
+    Writer out(bytes_);
+    put_batch(SetClockOffset{ms}, out);
+    return *this;
+  }
   std::string_view bytes() const { return bytes_; }
 
  private:
@@ -135,6 +140,10 @@ class Machine {
   void renumber(std::uint64_t cluster, std::uint64_t cluster_ms) {
     RecordedEvents events;
     machine_.apply(next_index(), EntryText(now_ms).renumber(cluster, cluster_ms).bytes(), events);
+  }
+  void set_clock_offset(std::uint64_t ms) {
+    RecordedEvents events;
+    machine_.apply(next_index(), EntryText(now_ms).set_clock_offset(ms).bytes(), events);
   }
   std::int64_t open_session() { return std::get<std::int64_t>(run({"SESSION", "OPEN"}).value); }
 

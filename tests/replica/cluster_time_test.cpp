@@ -123,5 +123,102 @@ TEST_F(ClusterTime, KeysThatExpire_AreCountedByEachNodeOnce) {
   EXPECT_EQ(expired(1), 1u);
 }
 
+// The cluster has the newest rules, and a key that expires in a day.
+class ClockOffsets : public ClusterTime {
+ protected:
+  ClockOffsets() {
+    cluster.at(cluster.leader()).set_known_rules(kv::kRules);
+    cluster.await(cluster.write(cluster.leader(), {"SET", "day", "v", "EX", "86400"}));
+  }
+
+  void restart_all(std::uint64_t wall_ms) {
+    for (std::uint64_t id = 1; id <= 3; ++id) cluster.crash(id);
+    set_walls(wall_ms);
+    for (std::uint64_t id = 1; id <= 3; ++id) cluster.restart(id);
+    cluster.await(cluster.write(cluster.elect(), {"SET", "other", "v"}));
+  }
+  void boot_ahead_and_correct() {
+    restart_all(kWallAtStart + 8 * kHour);
+    set_walls(kWallAtStart);
+    cluster.run_for(40'000);
+  }
+  double offset_hours() {
+    return static_cast<double>(
+               cluster.at(cluster.elect()).machine().keyspace(0).clock_offset_ms()) /
+           kHour;
+  }
+  double seconds_left() {
+    const kv::Reply left = cluster.await(cluster.read(cluster.elect(), {"TTL", "day"}));
+    return static_cast<double>(std::get<std::int64_t>(left.value));
+  }
+};
+
+TEST_F(ClockOffsets, ClocksWereAheadAtARestart_TimeIsRightAgainAndKeysKeepTheirs) {
+  restart_all(kWallAtStart + 8 * kHour);
+  const double left = seconds_left();
+  set_walls(kWallAtStart);
+  cluster.wall_ms[cluster.leader()] += 8 * kHour;  // a minority stays wrong
+  cluster.run_for(40'000);
+  EXPECT_NEAR(offset_hours(), 8, 0.001);
+  EXPECT_NEAR(seconds_left(), left - 40, 1);
+  EXPECT_EQ(exists("k"), 0);
+}
+
+TEST_F(ClockOffsets, AllNodesAreDownAfterACorrection_TheOutageCounts) {
+  boot_ahead_and_correct();
+  const double left = seconds_left();
+  restart_all(kWallAtStart + kHour);
+  EXPECT_NEAR(seconds_left(), left - 3600, 3);
+  EXPECT_NEAR(offset_hours(), 8, 0.001);
+}
+
+TEST_F(ClockOffsets, MachinesBootWithTheSameWrongTimeAgain_NoKeyExpiresEarly) {
+  boot_ahead_and_correct();
+  const double left = seconds_left();
+  boot_ahead_and_correct();
+  EXPECT_NEAR(seconds_left(), left - 40, 3);
+  EXPECT_NEAR(offset_hours(), 8, 0.001);
+}
+
+TEST_F(ClockOffsets, MajorityIsBehindForAWhile_LeavesNoOffset) {
+  const double left = seconds_left();
+  set_walls(kWallAtStart - kHour);
+  cluster.run_for(15'000);
+  EXPECT_EQ(offset_hours(), 0);
+  cluster.run_for(25'000);
+  EXPECT_NEAR(offset_hours(), 1, 0.001);
+  set_walls(kWallAtStart);
+  cluster.run_for(20'000);
+  EXPECT_EQ(offset_hours(), 0);
+  EXPECT_NEAR(seconds_left(), left - 60, 1);
+}
+
+TEST_F(ClockOffsets, LeaderIsBehindAndAnotherNodeIsDown_NoOffsetIsSet) {
+  const std::uint64_t leader = cluster.leader();
+  cluster.wall_ms[leader % 3 + 1] -= kHour;
+  cluster.run_for(25'000);
+  cluster.crash(leader % 3 + 1);
+  cluster.run_for(25'000);
+  cluster.wall_ms[leader] -= kHour;
+  cluster.run_for(40'000);
+  EXPECT_EQ(offset_hours(), 0);
+}
+
+TEST_F(ClockOffsets, ClocksShowTheYear1970_NoOffsetIsSet) {
+  set_walls(kHour);
+  cluster.run_for(40'000);
+  EXPECT_EQ(offset_hours(), 0);
+}
+
+TEST_F(ClusterTime, TimeIsAheadUnderOlderRules_IsCorrectedAfterTheUpgrade) {
+  set_walls(kWallAtStart - kHour);
+  cluster.run_for(40'000);
+  Replica& leader = cluster.at(cluster.leader());
+  EXPECT_EQ(leader.machine().keyspace(0).clock_offset_ms(), 0U);
+  leader.set_known_rules(kv::kRules);
+  cluster.run_for(15'000);
+  EXPECT_LT(std::abs(leader.status().wall_ahead_ms), 100);
+}
+
 }  // namespace
 }  // namespace holdfast::replica
