@@ -54,7 +54,7 @@ void feed_frames(std::string_view input) {
 void check_input(std::string_view input) {
   using namespace forwarded;
   check_messages<QuestionMessage, AnswerMessage, Attach, Detach, Dropped, Request, EndWait,
-                 SubscriptionChange, Prefixes, Barrier, Results, ResultsTaken>(input);
+                 SubscriptionChange, Prefixes, Barrier, Results, ResultsTaken, Interrupted>(input);
   feed_frames(input);
   UnreliableChannel channel;
   for (Reader in(input); !in.at_end();) {

@@ -17,6 +17,8 @@ class NodeStream final : public node::ClientStream {
   // `client` is null if the node has refused the connection.
   void start(node::Client* client) { client_ = is_open_ ? client : nullptr; }
   void received(std::string_view bytes) { unread_ += bytes; }
+  // Like a server, the node learns of a close before it gets the input that has waited with it.
+  void note_hang_up() { has_hung_up_ = true; }
   // As with TCP, half of the closes look like the end of the input at first. The node learns that
   // nobody reads only after it has sent something.
   void closed_by_client() {
@@ -39,6 +41,7 @@ class NodeStream final : public node::ClientStream {
   void set_reading(bool reads) override { is_reading_ = reads; }
   void read_arrived() override {
     if (client_ == nullptr || unread_.empty()) return;
+    if (has_hung_up_) client_->hung_up(environment_.now());
     client_->received(environment_.now(), std::exchange(unread_, {}));
   }
   void end() override { abort(); }
@@ -59,6 +62,7 @@ class NodeStream final : public node::ClientStream {
   node::Client* client_ = nullptr;
   bool is_open_ = true;
   bool is_reading_ = true;
+  bool has_hung_up_ = false;
   bool has_ended_ = false;
   bool is_reset_due_ = false;
   std::string unread_;

@@ -282,6 +282,8 @@ void Process::stream_received(StreamId id, std::string_view bytes) {
 }
 
 void Process::stream_closed(StreamId id) {
+  if (const auto client = clients_.find(id); client != clients_.end())
+    client->second->note_hang_up();
   input([this, id](Program&) {
     if (const auto client = clients_.find(id); client != clients_.end()) {
       client->second->closed_by_client();

@@ -106,7 +106,7 @@ groups:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes."
       - alert: HoldfastWritesBlocked
         expr: >
-          max by (job, namespace, shard, check) (holdfast_problems{check=~"import_stalled|paused|shard_stopped"}) > 0
+          max by (job, namespace, shard, check) (holdfast_problems{check=~"import_stalled|paused|shard_stopped|wrong_data"}) > 0
           or max by (job, namespace, check) (holdfast_problems{check="slots_unserved"}) > 0
         for: 1m
         labels: {severity: critical}

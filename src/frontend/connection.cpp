@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "config/outage_time.hpp"
 #include "frontend/core/login.hpp"
 #include "frontend/core/text.hpp"
 #include "frontend/replies/reply_writer.hpp"
@@ -113,6 +114,7 @@ void Connection::receive(Instant now, std::string_view bytes) {
   c_.services.shared.statistics.received(now, bytes.size());
   c_.now = c_.client.last_received_at = now;
   if (c_.client.closing) return;
+  if (c_.out.replies.empty() && !c_.is_held()) note_progress();
   follow_shards();
   login_.input_arrived();
   if (!c_.is_held()) order_.restart_timeout();
@@ -154,6 +156,7 @@ void Connection::answer(replica::Completion& completion) {
   const std::uint64_t request = completion.key.request;
   kv::Reply& reply = completion.reply;
   ReplyQueue& replies = c_.out.replies;
+  note_progress();
   order_.note_answer(completion);
   departure_.note_answer();
   c_.auditor.note_answer(request, reply);
@@ -234,6 +237,36 @@ void Connection::end_of_input() {
 
 void Connection::note_close(const std::list<std::string>& backlog) {
   if (!c_.services.is_sentinel()) order_.note_close({c_.is_held(), c_.parser, backlog});
+}
+
+void Connection::note_progress() {
+  if (!c_.client.has_hung_up) c_.client.waits_since = c_.now;
+}
+
+void Connection::note_hang_up(std::optional<Instant> now) {
+  ClientState& client = c_.client;
+  if (client.has_hung_up) return;
+  c_.now = now.value_or(c_.now);
+  if (c_.out.replies.empty() && !has_input() && c_.backlog_bytes == 0) note_progress();
+  client.has_hung_up = true;
+  // Another thread ends the handshakes, so a client may have sent its first requests, and have
+  // given up, some time before the node got its connection.
+  const Duration hand_over = config::outage_time(c_.settings);
+  if (!c_.settings.tls.certificate.empty() && c_.now - client.connected_at < hand_over)
+    client.waits_since = client.connected_at - hand_over;
+  maybe_withdraw_writes();
+}
+
+void Connection::note_outage(Instant now) {
+  c_.now = now;
+  maybe_withdraw_writes();
+}
+
+void Connection::maybe_withdraw_writes() {
+  const ClientState& client = c_.client;
+  if (client.has_hung_up &&
+      c_.services.shared.abandoned_writes.had_outage_since(client.waits_since, c_.now))
+    c_.withdraw_writes();
 }
 
 void Connection::disconnect() {

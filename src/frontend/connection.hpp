@@ -74,6 +74,11 @@ class Connection {
   void end_of_input();
   // The client has closed its side. The owner still holds this input, and may pass it on later.
   void note_close(const std::list<std::string>& backlog);
+  // The client has closed its side, although some of its input may not have been read yet. Its
+  // writes are withdrawn if the node has had an outage while the client was waiting for them.
+  void note_hang_up(std::optional<Instant> now = {});
+  // An outage of the node begins; see AbandonedWrites::note_outage().
+  void note_outage(Instant now);
   // The client itself has ended its input, so it may be gone; see Departure.
   void suspect_departure() { departure_.note_close(); }
   // The client's search has to wait for a thread.
@@ -175,6 +180,8 @@ class Connection {
   void process_input();
   bool run_next_command();
   void audit_parsed_call();
+  void note_progress();
+  void maybe_withdraw_writes();
   void follow_shards();
   bool may_parse() const;
   Verdict run_command(ClientCall& call);

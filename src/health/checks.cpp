@@ -201,6 +201,14 @@ class Examination {
                       raft.snapshot_trouble),
           "Check the free space and the log of the node that needs it. The leader tries again.");
     }
+    if (!facts.obstacles.wrong_data.empty()) {
+      return add(
+          "wrong_data", kCritical, id,
+          fmt::format("Node {} answers no clients: {}.", id.value(), facts.obstacles.wrong_data),
+          "Start the nodes that are down, so that a majority can decide. Otherwise find the "
+          "machine with faulty memory, and take it out with `holdfast member remove`. See \"Nodes "
+          "whose data differs\" in docs/failures.md.");
+    }
     if (!has_majority(view_)) return;
     if (!raft.has_majority) {
       add("cut_off", kCritical, id,

@@ -173,6 +173,8 @@ struct ObstacleFacts {
   // Nonzero if a shard of another store has contacted this node in the last seconds, expecting to
   // find a different cluster at this address. The value is that shard's number.
   std::uint64_t claiming_shard = 0;
+  // Says how the node's data differs from that of other members, if it therefore refuses clients.
+  std::string wrong_data = {};
 
   bool is_restoring() const { return names_a_backup(import_source); }
 };
@@ -438,6 +440,7 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("cold_read_us", facts.tiering.reads.mean_us);
   visit("cold_busy_minutes", facts.tiering.reads.busy_minutes);
   visit("coolable_bytes", facts.tiering.coolable_bytes);
+  visit("wrong_data", facts.obstacles.wrong_data);
 }
 
 struct Member {

@@ -15,6 +15,7 @@ namespace {
 std::string standstill_of(const Facts& facts) {
   const ObstacleFacts& obstacles = facts.obstacles;
   if (facts.is_stopping) return "this node is stopping";
+  if (!obstacles.wrong_data.empty()) return obstacles.wrong_data;
   if (obstacles.asks_shards) return "this node asks the other shards whether it may serve";
   if (!obstacles.shard_refusal.empty()) return obstacles.shard_refusal;
   if (awaits_replacement(facts)) return "the store expects another cluster as this shard";

@@ -268,6 +268,7 @@ health::SecurityFacts HealthCollector::security_facts(const health::Host& host) 
 health::ObstacleFacts HealthCollector::obstacle_facts(Instant now) {
   health::ObstacleFacts obstacles{.asks_shards = node_.is_asking_shards,
                                   .claiming_shard = node_.claiming_shard.value()};
+  obstacles.wrong_data = node_.replica.objection_to_data();
   if (node_.shard_refusal)
     obstacles.shard_refusal = std::get<kv::Reply::Error>(node_.shard_refusal->value).text;
   if (const kv::ImportState& import = node_.replica.machine().import_state(); import.is_active()) {

@@ -121,6 +121,7 @@ void Node::end_turn() {
   }
   if (shutdown_.needs_view()) shutdown_.stop_if_spare(health_.view());
   shutdown_.end_turn();
+  outages_.end_turn(node_.now());
 }
 
 // Anybody may be able to connect to the sentinel port, so its clients take nothing from the data.
@@ -133,6 +134,7 @@ void Node::note_memory() {
 
 void Node::send_urgent() {
   do {
+    outages_.before_sending(node_.now());
     note_memory();
     distribute(node_.replica.take_urgent(node_.now()));
   } while (write_log());
@@ -147,6 +149,7 @@ void Node::process() {
     node_.replica.tick(node_.now());
   }
   const Instant now = node_.now();
+  outages_.before_sending(now);
   set_wall_clock(now);
   follow_rules();
   note_memory();
@@ -156,7 +159,9 @@ void Node::process() {
   replica::Output output = node_.replica.take_output(now);
   end_work();
   health_.scripts().measure_requests(now);
-  node_.replica.turn_took(now, node_.now());
+  const Instant worked_until = node_.now();
+  node_.replica.turn_took(now, worked_until);
+  outages_.note_work(worked_until - now);
   follow_rules();  // the node may know its store by now, and the clients may go on below
   report(output);
   // A node whose log is known to be wrong must have ended before it sends this output.
@@ -284,6 +289,7 @@ void Node::distribute(replica::Output output) {
   if (!output.snapshot_jobs.empty()) node_.environment.run(std::move(output.snapshot_jobs));
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.cold_reads.empty()) node_.environment.run(std::move(output.cold_reads));
+  outages_.date(output.messages);
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
   node_.own_writes.completed(output.completions);
   shards_.take_output(output);
@@ -293,7 +299,7 @@ void Node::distribute(replica::Output output) {
 }
 
 Instant Node::next_deadline() const {
-  if (node_.has_work || clients_.has_work()) return Instant();
+  if (node_.has_work || clients_.has_work() || outages_.has_work()) return Instant();
   return std::min({node_.replica.next_deadline(), founder_.next_deadline(),
                    clients_.next_deadline(), delivery_.next_deadline(), shutdown_.next_deadline(),
                    peer_monitor_.next_deadline(), cross_node_.waiters.next_deadline(),
@@ -341,14 +347,25 @@ void Node::report(const replica::Output& output) {
     return node_.end(Exit::kDiskFailed);
   }
   if (identity_.end_if_unfit()) return;
-  // A damaged node refuses clients. It should not lead, because MOVED sends clients to the leader.
-  for (const NodeId healthy : node_.replica.healthy_nodes()) {
-    const raft::Core& core = node_.raft();
-    const bool has_caught_up = core.is_leader() && core.matches()[healthy] >= core.commit_index();
-    if (has_caught_up && node_.replica.transfer_leadership(node_.now(), healthy)) break;
-  }
+  if (node_.replica.may_be_wrong()) step_aside();
   if (output.removed) identity_.end_as_removed();
   report_leader();
+}
+
+// A node whose data may be wrong refuses clients. It should not lead, because MOVED sends clients
+// to the leader.
+void Node::step_aside() {
+  if (!shared_.subscriptions.empty() || shared_.waiters.size() > 0 ||
+      !shared_.tracking.clients().empty())
+    clients_.close_listeners();
+  const raft::Core& core = node_.raft();
+  if (!core.is_leader()) return;
+  for (const auto& [peer, match] : core.matches()) {
+    const bool is_fit = node_.replica.healthy_nodes().contains(peer) || node_.can_serve(peer);
+    if (is_fit && match >= core.commit_index() &&
+        node_.replica.transfer_leadership(node_.now(), peer))
+      return;
+  }
 }
 
 void Node::report_leader() {
@@ -388,7 +405,10 @@ void Node::peer_introduced(const wire::Hello& hello) {
 }
 
 void Node::peer_message(NodeId from, wire::PeerMessage message) {
-  if (shard_of(from) && !node_.exit) return shards_.receive(from, message);
+  if (shard_of(from) && !node_.exit) {
+    outages_.note_far_peer(node_.now(), from);
+    return shards_.receive(from, message);
+  }
   // The first entry of a cluster has arrived in this turn. Two nodes may have begun a cluster each,
   // and their first entries have the same index and term, so Raft would take one for the other.
   // Until Peers knows the cluster and can tell them apart, all messages are dropped.
@@ -396,6 +416,7 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   if (node_.exit || has_new_cluster || !node_.peers.accepts_messages_of(from)) return;
   const Instant now = node_.now();
   peer_monitor_.heard(from, now);
+  if (!outages_.admits(now, from, message)) return;
   channels_.receive(from, message);
   questions_.receive_older(from, message);
   if (const auto* report = std::get_if<wire::Report>(&message)) {
@@ -418,7 +439,9 @@ void Node::peer_link_reset(NodeId peer) {
 
 void Node::peer_is_sending(NodeId from) {
   channels_.heard(from);
-  if (shard_of(from) || !node_.peers.accepts_messages_of(from)) return;
+  if (shard_of(from)) return outages_.note_far_peer(node_.now(), from);
+  if (!node_.peers.accepts_messages_of(from)) return;
+  outages_.peer_is_sending(node_.now(), from);
   peer_monitor_.heard(from, node_.now());
   node_.replica.peer_is_sending(node_.now(), from);
 }

@@ -10,6 +10,7 @@
 #include "node/exchange/rescue_user.hpp"
 #include "node/lifecycle/cluster_founder.hpp"
 #include "node/lifecycle/recovery.hpp"
+#include "node/outages.hpp"
 #include "node/sentinel.hpp"
 #include "node/services.hpp"
 
@@ -78,6 +79,8 @@ class Node final : public PeerEvents {
 
   void end_turn();
   Instant next_deadline() const;
+  // If this is true, the environment should report all closed connections before end_turn().
+  bool has_stalled() const { return outages_.has_stalled(node_.now()); }
   std::optional<Exit> exit() const { return node_.exit; }
   // Has a value if the node has ended because it does not have the data that the other members
   // expect: its disk was replaced or put back to an earlier state, its data is damaged, or it began
@@ -124,6 +127,7 @@ class Node final : public PeerEvents {
   Duration wait_for_disk(absl::FunctionRef<void()> read);
   void report(const replica::Output& output);
   void report_leader();
+  void step_aside();
 
   Options& options_;
   Context node_;
@@ -143,6 +147,7 @@ class Node final : public PeerEvents {
   frontend::NodeServices for_clients_{
       node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_, nullptr,
       &shards_.router()};
+  Outages outages_{node_, clients_, shared_.abandoned_writes, shards_.host()};
   Identity identity_;
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};

@@ -33,6 +33,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             cross_node_.waiters.write_submitted(call);
           },
           [&](const frontend::Read& read) {
+            if (read.is_for_login) return node_.replica.submit_login_read(now(), key, read.call);
             shards_.note_read(read.call);
             const kv::StateMachine& state = node_.replica.machine();
             // The age of a stale read must be exact, and so must that of a lease.

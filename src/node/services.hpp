@@ -37,6 +37,10 @@ class Services final : public frontend::LocalReplica,
   void cancel_write(replica::RequestKey key) override {
     if (!shards_.cancel_write(key)) node_.replica.cancel_write(key);
   }
+  void withdraw_writes(std::uint64_t client) override {
+    node_.replica.withdraw_writes(client);
+    node_.has_work = true;
+  }
   void cancel_searches(std::uint64_t client) override {
     node_.replica.cancel_searches(client);
     shards_.cancel_searches(client);
@@ -46,6 +50,7 @@ class Services final : public frontend::LocalReplica,
   bool is_catching_up() const override { return node_.is_catching_up(); }
   bool is_current() const override { return node_.replica.is_current() && !node_.is_asking_shards; }
   bool is_shard_stopped() const override { return node_.shard_refusal.has_value(); }
+  bool may_be_wrong() const override { return node_.replica.may_be_wrong(); }
   bool has_users() const override {
     return log_changes_users_ || node_.replica.machine().users().changed_at();
   }

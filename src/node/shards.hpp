@@ -54,12 +54,16 @@ class Shards {
   Instant next_deadline() const;
 
   frontend::Router& router() { return forwarder_; }
+  ForwardingHost& host() { return host_; }
   StoreRules& rules() { return rules_; }
   ShardGate& gate() { return gate_; }
   const ShardLinks& links() const { return links_; }
 
  private:
   bool is_sharded() const { return node_.replica.machine().shards().is_sharded(); }
+  bool may_move() const {
+    return !node_.is_asking_shards && !node_.shard_refusal && !node_.replica.may_be_wrong();
+  }
   void maybe_empty_caches();
   void follow_own_slots(Instant now);
   void receive_report(NodeId from, std::string_view encoded);

@@ -33,6 +33,7 @@ std::expected<PersistentState, Error> open_log_and_snapshots(storage::Disk& disk
     initial.snapshot = (*newest)->id;
     initial.has_cooled = (*newest)->has_cooled;
   }
+  initial.doubt = storage::read_doubt_file(disk, dir);
   initial.loaded_values = worker.cold_folder().loaded_values();
   initial.cold_files = worker.cold_folder().files().size();
   const raft::Position last = opened->restored.snapshot.last;

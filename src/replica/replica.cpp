@@ -91,6 +91,27 @@ void Replica::cancel_write(RequestKey key) {
   state_->writes.cancel(key);
 }
 
+void Replica::withdraw_writes(std::uint64_t client) {
+  state_->writes.withdraw(client);
+}
+
+void Replica::withdraw_writes_if(const std::function<bool(std::uint64_t client)>& is_meant) {
+  state_->writes.withdraw_if(is_meant);
+}
+
+void Replica::send_writes_again() {
+  state_->writes.send_again();
+}
+
+void Replica::submit_login_read(Instant now, RequestKey key, const kv::Call& call) {
+  State& s = *state_;
+  if (!s.state_check.may_be_wrong() || s.state_check.is_damaged())
+    return submit_read(now, key, call);
+  s.now = now;
+  if (!s.refuses(key, s.reads.add(now, key, call, {}, nullptr, std::nullopt)))
+    s.login_reads.insert(key.client);
+}
+
 void Replica::submit_read(Instant now, RequestKey key, const kv::Call& call, Duration max_stale,
                           ReplyEncoder encode) {
   state_->now = now;
@@ -146,7 +167,7 @@ void Replica::set_interest(kv::ApplyEvents::Interest interest) {
 }
 
 void Replica::hold_results(bool holds) {
-  state_->holds_results = holds;
+  state_->holds_results = holds || state_->state_check.awaits_votes();
 }
 
 void Replica::cancel_searches(std::uint64_t client) {
@@ -155,6 +176,8 @@ void Replica::cancel_searches(std::uint64_t client) {
 }
 
 void Replica::forget_client(std::uint64_t client) {
+  state_->writes.forget_client(client);
+  state_->login_reads.erase(client);
   state_->reads.forget_client(client);
   state_->members.forget_client(client);
 }
@@ -221,7 +244,8 @@ void Replica::submit_snapshot(Instant now, RequestKey key) {
 }
 
 void Replica::submit_fetch(RequestKey key, const FetchRequest& request) {
-  state_->snapshots.fetch(key, request);
+  State& s = *state_;
+  if (!s.refuses(key, s.refuse_wrong_data())) s.snapshots.fetch(key, request);
 }
 
 void Replica::submit_entries(Instant now, RequestKey key, EntriesRequest request) {
@@ -229,7 +253,7 @@ void Replica::submit_entries(Instant now, RequestKey key, EntriesRequest request
   s.now = now;
   // A node that has once joined counts as joining after a restart, until a leader tells it what is
   // committed. Its log can be saved all the same.
-  const bool needs_only_log = request.after && !s.state_check.is_damaged();
+  const bool needs_only_log = request.after && !s.state_check.may_be_wrong();
   if (!needs_only_log && s.refuses(key, s.refuse_all())) return;
   const std::uint64_t unix_ms = std::max(
       {s.reads.cluster_time_ms(), s.local_reads.complete_at_ms(), s.machine.cluster_time_ms()});
@@ -247,7 +271,7 @@ void Replica::snapshot_done(Instant now, SnapshotResult result) {
   if (!s.snapshots.done(now, std::move(result))) return;
   s.repair.note_halt(now);
   s.snapshots.skip_installed(s.committed);
-  s.state_check.begin_again();
+  s.state_check.begin_again(s.core.leader());
   s.output.notices.push_back({s.writes.completed(), Notice::Skipped()});
   // The new state includes writes of this node's clients whose replies this node will never learn.
   const auto numbering = s.machine.progress_of(s.core.id());
@@ -315,6 +339,7 @@ void Replica::set_unix_time(Instant now, std::uint64_t unix_ms) {
 wire::Report Replica::take_report(Instant now, bool is_complete) {
   State& s = *state_;
   wire::Report report{.digests = std::exchange(s.digests_to_tell, {})};
+  s.state_check.add_to(report, s.state_to_compare(), is_complete);
   s.disk.members().add_to(report, is_complete);
   s.snapshots.turns().add_to(report, is_complete);
   if (is_complete && s.core.is_leader()) report.cluster_ms = s.clock.estimate(now);
@@ -410,6 +435,7 @@ Output Replica::take_output(Instant now) {
   s.snapshots.step(now, s.disk.is_full());
   s.change_members();
   s.notice_membership();
+  s.follow_state_check();
   s.gather_completions();
   s.output.removed = s.core.is_removed();
   s.output.fault = s.core.fault();

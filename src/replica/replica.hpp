@@ -15,6 +15,7 @@
 #include "replica/output.hpp"
 #include "replica/types.hpp"
 #include "storage/disk/disk_reserve.hpp"
+#include "storage/doubt_file.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::replica {
@@ -33,6 +34,7 @@ struct InitialState {
   std::shared_ptr<kv::LoadedValues> loaded_values = {};
   std::size_t cold_files = 0;
   bool has_cooled = false;  // see result::LoadedSnapshot
+  std::optional<storage::Doubt> doubt = {};
 };
 
 // The logic of one node: the Raft core, the state machine, and the client requests that wait for
@@ -70,6 +72,11 @@ class Replica {
   // gone. Unless the write is in the log already, it will change nothing, and its reply is null.
   // Does nothing if there is no such write.
   void cancel_write(RequestKey key);
+  // See WriteQueue::withdraw() and withdraw_if().
+  void withdraw_writes(std::uint64_t client);
+  void withdraw_writes_if(const std::function<bool(std::uint64_t client)>& is_meant);
+  // The leader has dropped the batches that are under way.
+  void send_writes_again();
   // Submits a read on any node. The read is linearizable: it sees every write that any node
   // acknowledged before `now`. With `max_stale` above zero it may miss writes that were
   // acknowledged in the last `max_stale` before `now`. With `encode` it may become a LongRead.
@@ -77,6 +84,9 @@ class Replica {
   // REQUIRES: the clock showed `now` after the read had arrived.
   void submit_read(Instant now, RequestKey key, const kv::Call& call, Duration max_stale = {},
                    ReplyEncoder encode = nullptr);
+  // Submits a barrier for a login. A node in doubt answers it too, because an operator must be able
+  // to remove the faulty member.
+  void submit_login_read(Instant now, RequestKey key, const kv::Call& call);
   // Returns the reply to a read with flag::kFast, unless it must be submitted. Requires the same,
   // and that the client has no other request.
   std::optional<kv::Reply> read_at_once(Instant now, const kv::Call& call);
@@ -205,6 +215,11 @@ class Replica {
   // This node's writes are numbered from 1. All up to last_finished_write() have their replies.
   std::uint64_t last_submitted_write() const;
   std::uint64_t last_finished_write() const;
+  Instant oldest_write_at() const;  // see WriteQueue::oldest_added_at()
+  // Whether this node refuses all requests because its data differs from that of other members, and
+  // the text that says so; see StateCheck.
+  bool may_be_wrong() const;
+  std::string objection_to_data() const;
   // If this node's data is damaged: the nodes with the right data, which are a majority. Otherwise
   // empty. A damaged node refuses all requests, and must get the data of the others.
   const std::set<NodeId>& healthy_nodes() const;

@@ -46,7 +46,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
       snapshots(config, nonce, initial.snapshot, core, machine, output),
       cooling(config, nonce, machine, output, initial.loaded_values, initial.cold_files),
       repair(config, core, machine, output, initial.loaded_values),
-      state_check(config.raft.id),
+      state_check(config.raft.id, initial.doubt, machine.applied_index()),
       now(start),
       was_added(core.votes_from().index) {
   CHECK(machine.applied_index() == core.snapshot().index);
@@ -84,6 +84,7 @@ void Replica::State::notice_leader() {
 void Replica::State::send_writes() {
   if (core.fault()) return;
   writes.set_rules(machine.rules());
+  writes.finish_withdrawals();
   if (core.is_leader() && now >= offset_check_due) watch_clock_offset();
   proposer.step(now);
   if (core.is_leader() || !core.leader()) return;
@@ -182,8 +183,43 @@ std::optional<kv::Reply> Replica::State::refuse_all() const {
     return kv::Reply::error(resp::ErrorCode::kLoading,
                             {"this node is receiving the data from the other nodes"});
   }
-  if (!state_check.is_damaged()) return std::nullopt;
-  return kv::Reply::error(resp::ErrorCode::kDamaged);
+  return refuse_wrong_data();
+}
+
+std::optional<kv::Reply> Replica::State::refuse_wrong_data() const {
+  if (!state_check.may_be_wrong()) return std::nullopt;
+  if (state_check.is_damaged()) return kv::Reply::error(resp::ErrorCode::kDamaged);
+  return kv::Reply::error(resp::ErrorCode::kLoading,
+                          {state_check.objection() + "; see `holdfast doctor`"});
+}
+
+// Replaces the replies to the requests that were accepted before the difference was noticed.
+void Replica::State::withhold_wrong_data(std::vector<Completion>& completions) {
+  if (!state_check.may_be_wrong()) return login_reads.clear();
+  for (Completion& completion : completions) {
+    if (completion.timings.was_in_log) {
+      completion.reply = kv::Reply::error(
+          resp::ErrorCode::kUnknownOutcome,
+          {"the command was executed, but its reply may be wrong: " + state_check.objection()});
+    } else if (!completion.reply.is_error() && login_reads.erase(completion.key.client) == 0) {
+      completion = {completion.key, *refuse_wrong_data()};
+    }
+  }
+}
+
+std::optional<wire::StateDigest> Replica::State::state_to_compare() const {
+  const auto history = snapshots.has_keys() ? machine.history() : std::nullopt;
+  if (!history) return std::nullopt;
+  return wire::StateDigest{machine.applied_index(), *history};
+}
+
+void Replica::State::follow_state_check() {
+  if (auto error = state_check.step(now, core.membership()))
+    output.errors.push_back(std::move(*error));
+  // The folder of a node that has lost its files may belong to another node by now.
+  if (disk.are_files_lost()) return;
+  if (auto doubt = state_check.take_changed_doubt())
+    output.snapshot_jobs.emplace_back(job::StoreDoubt{std::move(*doubt)});
 }
 
 void Replica::State::gather_completions() {
@@ -202,8 +238,9 @@ void Replica::State::gather_completions() {
   for (Notice& notice : output.notices) notice.completions_before += output.completions.size();
   gather(std::move(written));
   gather(reads.take_completions());
-  gather(members.take_completions());
   gather(snapshots.take_completions());
+  withhold_wrong_data(output.completions);
+  gather(members.take_completions());
 }
 
 void Replica::State::run_core() {
@@ -308,8 +345,11 @@ bool Replica::State::apply(const raft::Committed& next) {
     // rules are in force. Writes that arrived earlier were not checked.
     writes.refuse_if([this](kv::Args args) { return check_rules(kv::parse_logged_call(args)); });
   }
-  if (const auto digest = machine.digest_to_compare())
-    note_digest(core.id(), digests_to_tell.emplace_back(machine.applied_index(), *digest));
+  if (const auto digest = machine.digest_to_compare()) {
+    digests_to_tell.push_back({machine.applied_index(), *digest});
+    state_check.add(core.id(), digests_to_tell.back(), core.membership());
+    holds_results |= state_check.awaits_votes();
+  }
   if (is_command && !core.is_leader() && clock.estimate(now) > machine.cluster_time_ms() + kLateMs)
     machine.indexer().note_late_entry();
   if (!was_paused) note_time(next.entry.term);
@@ -323,16 +363,12 @@ void Replica::State::note_report(NodeId peer, const wire::Report& report) {
   if (report.unix_ms) wall_clocks.reported(peer, now, *report.unix_ms);
   disk.members().receive(now, peer, report);
   if (report.serving && peer == core.leader()) disk.note_committed(report.serving->applied);
-  for (const wire::StateDigest& state : report.digests) note_digest(peer, state);
+  state_check.receive(peer, report, state_to_compare(), core.membership());
+  holds_results |= state_check.awaits_votes();
   if (report.cluster_ms && peer == core.leader()) clock.reported(now, *report.cluster_ms);
   snapshots.turns().receive(now, peer, report);
   evictor.receive(now, peer, report);
   repair.receive(now, peer, report);
-}
-
-void Replica::State::note_digest(NodeId node, const wire::StateDigest& state) {
-  auto error = state_check.add(node, state, core.membership());
-  if (error) output.errors.push_back(std::move(*error));
 }
 
 void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "replica/cluster_clock.hpp"
@@ -32,6 +33,10 @@ struct Replica::State {
   void notice_membership();
   bool find_out_whether_joining() const;
   std::optional<kv::Reply> refuse_all() const;
+  std::optional<kv::Reply> refuse_wrong_data() const;
+  void withhold_wrong_data(std::vector<Completion>& completions);
+  std::optional<wire::StateDigest> state_to_compare() const;
+  void follow_state_check();
   std::optional<kv::Reply> check_rules(const kv::Call& call) const {
     return machine.check_rules(call, proposer.known_rules());
   }
@@ -72,7 +77,6 @@ struct Replica::State {
     config.entry_in_execution->store(entry.value(), std::memory_order_relaxed);
   }
   void note_report(NodeId peer, const wire::Report& report);
-  void note_digest(NodeId node, const wire::StateDigest& state);
   void note_alive(NodeId peer, const wire::Alive& alive);
   Duration work_patience() const;
   void extend_deadlines(Instant busy);
@@ -115,6 +119,7 @@ struct Replica::State {
   WriteCheck write_check{machine, fetch_limits, writes};
   StateCheck state_check;
   std::vector<wire::StateDigest> digests_to_tell;  // see take_report()
+  std::set<std::uint64_t> login_reads;             // clients; see Replica::submit_login_read()
 
   Instant now;                                          // of the last call
   Leadership leadership;                                // as of the last notice_leader()

@@ -11,6 +11,7 @@
 #include "kv/store/snapshot_chunk.hpp"
 #include "raft/effects.hpp"
 #include "replica/types.hpp"
+#include "storage/doubt_file.hpp"
 #include "storage/snapshot/snapshot_store.hpp"
 
 namespace holdfast::replica {
@@ -133,13 +134,17 @@ struct Free {
 };
 // Gives freed memory back to the operating system, after the log was replayed or a state was freed.
 struct ReturnMemory {};
+// See storage::write_doubt_file().
+struct StoreDoubt {
+  std::optional<storage::Doubt> doubt;
+};
 }  // namespace job
 using SnapshotJob =
     std::variant<job::BeginSnapshot, job::AddChunk, job::FinishSnapshot, job::AbandonSnapshot,
                  job::ReadChunk, job::Pin, job::DeleteFile, job::BeginReceive, job::ReceiveChunk,
                  job::CheckReceived, job::FinishReceive, job::AbandonReceive, job::Fetch,
                  job::LoadEntries, job::Free, job::ReturnMemory, job::ReceiveColdBytes,
-                 job::ReadColdBytes, job::WriteColdValues, job::TidyColdFiles>;
+                 job::ReadColdBytes, job::WriteColdValues, job::TidyColdFiles, job::StoreDoubt>;
 
 // The results of the jobs. AbandonSnapshot, AbandonReceive, Pin, DeleteFile and Free have none, and
 // BeginSnapshot has one only if it fails.

@@ -70,6 +70,12 @@ void SnapshotWorker::release_files_of_deleted_snapshots() {
   });
 }
 
+// A failure is ignored, because the other members tell this node of the difference again.
+SnapshotWorker::Outcome SnapshotWorker::on(const job::StoreDoubt& store) {
+  static_cast<void>(storage::write_doubt_file(*disk_, dir_, store.doubt));
+  return std::nullopt;
+}
+
 SnapshotWorker::Outcome SnapshotWorker::on(const job::BeginSnapshot& begin) {
   making_ = begin.number;
   storage::IoResult<void> begun;

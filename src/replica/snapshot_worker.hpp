@@ -77,6 +77,7 @@ class SnapshotWorker {
   Outcome on(const job::ReadColdBytes& read);
   Outcome on(job::WriteColdValues& write);
   Outcome on(const job::TidyColdFiles& tidy);
+  Outcome on(const job::StoreDoubt& store);
   Outcome on(const job::Free&) { return std::nullopt; }
   Outcome on(const job::ReturnMemory&) { return std::nullopt; }  // see server::SnapshotThread
 

@@ -128,7 +128,7 @@ bool Replica::is_current() const {
 }
 
 bool Replica::is_ready() const {
-  return state_->writes.has_opened() && !state_->is_joining && !state_->state_check.is_damaged();
+  return state_->writes.has_opened() && !state_->is_joining && !may_be_wrong();
 }
 
 bool Replica::can_elect() const {
@@ -165,6 +165,18 @@ std::uint64_t Replica::last_finished_write() const {
 
 bool Replica::has_unsent_writes() const {
   return state_->proposer.waiting_bytes() > 0;
+}
+
+Instant Replica::oldest_write_at() const {
+  return state_->writes.oldest_added_at();
+}
+
+bool Replica::may_be_wrong() const {
+  return state_->state_check.may_be_wrong();
+}
+
+std::string Replica::objection_to_data() const {
+  return state_->state_check.objection();
 }
 
 const std::set<NodeId>& Replica::healthy_nodes() const {

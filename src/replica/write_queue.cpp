@@ -33,17 +33,28 @@ kv::Reply unknown_outcome() {
        "still be"});
 }
 
+std::string encoded_reply(const kv::Reply& reply) {
+  std::string bytes;
+  Writer out(bytes);
+  kv::encode(reply, out);
+  return bytes;
+}
+
 }  // namespace
 
 std::string null_reply() {
-  std::string null;
-  Writer reply(null);
-  kv::encode(kv::Reply::null(), reply);
-  return null;
+  return encoded_reply(kv::Reply::null());
+}
+
+kv::Reply withdrawn_reply() {
+  return kv::Reply::error(resp::ErrorCode::kClusterDown,
+                          {"the client has closed its connection, and a node has stalled or lost "
+                           "its leader; the command was not executed"});
 }
 
 std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::Call& call,
                                          bool names_user) {
+  if (withdrawn_.contains(key.client)) return withdrawn_reply();
   const kv::LoggedWords logged(call);
   const kv::Args args = logged.words();
   std::size_t size = 0;
@@ -81,12 +92,35 @@ void WriteQueue::cancel(RequestKey key) {
   if (found == blocking_.end()) return;
   const bool is_numbered = !numbered_.empty() && found->second <= numbered_.back().arrival;
   std::deque<Write>& writes = is_numbered ? numbered_ : waiting_;
-  const auto write = std::ranges::lower_bound(writes, found->second, {}, &Write::arrival);
-  const std::size_t old_cost = cost(*write);
-  write->command.assign(std::array<std::string_view, 2>{kv::kLocalReply, null_reply()});
-  bytes_ += cost(*write) - old_cost;
-  if (is_numbered && std::cmp_less(write - writes.begin(), sent_))
-    sent_bytes_ += cost(*write) - old_cost;
+  replace(*std::ranges::lower_bound(writes, found->second, {}, &Write::arrival), null_reply());
+}
+
+void WriteQueue::replace(Write& write, std::string_view reply) {
+  const std::size_t old_cost = cost(write);
+  write.command.assign(std::array<std::string_view, 2>{kv::kLocalReply, reply});
+  bytes_ += cost(write) - old_cost;
+  const bool is_sent = sent_ > 0 && write.arrival <= numbered_[sent_ - 1].arrival;
+  if (is_sent) sent_bytes_ += cost(write) - old_cost;
+}
+
+void WriteQueue::withdraw_if(const std::function<bool(std::uint64_t client)>& is_meant) {
+  const std::string reply = encoded_reply(withdrawn_reply());
+  for (Write& write : numbered_) {
+    if (!write.key || write.is_withdrawn || !is_meant(write.key->client)) continue;
+    write.is_withdrawn = true;
+    replace(write, reply);
+  }
+  for (Write& write : waiting_) {
+    if (!is_meant(write.key->client)) continue;
+    bytes_ -= cost(write);
+    finish(write, withdrawn_reply());
+  }
+  std::erase_if(waiting_, [](const Write& write) { return write.is_answered; });
+}
+
+void WriteQueue::finish_withdrawals() {
+  if (!std::exchange(has_withdrawals_, false)) return;
+  withdraw_if([this](std::uint64_t client) { return withdrawn_.contains(client); });
 }
 
 void WriteQueue::refuse_if(const std::function<std::optional<kv::Reply>(kv::Args)>& check) {
@@ -325,6 +359,11 @@ Completion* WriteQueue::finish(Write& write, kv::Reply&& reply) {
 std::uint64_t WriteQueue::next_client(Index epoch) const {
   if (epoch != epoch_ || numbered_.empty() || !numbered_.front().key) return 0;
   return numbered_.front().key->client;
+}
+
+Instant WriteQueue::oldest_added_at() const {
+  if (given_up_ < numbered_.size()) return numbered_[given_up_].deadline - config_.request_timeout;
+  return waiting_.empty() ? Instant::max() : waiting_.front().deadline - config_.request_timeout;
 }
 
 Instant WriteQueue::next_deadline() const {

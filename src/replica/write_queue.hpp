@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ namespace holdfast::replica {
 
 // The argument with which kv::kLocalReply changes nothing and replies with null.
 std::string null_reply();
+// The reply to a write that WriteQueue has withdrawn, and that was not executed.
+kv::Reply withdrawn_reply();
 
 // The writes of this node's clients, from submission until this node has applied them.
 //
@@ -52,6 +55,15 @@ class WriteQueue {
   // sent already, the leader may have either of the two. Both have the same number, so replicas
   // execute only one.
   void cancel(RequestKey key);
+  // Keeps the writes of some clients from being sent, or sent again. A write that has no number yet
+  // gets withdrawn_reply() at once. One that has a number is replaced as by cancel(), so its reply
+  // tells whether an earlier copy was executed.
+  void withdraw_if(const std::function<bool(std::uint64_t client)>& is_meant);
+  // Does the same for one client, and refuses its further writes until forget_client(). The queue
+  // is searched by the next finish_withdrawals(), once for all such clients.
+  void withdraw(std::uint64_t client) { has_withdrawals_ |= withdrawn_.insert(client).second; }
+  void finish_withdrawals();
+  void forget_client(std::uint64_t client) { withdrawn_.erase(client); }
   // Completes the writes that were never sent and for which `check` returns an error.
   void refuse_if(const std::function<std::optional<kv::Reply>(kv::Args)>& check);
   // The next three functions identify a write by its last_added(). hold_from() keeps that write and
@@ -104,6 +116,8 @@ class WriteQueue {
     return waiting_.empty() ? arrivals_ : waiting_.front().arrival - 1;
   }
   std::size_t unsent_bytes() const { return bytes_ - sent_bytes_; }
+  // When the oldest write without a reply was added; Instant::max() if there is none.
+  Instant oldest_added_at() const;
   Instant next_deadline() const;  // for tick(); Instant::max() if nothing waits
 
  private:
@@ -116,6 +130,7 @@ class WriteQueue {
     bool names_user = false;
     bool is_blocking = false;
     bool is_answered = false;
+    bool is_withdrawn = false;
   };
   static std::size_t cost(const Write& write) {
     return write.command.size() + kRequestOverheadBytes;
@@ -128,6 +143,8 @@ class WriteQueue {
     std::size_t bytes = 0;
   };
   Commands next_commands() const;
+  // Replaces the command by one that only gives this encoded reply.
+  void replace(Write& write, std::string_view reply);
   void begin_batch(Instant now, Commands commands, Writer& out);
   Write& send_next(Instant now);
   Instant end_of(Instant deadline) const;  // with the extension
@@ -155,6 +172,8 @@ class WriteQueue {
   std::uint64_t arrivals_ = 0;
   std::uint64_t held_from_ = kNoWrite;
   std::map<RequestKey, std::uint64_t> blocking_;  // Write::arrival, for cancel()
+  std::set<std::uint64_t> withdrawn_;             // clients; see withdraw()
+  bool has_withdrawals_ = false;                  // finish_withdrawals() has work
 
   Extension extension_;
   Instant executing_since_;  // by Config::stopwatch

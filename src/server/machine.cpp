@@ -128,6 +128,7 @@ void Machine::run_turn() {
     deadline = std::min(deadline, io_threads_->prepare_wait(!node_.replica().is_free()));
   }
   loop_.run_until(deadline);
+  if (node_.has_stalled()) arrivals_.report_closes();
   arrivals_.deliver();
   if (io_threads_) io_threads_->deliver();
   const Ticket persisted(persisted_);

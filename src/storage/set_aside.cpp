@@ -4,6 +4,7 @@
 #include "base/integer.hpp"
 #include "storage/commit_file.hpp"
 #include "storage/data_folder.hpp"
+#include "storage/doubt_file.hpp"
 
 namespace holdfast::storage {
 namespace {
@@ -11,8 +12,8 @@ namespace {
 constexpr std::string_view kDamagedPrefix = "damaged-";
 // The identity is moved first. Without it, no node can start with the log and the snapshots that
 // are still there.
-constexpr auto kMoved =
-    std::to_array<std::string_view>({"identity", kCommitFileName, "log", "snapshot", "cold"});
+constexpr auto kMoved = std::to_array<std::string_view>(
+    {"identity", kCommitFileName, kDoubtFileName, "log", "snapshot", "cold"});
 
 using Names = std::vector<std::string>;
 

@@ -24,6 +24,10 @@ void fields(auto& io, Is<StateDigest> auto& m) {
   io.field(m.index);
   io.field(m.digest);
 }
+void fields(auto& io, Is<TermCount> auto& m) {
+  io.field(m.term);
+  io.field(m.count);
+}
 void fields(auto& io, Is<ServingState> auto& m) {
   io.field(m.applied);
   io.field(m.unapplied);
@@ -40,7 +44,8 @@ void fields(auto& io, Is<Count> auto& m) {
   io.field(m.count);
 }
 template <class M>
-concept ReportPart = Is<M, Count> || Is<M, StateDigest> || Is<M, ServingState> || Is<M, Waiters>;
+concept ReportPart =
+    Is<M, Count> || Is<M, StateDigest> || Is<M, TermCount> || Is<M, ServingState> || Is<M, Waiters>;
 
 class FieldWriter {
  public:

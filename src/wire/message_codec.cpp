@@ -104,9 +104,20 @@ void fields(auto& io, Is<raft::SuspicionResponse> auto& m) {
   io.field(m.number);
   io.field(m.clearing);
 }
-void fields(auto& io, Is<Forward> auto& m) {
+void fields(FieldWriter& io, const Forward& m) {
   io.field(m.term);
   io.field(m.batch);
+  if (m.serial == 0) return;
+  io.field(m.round);
+  io.field(m.serial);
+}
+void fields(FieldReader& io, Forward& m) {
+  io.field(m.term);
+  io.field(m.batch);
+  if (io.at_end()) return;
+  io.field(m.round);
+  io.field(m.serial);
+  if (m.serial == 0) m.round = 0;
 }
 
 void fields(auto& io, Is<SnapshotChunk> auto& m) {
@@ -207,6 +218,12 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(28, m.compressed_health);
   visit(41, m.count);
   visit(42, m.is_suspect);
+  visit(50, m.batch_round);
+  visit(51, m.batches_sent);
+  visit(52, m.doubts_since);
+  visit(53, m.opponents);
+  visit(54, m.state);
+  visit(55, m.abstains);
 }
 void fields(FieldWriter& io, const Report& m) {
   for_each_tagged(m, [&](std::uint16_t tag, const auto& value) { io.tagged(tag, value); });

@@ -81,6 +81,10 @@ struct Hello {
 struct Forward {
   Term term;  // the term in which the receiver is the leader, as far as the sender knows
   Payload batch;
+  // From feature::kDatedBatches on, these two date the batch; see node::BatchRound. Otherwise they
+  // are zero, and are not sent.
+  std::uint64_t round = 0;
+  std::uint64_t serial = 0;
 
   bool operator==(const Forward&) const = default;
 };
@@ -191,6 +195,14 @@ struct StateDigest {
   bool operator==(const StateDigest&) const = default;
 };
 
+// A number that has a meaning only within one term.
+struct TermCount {
+  Term term;
+  std::uint64_t count = 0;
+
+  bool operator==(const TermCount&) const = default;
+};
+
 // How well the sender can serve its clients; see node::PeerMonitor.
 struct ServingState {
   Index applied;
@@ -248,6 +260,15 @@ struct Report {
   std::optional<Payload> compressed_health = {};
   std::optional<Count> count = {};  // the sender's count for the receiver, which is on its disk
   bool is_suspect = false;          // counts only together with `serving`; see raft/suspects.cpp
+  // These two are for node::BatchRound. The first is from the leader, and the second for it.
+  std::optional<TermCount> batch_round = {};
+  std::optional<TermCount> batches_sent = {};
+  // The next four are for replica::StateCheck. The sender's data differs from that of `opponents`
+  // since this entry; these two count only together with `serving`.
+  Index doubts_since = {};
+  std::vector<NodeId> opponents = {};
+  std::optional<StateDigest> state = {};  // is sent only while some member is in doubt
+  bool abstains = false;                  // `digests` and `state` are no votes
 
   bool operator==(const Report&) const = default;
 };

@@ -202,6 +202,8 @@ std::vector<Fault> faults_of_one_node() {
          f.shards.push_back({.shard = 3, .nodes = 3, .nodes_up = 3, .is_up = true});
        },
        "for 9 slots, and shard 1 only 1"},
+      {"wrong_data", [](Member&, Facts& f) { f.obstacles.wrong_data = "its data differs"; },
+       "its data differs"},
       {"shard_stopped", [](Member&, Facts& f) { f.obstacles.shard_refusal = "it was replaced"; },
        "it was replaced"},
       {"old_shard", [](Member&, Facts& f) { f.obstacles.claiming_shard = 2; }, "Shard 2 of an"},

@@ -42,6 +42,30 @@ TEST_F(WriteQueueTest, WriteAboveTheLimit_IsAcceptedOnlyAlone) {
   EXPECT_TRUE(queue.add(now, {1, ++request}, kv::parse_logged_call(set)));
 }
 
+TEST_F(WriteQueueTest, ClientIsWithdrawn_OnlyTheWritesOfOthersAreSentAgain) {
+  const std::vector<std::string_view> wanted{"SET", "k", "wanted"};
+  const std::vector<std::string_view> old{"SET", "k", "old"};
+  add(1, old);
+  EXPECT_FALSE(queue.add(now, {2, 1}, kv::parse_logged_call(wanted)));
+  number_all();
+  add(1, old);
+  queue.withdraw(1);
+  queue.finish_withdrawals();
+  const auto unsent = queue.take_completions();
+  ASSERT_EQ(unsent.size(), 1u);
+  EXPECT_EQ(unsent[0].key.request, 2u);
+  EXPECT_EQ(unsent[0].reply, withdrawn_reply());
+  EXPECT_EQ(queue.add(now, {1, 3}, kv::parse_logged_call(old)), withdrawn_reply());
+  EXPECT_EQ(queue.unsent_bytes(), 0u);
+
+  queue.send_again();
+  const std::string batch = queue.next_batch(now);
+  EXPECT_TRUE(batch.contains("wanted"));
+  EXPECT_FALSE(batch.contains("old"));
+  Reader in(batch);
+  EXPECT_EQ(std::get<kv::CommandBatch>(kv::get_batch(in).value()).count, 2u);
+}
+
 TEST_F(WriteQueueTest, Expired_AreUnknownIfSentAndRefusedIfNot) {
   add(2);
   number_all();

@@ -48,6 +48,7 @@ std::vector<PeerMessage> one_of_each() {
       Message(ReadIndexResponse{Term(4), 77, true, Index(5), 1'700'000'000'000}),
       Message(TimeoutNow{Term(4)}),
       Forward{Term(4), Payload("batch")},
+      Forward{Term(4), Payload("dated batch"), 2, 7},
       Alive{Term(7), true},
       ChannelFrame{1, 2, true, false, 3, 4, 5, 6, 7, Payload("fragment")},
       Report{.serving = ServingState{Index(7), 2, true, false, true},

@@ -159,6 +159,10 @@ Reply do_ping(LocalCall& call) {
     return Reply::error(resp::ErrorCode::kMasterDown,
                         {"this shard has stopped serving; see `holdfast doctor`"});
   }
+  if (call.services.replica.may_be_wrong()) {
+    return Reply::error(resp::ErrorCode::kMasterDown,
+                        {"the data of this node may be wrong; see `holdfast doctor`"});
+  }
   // RESP2 clients that have subscribed take every reply for a message, which is an array.
   if (call.client.protocol == resp::Protocol::kResp2 &&
       call.services.shared.subscriptions.has_client(call.client.id)) {

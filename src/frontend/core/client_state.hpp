@@ -88,6 +88,13 @@ struct ClientState {
 
   bool closing = false;  // ignores further input, and closes when all replies are sent
 
+  // The client has closed the connection, or at least its sending side.
+  bool has_hung_up = false;
+  // The client has been waiting for a reply since this time. It stays as it is after a hang-up.
+  Instant waits_since;
+  // The client has hung up during or after an outage, so no further write of it is executed.
+  bool are_writes_withdrawn = false;
+
   // The client knows that a shard has only some of the keys. Other clients' requests are routed.
   bool takes_one_shard() const { return is_at_shard_port || wants_one_shard; }
   void note_write_at(ShardId shard) { far_writes |= std::uint64_t{1} << shard.value(); }

@@ -80,12 +80,15 @@ class LocalReplica {
   virtual bool is_log_blocked() const { return false; }
   // The client no longer wants what this write takes for it. See replica::Replica::cancel_write().
   virtual void cancel_write(replica::RequestKey key) = 0;
+  // None of the client's writes may be sent from now on; see replica::WriteQueue::withdraw().
+  virtual void withdraw_writes(std::uint64_t /*client*/) {}
   // The client is gone. Its searches that have not begun, at any shard, may end with an error.
   virtual void cancel_searches(std::uint64_t /*client*/) {}
   virtual replica::Status status() const = 0;
   virtual std::uint64_t state_digest() = 0;
   // Whether this node knows a leader, and has applied all entries from before its start.
   virtual bool is_current() const = 0;
+  virtual bool may_be_wrong() const { return false; }  // see replica::Replica::may_be_wrong()
   // Whether any user was changed, also by entries that are not applied yet since the start.
   virtual bool has_users() const = 0;
   // Whether entries from before the start that are not applied yet may change users.

@@ -110,6 +110,8 @@ class Router {
   virtual std::uint64_t epochs_opened(ShardId shard) const = 0;
   // Whether a write that got UNKNOWN at this node may still be executed by the shard.
   virtual bool is_in_doubt(ShardId shard) const = 0;
+  // Whether this other shard was out of reach, or has had an outage, at some time after `since`.
+  virtual bool had_outage_since(ShardId /*shard*/, Instant /*since*/) const { return false; }
   // Whether reads at this node's own shard must go through the log. That is the case while a write
   // at this shard is in doubt (see above), and a later write has succeeded at another shard. In the
   // log, the read runs only after the outcome of the doubtful write is settled.

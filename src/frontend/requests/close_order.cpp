@@ -125,6 +125,7 @@ Verdict CloseOrder::give_up(const ClientCall& call) {
 }
 
 void CloseOrder::note_submitted(std::uint64_t request) {
+  if (slots_.empty()) keyless_ = request;
   remove_repeated_slots(slots_);
   for (const std::uint16_t slot : slots_) {
     pending_.push_back({request, slot});
@@ -137,6 +138,7 @@ void CloseOrder::note_answer(const replica::Completion& completion) {
   // earlier writes that got UNKNOWN (`doubtful_`) can no longer execute.
   if (completion.timings.was_in_log) doubtful_.clear();
   const std::uint64_t request = completion.key.request;
+  if (request == keyless_) keyless_ = 0;
   auto write = pending_.begin();
   if (write != pending_.end() && write->request < request)
     write = std::ranges::lower_bound(pending_, request, {}, &Pending::request);
@@ -159,6 +161,7 @@ void CloseOrder::note_answer(const replica::Completion& completion) {
 // A blocking command such as BLPOP may be dropped without a reply when its client disconnects. It
 // is always the connection's last request, so only the end of pending_ is checked.
 void CloseOrder::forget_dropped() {
+  if (keyless_ >= replies_.next_number()) keyless_ = 0;
   while (!pending_.empty() && pending_.back().request >= replies_.next_number()) {
     if (close_ != 0) abandoned_.remove({Stage::kSubmitted, pending_.back().slot, close_});
     pending_.pop_back();

@@ -79,7 +79,7 @@ class CloseOrder final : public HoldReason {
   // Must be called when a request may have been dropped without a reply.
   void forget_dropped();
   bool has_abandoned_writes() const {
-    return close_ != 0 && (!pending_.empty() || !input_.empty());
+    return close_ != 0 && (!pending_.empty() || !input_.empty() || keyless_ != 0);
   }
   bool is_input_awaited() const { return abandoned_.is_input_awaited(close_); }
 
@@ -122,6 +122,9 @@ class CloseOrder final : public HoldReason {
   std::set<std::uint16_t> doubtful_;  // slots of the writes that have got UNKNOWN before the close
   std::vector<std::uint16_t> input_;  // slots of the writes that were in the input at the close
   std::uint64_t close_ = 0;           // the sequence number of this connection's close, or zero
+  // The last unanswered request in the log that writes no slot, such as PUBLISH, or zero. Nobody
+  // waits for it, but the connection must stay, so that an outage can withdraw it.
+  std::uint64_t keyless_ = 0;
   // The value of AbandonedWrites::last_close() when the held command arrived. The command does not
   // wait for connections that were closed later.
   std::optional<std::uint64_t> follows_;

@@ -119,6 +119,11 @@ void ConnectionContext::submit_local(const LocalCommand& command, kv::Args args)
   }
 }
 
+void ConnectionContext::withdraw_writes() {
+  client.are_writes_withdrawn = true;
+  services.replica.withdraw_writes(client.id);
+}
+
 void ConnectionContext::apply_limits() {
   resp::RequestLimits limits;
   limits.authenticated = client.authenticated;

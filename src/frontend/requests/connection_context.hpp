@@ -62,6 +62,8 @@ struct ConnectionContext {
   // Like run_now(), but also records the command in the statistics and the logs.
   kv::Reply execute_local(const LocalCommand& command, kv::Args args);
   void submit_local(const LocalCommand& command, kv::Args args);
+  // No further write of this client is sent. All are withdrawn, so that a pipeline gets no hole.
+  void withdraw_writes();
   void apply_limits();
   ConnectionLoad load() const;
 

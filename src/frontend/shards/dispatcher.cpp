@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "config/outage_time.hpp"
 #include "frontend/replies/reply_writer.hpp"
 #include "frontend/shards/whole_store.hpp"
 #include "kv/core/text.hpp"
@@ -144,7 +145,9 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
   count_bytes(dispatch, dispatch.command.size() + replica::kRequestOverheadBytes);
   const bool is_local = is_own(dispatch.shard);
 
-  if (dispatch.is_overtaken) {
+  if (must_withdraw(dispatch)) {
+    give_up(id.request, "the client has closed its connection, and a node has stalled or is down");
+  } else if (dispatch.is_overtaken) {
     give_up(id.request, "its shard has changed, and a later command for its slot came first");
   } else if (dispatch.refusals > kRefusalsAfterTimeout && c_.now - dispatch.since >= timeout) {
     give_up(id.request, "a shard is down, or has not got its slots in time");
@@ -174,6 +177,16 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
     submit(dispatch, note_sent(dispatch));
   }
   return true;
+}
+
+// The client of a closed connection may have repeated this write at another node during an outage
+// of the shard.
+bool Dispatcher::must_withdraw(const Dispatch& dispatch) {
+  const ClientState& client = c_.client;
+  if (!client.has_hung_up || !dispatch.how.may_write) return false;
+  if (!is_own(dispatch.shard) && router().had_outage_since(dispatch.shard, client.waits_since))
+    c_.withdraw_writes();
+  return client.are_writes_withdrawn;
 }
 
 // Returns a shard that the request needs, but that is not ready. Returns zero if all are ready.
@@ -314,6 +327,10 @@ void Dispatcher::note_refusal(Dispatch& dispatch, replica::Completion& completio
   const auto moved = kv::moved_slot(completion.reply);
   if (moved && dispatch.route.slot.value_or(kHomeSlot) == kHomeSlot)
     dispatch.route.slot = moved->owner == kHomeShard ? kHomeSlot : moved->slot;
+  // A move holds a request for so long only if one of its shards has had an outage.
+  if (moved && c_.client.has_hung_up &&
+      c_.now - dispatch.since > config::far_outage_time(c_.settings))
+    c_.withdraw_writes();
   unsent_.insert(dispatch.id);
   // Back off after repeated refusals. Only the oldest request's refusals count, because a shard may
   // refuse later requests merely to keep them in order.

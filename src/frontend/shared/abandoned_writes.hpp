@@ -44,6 +44,15 @@ class AbandonedWrites {
   // The last time at which an abandoned write was executed.
   Instant progress_at() const { return progress_at_; }
 
+  // An outage is a time in which this node has stalled, or was out of touch with its leader; see
+  // node::Outages. `until` is Instant::max() while the outage lasts.
+  void note_outage(Instant until) { outage_until_ = until; }
+  // The node has stalled if its present turn has not ended by this time.
+  void expect_turn_by(Instant time) { turn_due_ = time; }
+  bool had_outage_since(Instant since, Instant now) const {
+    return outage_until_ > since || now > turn_due_;
+  }
+
   // Returns true if `client` must wait for an abandoned write that is in `stage` and uses one of
   // `slots`. Only connections with a close number up to `until` count. take_woken() returns the
   // client once that write is removed.
@@ -77,6 +86,8 @@ class AbandonedWrites {
   std::set<std::pair<Instant, std::uint64_t>> deadlines_;
   std::uint64_t last_close_ = 0;
   Instant progress_at_;
+  Instant outage_until_;
+  Instant turn_due_ = Instant::max();
 };
 
 }  // namespace holdfast::frontend

@@ -1,5 +1,6 @@
 #include "base/checksum.hpp"
 #include "kv/machine/state.hpp"
+#include "kv/machine/state_machine.hpp"
 #include "kv/store/key_scan.hpp"
 
 // How replicas notice that their states differ; see State::history.
@@ -19,6 +20,11 @@ void State::record(std::string_view payload) {
   if (history == 0) return;
   history = checksum(payload, history);
   if (is_checkpoint()) history = digest_with(digest_of_next_keys());
+}
+
+std::optional<std::uint64_t> StateMachine::history() const {
+  if (state_->pause || state_->history == 0) return std::nullopt;
+  return state_->history;
 }
 
 std::uint64_t State::digest_with(std::uint64_t keys) const {

@@ -205,6 +205,8 @@ class StateMachine {
   // so far, and of another part of the state each time. It exists at a checkpoint only, which is
   // the same entry on every replica. nullopt after all other entries.
   std::optional<std::uint64_t> digest_to_compare() const;
+  // The same checksum after any entry. It has seen the state only up to the last checkpoint.
+  std::optional<std::uint64_t> history() const;
   std::size_t key_count() const;                  // in all databases
   std::vector<DatabaseCounts> databases() const;  // those that have keys
   // Counts what has expired or has been evicted. This is not part of the state: the counts begin at

@@ -22,6 +22,7 @@ enum class MessageType : std::uint8_t {
   kSync = 23,
   kResults = 24,
   kResultsTaken = 25,
+  kInterrupted = 26,
 };
 
 }  // namespace holdfast::node

@@ -41,6 +41,11 @@ void Client::received(Instant now, std::string_view bytes) {
 
 void Client::ended() {
   if (!is_draining_) connection_.suspect_departure();
+  connection_.note_hang_up();
+  end_input();
+}
+
+void Client::end_input() {
   has_ended_ = true;
   connection_.note_close(backlog_.chunks());
   pass_end();
@@ -59,6 +64,7 @@ void Client::closed() {
   if (!std::exchange(is_open_, false)) return;
   has_ended_ = true;
   is_sending_ = false;
+  connection_.note_hang_up();
   connection_.disconnect();
   connection_.note_close(backlog_.chunks());
   clients_.buffers_.update(account_, {});
@@ -233,7 +239,7 @@ void Client::drain() {
   if (connection_.wants_read()) stream_.read_arrived();
   is_draining_ = true;
   if (backlog_.empty()) connection_.end_of_input();
-  ended();
+  end_input();
 }
 
 void Client::end() {

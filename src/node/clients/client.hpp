@@ -25,6 +25,9 @@ class Client {
 
   // Events of the stream:
   void received(Instant now, std::string_view bytes);
+  // The client has closed its side. Its remaining input follows, and then ended() or closed(). A
+  // stream that can't tell this early need not call it.
+  void hung_up(Instant now) { connection_.note_hang_up(now); }
   // The client will send nothing more. It still gets its replies.
   void ended();
   // The kernel has taken all bytes of the last ClientStream::send().
@@ -44,6 +47,7 @@ class Client {
   bool matches(const frontend::ClientFilter& filter) const {
     return filter.matches(state(), connection_.load());
   }
+  void end_input();
   void touch();
   void measure();
   void measure_output(Instant now);

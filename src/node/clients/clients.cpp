@@ -482,6 +482,14 @@ std::size_t Clients::close_subscribers() {
   return kill({.conditions = {listens}});
 }
 
+void Clients::close_listeners() {
+  close_subscribers();
+  const auto waits = [](const frontend::ClientState& client, const frontend::ConnectionLoad& load) {
+    return load.is_waiting || client.tracking.is_on;
+  };
+  kill({.conditions = {waits}});
+}
+
 void Clients::send_away(Instant now,
                         const std::function<std::optional<kv::Reply>(std::string_view)>& moved) {
   const frontend::Waiters& waiters = services_.shared.waiters;

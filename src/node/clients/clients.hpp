@@ -104,6 +104,9 @@ class Clients final : public frontend::ConnectedClients {
   // Closes the connections of those that have subscribed to a channel, or whose pending transaction
   // may have, at the end of the turn. Returns how many there are.
   std::size_t close_subscribers();
+  // Also closes those of blocked clients and clients with tracking. They all send no request that
+  // could be refused, so they would wait for ever at a node that has stopped serving.
+  void close_listeners();
   // Ends the waits and the subscriptions that concern a slot of another shard. `moved` returns the
   // reply for a key of database 0, or nullopt if the key stays.
   void send_away(Instant now,

@@ -32,6 +32,10 @@ class Downstream {
   void flush(Instant now, Channels& channels, const kv::Forwarders& forwarders);
   void note_taken(std::uint64_t bytes) { untaken_bytes_ -= std::min(bytes, untaken_bytes_); }
 
+  // While this is set, the peer's requests for the log may be old; see forwarded::Interrupted.
+  bool is_interrupted() const { return is_interrupted_; }
+  void set_interrupted(bool is_interrupted) { is_interrupted_ = is_interrupted; }
+
   NodeId peer() const { return peer_; }
   std::uint64_t stream() const { return stream_; }
   std::size_t unsent_bytes() const { return unsent_bytes_; }
@@ -46,6 +50,7 @@ class Downstream {
   std::size_t unsent_bytes_ = 0;
   std::uint64_t untaken_bytes_ = 0;
   Instant moved_at_;
+  bool is_interrupted_ = false;
 };
 
 using Downstreams = std::map<std::uint64_t, Downstream>;  // by id

@@ -23,6 +23,9 @@ Forwarder::Forwarder(Context& node, Channels& channels, Clients& clients,
   channels.on_reset(dropped);
   channels.on<forwarded::Dropped>(
       [dropped](NodeId from, forwarded::Dropped end) { dropped(from, end.stream); });
+  channels.on<forwarded::Interrupted>([this](NodeId from, forwarded::Interrupted message) {
+    if (shard_of(from)) upstream_of(shard_of(from)).interrupted(from, message);
+  });
   channels.on<forwarded::Results>(std::bind_front(&Forwarder::receive, this));
   if (state().is_sharded()) note_own_state();
 }
@@ -39,6 +42,11 @@ std::uint64_t Forwarder::epochs_opened(ShardId shard) const {
 bool Forwarder::is_in_doubt(ShardId shard) const {
   return shard == state().own ? node_.replica.has_writes_in_doubt()
                               : upstreams_.at(shard).is_in_doubt();
+}
+
+bool Forwarder::had_outage_since(ShardId shard, Instant since) const {
+  const auto upstream = upstreams_.find(shard);
+  return upstream != upstreams_.end() && upstream->second.had_outage_since(since);
 }
 
 bool Forwarder::prepare(std::uint64_t client, ShardId shard, bool is_stale_read) {

@@ -18,6 +18,7 @@ class Forwarder final : public frontend::Router {
   std::uint64_t refusals(ShardId shard) const override;
   std::uint64_t epochs_opened(ShardId shard) const override;
   bool is_in_doubt(ShardId shard) const override;
+  bool had_outage_since(ShardId shard, Instant since) const override;
   bool must_read_through_log() const override { return has_probed_; }
 
   bool prepare(std::uint64_t client, ShardId shard, bool is_stale_read) override;

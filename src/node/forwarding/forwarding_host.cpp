@@ -7,6 +7,7 @@
 #include "frontend/requests/reporting.hpp"
 #include "kv/request/rights.hpp"
 #include "kv/request/transaction.hpp"
+#include "replica/write_queue.hpp"
 
 namespace holdfast::node {
 namespace {
@@ -49,6 +50,14 @@ std::optional<kv::Reply> answer_without_epochs(const kv::Call& call, std::string
   const auto source = kv::Routing::decode(routing).value_or(kv::Routing()).source;
   if (!source || source->epoch == kv::kUnloggedEpoch) return std::nullopt;
   return kv::Reply::refused({kv::Refusal::Kind::kOutOfOrder});
+}
+
+kv::Reply needs_new_epoch() {
+  return kv::Reply::refused({kv::Refusal::Kind::kEpochClosed});
+}
+
+bool names_epoch(std::string_view routing) {
+  return kv::Routing::decode(routing).value_or(kv::Routing()).source.has_value();
 }
 
 }  // namespace
@@ -105,6 +114,28 @@ void ForwardingHost::attach(NodeId peer, const forwarded::Attach& attach) {
   listeners_.attach(id, attach);
   stream.add(forwarded::NewSlots{passed_, true});
   progress_due_ = {};
+  if (has_outage_) interrupt(stream);
+}
+
+void ForwardingHost::begin_outage() {
+  has_outage_ = true;
+  if (!has_epochs() || !state().is_sharded()) return;
+  for (Downstream& stream : streams_ | std::views::values) interrupt(stream);
+  // A node's own request only opens an epoch, which does no harm at any time.
+  node_.replica.withdraw_writes_if([](std::uint64_t client) {
+    return frontend::is_far_client(client) && Downstream::number_of(client) != 0;
+  });
+  requests_.refuse_held(needs_new_epoch());
+}
+
+void ForwardingHost::note_silence(NodeId peer) {
+  if (const auto id = ids_.find(peer); id != ids_.end()) interrupt(streams_.at(id->second));
+}
+
+void ForwardingHost::interrupt(Downstream& stream) {
+  if (!has_epochs()) return;
+  stream.set_interrupted(true);
+  channels_.send(stream.peer(), forwarded::Interrupted{stream.stream()});
 }
 
 void ForwardingHost::receive(std::uint64_t stream, const forwarded::Request& request) {
@@ -124,6 +155,12 @@ void ForwardingHost::receive(std::uint64_t stream, const forwarded::Request& req
     return answer(std::move(*reply));
   }
   if (!kv::is_executable(call)) return answer(kv::not_in_force(call.words[0]));
+  // The peer sends no write between its request for an epoch and the answer. So the writes behind
+  // that request in the stream were sent after the interruption.
+  if (Downstream& from = streams_.at(stream); from.is_interrupted()) {
+    if (names_epoch(request.routing)) return answer(needs_new_epoch());
+    if (call.words[0] == kv::kOpenForwarding) from.set_interrupted(false);
+  }
 
   if (request.how.is_cached) listeners_.expect_reader(client);
   // If a push is in flight, let the blocked clients submit their pops first. Otherwise this request
@@ -145,6 +182,9 @@ void ForwardingHost::complete(replica::Completion&& completion) {
     if (has_client(id)) streams_.at(id).note_barrier(request);
     return;
   }
+  if (completion.reply.is_error(resp::ErrorCode::kClusterDown) &&
+      completion.reply == replica::withdrawn_reply())
+    completion.reply = needs_new_epoch();
   if (client != id) withhold_forbidden_read(node_.replica.machine().users(), completion);
   if ((request & HostedWaits::kRequestBit) != 0) {
     if (!completion.reply.is_null()) count(completion);

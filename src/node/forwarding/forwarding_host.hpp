@@ -26,6 +26,12 @@ class ForwardingHost final : public FarClients {
   bool is_idle() const override;
   bool may_publish() override { return results_.may_publish(state().own, state().slots); }
 
+  // Only a client's own node knows whether the client still wants a write. So after a delay, this
+  // node refuses the forwarded writes, and those nodes send again what is still wanted.
+  void begin_outage();
+  void end_outage() { has_outage_ = false; }
+  void note_silence(NodeId peer);  // the peer is heard again, and its messages may be old
+
   // Call begin_results() before the replica's results are delivered, and end_results() afterwards.
   void begin_results();
   void end_results(Instant now);
@@ -36,12 +42,15 @@ class ForwardingHost final : public FarClients {
 
  private:
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
-  bool serves() const { return !node_.is_asking_shards && !node_.shard_refusal; }
+  bool serves() const {
+    return !node_.is_asking_shards && !node_.shard_refusal && !node_.replica.may_be_wrong();
+  }
   bool has_epochs() const { return kv::has(node_.rules(), kv::feature::kForwarding); }
   template <class M>
   void on(auto handler);
   void attach(NodeId peer, const forwarded::Attach& attach);
   void receive(std::uint64_t stream, const forwarded::Request& request);
+  void interrupt(Downstream& stream);
   void count(const replica::Completion& completion);
   void drop(std::uint64_t stream);
   void forget(NodeId peer);
@@ -64,6 +73,7 @@ class ForwardingHost final : public FarClients {
   // that begin_results() has announced, and `passed_` the last that end_results() has announced.
   kv::SlotMap begun_, passed_;
   Instant progress_due_;
+  bool has_outage_ = false;
   std::vector<std::string_view> words_;  // a scratch buffer
 };
 

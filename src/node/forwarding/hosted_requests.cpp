@@ -138,6 +138,16 @@ void HostedRequests::resume_all() {
   for (auto at = clients_.begin(); at != clients_.end();) resume(at++->first);
 }
 
+void HostedRequests::refuse_held(const kv::Reply& refusal) {
+  for (auto& [id, client] : clients_) {
+    for (const Held& held : std::exchange(client.held, {})) {
+      client.special.erase(held.id);
+      send_to(streams_, id, forwarded::Answer{held.id, refusal});
+    }
+  }
+  std::erase_if(clients_, [](const auto& client) { return client.second.under_way == 0; });
+}
+
 std::vector<std::uint64_t> HostedRequests::detach(std::uint64_t stream) {
   std::vector<std::uint64_t> clients = clients_of(stream, clients_);
   for (const std::uint64_t client : clients) clients_.erase(client);

@@ -36,6 +36,8 @@ class HostedRequests {
   // Submits as many of the client's held requests as may go on now.
   void resume(std::uint64_t id);
   void resume_all();
+  // Answers all held requests with this refusal.
+  void refuse_held(const kv::Reply& refusal);
   bool has_requests(std::uint64_t stream) const { return !clients_of(stream, clients_).empty(); }
   // Forgets the stream's clients, and returns those that had pending requests.
   std::vector<std::uint64_t> detach(std::uint64_t stream);

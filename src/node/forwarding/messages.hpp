@@ -168,6 +168,14 @@ struct Results {
   static auto fields(auto& m) { return std::tie(m.stream, m.refusals, m.epoch, m.all); }
 };
 
+// The host has had an outage, or has not heard the receiver for a while. It refuses the receiver's
+// writes until that node opens a new epoch.
+struct Interrupted {
+  static constexpr MessageType kType = MessageType::kInterrupted;
+  std::uint64_t stream = 0;
+  static auto fields(auto& m) { return std::tie(m.stream); }
+};
+
 struct Dropped {  // the host has ended the stream
   static constexpr MessageType kType = MessageType::kDropped;
   std::uint64_t stream = 0;

@@ -1,6 +1,7 @@
 #include "node/forwarding/upstream.hpp"
 
 #include "base/patience.hpp"
+#include "config/outage_time.hpp"
 
 namespace holdfast::node {
 namespace {
@@ -50,6 +51,24 @@ bool Upstream::receive(NodeId from, forwarded::Results&& results) {
   }
   requests_.note_epoch(results.epoch);
   return has_written;
+}
+
+void Upstream::interrupted(NodeId from, forwarded::Interrupted message) {
+  if (from != host_ || message.stream != stream_) return;
+  outage_until_ = node_.now();
+  requests_.end_epoch();
+  node_.has_work = true;
+}
+
+bool Upstream::had_outage_since(Instant since) const {
+  return outage_until_ > since ||
+         node_.now() - in_touch_at_ > config::far_outage_time(node_.options);
+}
+
+void Upstream::watch_for_outage(Instant now) {
+  if (now - in_touch_at_ > config::far_outage_time(node_.options)) outage_until_ = now;
+  if (!is_ready(false)) return;
+  in_touch_at_ = now - std::max(channels_.silence(host_), channels_.stuck_for(host_));
 }
 
 void Upstream::dropped(NodeId from, std::optional<std::uint64_t> stream) {
@@ -117,6 +136,7 @@ void Upstream::attach(NodeId host, forwarded::Attach message) {
 }
 
 void Upstream::end_turn(Instant now, ShardResults& clients) {
+  watch_for_outage(now);
   if (const std::uint64_t id = host_ ? requests_.take_opening(now) : 0) {
     const std::string node = std::to_string(self().value());
     const std::string command =

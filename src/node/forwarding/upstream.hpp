@@ -11,14 +11,15 @@ namespace holdfast::node {
 class Upstream {
  public:
   Upstream(Context& node, Channels& channels, ShardId shard)
-      : node_(node), channels_(channels), shard_(shard) {}
+      : node_(node), channels_(channels), shard_(shard), in_touch_at_(node.now()) {}
 
   // Whether forward() may be called now.
   bool is_ready(bool is_stale_read) const {
     return state_ == State::kOpen && (is_stale_read || requests_.may_send());
   }
-  // The next four functions implement their namesakes in frontend::Router for this shard.
+  // The next five functions implement their namesakes in frontend::Router for this shard.
   bool is_in_doubt() const { return !requests_.has_epoch(); }
+  bool had_outage_since(Instant since) const;
   std::uint64_t refusals() const { return refusals_; }
   std::uint64_t epochs_opened() const { return requests_.epochs_opened(); }
   void forward(replica::RequestKey key, const frontend::FarRequest& request, kv::Routing routing);
@@ -31,6 +32,7 @@ class Upstream {
 
   // Queues the results for delivery. Returns true if one is the reply to a successful write.
   bool receive(NodeId from, forwarded::Results&& results);
+  void interrupted(NodeId from, forwarded::Interrupted message);
   // Notes that `from` has ended the given stream, or whichever is open if `stream` is nullopt.
   void dropped(NodeId from, std::optional<std::uint64_t> stream);
 
@@ -48,6 +50,7 @@ class Upstream {
   NodeId self() const { return far_node(node_.replica.machine().shards().own, node_.options.id); }
   bool must_leave(Instant now, const ShardLinks& links, NodeId contact, bool is_wanted);
   void close();
+  void watch_for_outage(Instant now);
 
   Context& node_;
   Channels& channels_;
@@ -60,6 +63,8 @@ class Upstream {
   // Without a host, this is the earliest time for the next attach. In kLeaving, it is the time by
   // which the host must know the new leader.
   Instant due_;
+  Instant in_touch_at_;   // the last time at which a host was known to take requests
+  Instant outage_until_;  // the latest time at which an outage was seen
   forwarded::Position received_;
   std::uint64_t refusals_ = 0;
   ShardResults::Queue results_;   // not yet delivered to the clients

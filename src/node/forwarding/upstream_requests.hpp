@@ -41,6 +41,7 @@ class UpstreamRequests {
   void note_epoch(std::uint64_t at_shard) {
     if (at_shard > epoch_) epoch_ = 0;
   }
+  void end_epoch() { epoch_ = 0; }  // the host refuses further writes of it
   void stream_ended();
   // Gives up on the in-doubt writes that were sent at or before `sent_until`. They get UNKNOWN.
   void give_up(Instant sent_until);

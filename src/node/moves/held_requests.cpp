@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/outage_time.hpp"
 #include "kv/request/slot_guard.hpp"
 #include "kv/shards/move_entries.hpp"
 #include "resp/errors.hpp"
@@ -114,6 +115,12 @@ bool HeldRequests::release(Instant now, Held& held, std::vector<replica::Complet
     return true;
   }
   if (!is_due) return false;
+  // A move holds a request for so long only if one of its shards has had an outage.
+  const std::uint64_t client = held.key.client;
+  const Instant held_since = held.deadline - node_.options.replica.request_timeout;
+  if (held_since < now - config::far_outage_time(node_.options) &&
+      !frontend::is_far_client(client) && clients_.state_of(client).has_hung_up)
+    node_.replica.withdraw_writes(client);
   const auto words = kv::decoded_command(held.command);
   const kv::Call call = kv::parse_logged_call(words);
   held.is_for_log ? node_.replica.submit_write(node_.submission_time(), held.key, call)

@@ -80,7 +80,7 @@ void ShardGate::end_turn(Instant now) {
   if (!must_ask_ && !node_.options.shard_listen && !state().is_sharded()) return;
   const bool was_stopped = node_.shard_refusal.has_value();
   judge_.end_turn();
-  if (node_.shard_refusal && !was_stopped) close_listeners();
+  if (node_.shard_refusal && !was_stopped) clients_.close_listeners();
   const bool is_out = node_.shard_refusal || node_.link == frontend::Link::kCutOff;
   if (is_out) asked_.reset();
   must_ask_ = is_out || (must_ask_ && !may_open(now));
@@ -146,16 +146,6 @@ bool ShardGate::lacks_news() const {
     gone.remove(state().slots.merged_with(report->slots).slots_of(state().own));
     return !gone.empty() || report->standing.catalog_version > state().catalog_version;
   });
-}
-
-// Disconnects subscribers, blocked clients and clients with tracking. They send no request that
-// could be refused, and would wait at a stopped shard for ever.
-void ShardGate::close_listeners() {
-  clients_.close_subscribers();
-  const auto waits = [](const frontend::ClientState& client, const frontend::ConnectionLoad& load) {
-    return load.is_waiting || client.tracking.is_on;
-  };
-  clients_.kill({.conditions = {waits}});
 }
 
 void ShardGate::release(const Held& held) {

@@ -46,7 +46,6 @@ class ShardGate {
   bool may_open(Instant now);
   bool have_all_answered() const;
   bool lacks_news() const;
-  void close_listeners();
   void release(const Held& held);
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
 

@@ -95,6 +95,7 @@ void ClientSession::read_arrived() {
 
 // A read may bring only a part of a TLS record, so only the end of the input ends the loop.
 void ClientSession::read_to_end() {
+  if (client_ != nullptr) client_->hung_up();
   while (state_ == State::kOpen && !has_ended_) read_at_once();
 }
 

@@ -33,6 +33,7 @@ class ClientSession final : public node::ClientStream,
    public:
     virtual ~Events() = default;
     virtual void received(std::string_view bytes) = 0;
+    virtual void hung_up() {}
     virtual void ended() = 0;
     virtual void sent() = 0;
     virtual void closed() = 0;

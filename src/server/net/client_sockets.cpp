@@ -18,6 +18,7 @@ class DirectEvents final : public ClientSession::Events {
   explicit DirectEvents(node::Client& client) : client_(client) {}
 
   void received(std::string_view bytes) override { client_.received(now(), bytes); }
+  void hung_up() override { client_.hung_up(now()); }
   void ended() override { client_.ended(); }
   void sent() override { client_.sent(now()); }
   void closed() override { client_.closed(); }

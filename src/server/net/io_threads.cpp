@@ -36,7 +36,7 @@ class IoThreads::Stream final : public node::ClientStream {
         id_(id),
         local_address_(socket.local_address()),
         close_watch_(threads.arrivals_, socket.fd(), Arrivals::Watch::Of::kConnection,
-                     [this] { threads_.closing_.push_back(id_); }) {
+                     [this] { note_hang_up(); }) {
     ++lane_.sockets;
   }
   Stream(const Stream&) = delete;
@@ -106,6 +106,11 @@ class IoThreads::Stream final : public node::ClientStream {
  private:
   using Kind = IoThread::Order::Kind;
 
+  // The end of the input may arrive some turns later than the writes before it.
+  void note_hang_up() {
+    threads_.closing_.push_back(id_);
+    if (is_open_ && client_ != nullptr) client_->hung_up();
+  }
   void order(Kind kind, SplicedText bytes = {}) {
     lane_.orders.push_back({id_, kind, std::move(bytes)});
   }

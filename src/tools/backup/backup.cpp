@@ -5,6 +5,7 @@
 #include "base/integer.hpp"
 #include "storage/commit_file.hpp"
 #include "storage/data_folder.hpp"
+#include "storage/doubt_file.hpp"
 #include "tools/backup/backup_parts.hpp"
 #include "tools/backup/backup_streams.hpp"
 #include "tools/backup/backup_upload.hpp"
@@ -36,6 +37,11 @@ void save_stopped_node(Environment& environment, const BackupOptions& options,
         "warning: acknowledged writes are lost: the log in {} ends with entry {}, but had entry {} "
         "when the node was stopped",
         options.data, last.value(), known->stored.value()));
+  }
+  if (storage::read_doubt_file(environment.disk(), options.data)) {
+    environment.notice(fmt::format(
+        "warning: the data in {} differed from that of other members, so the backup may be wrong",
+        options.data));
   }
   replay.save(draft, environment.random());
 }
