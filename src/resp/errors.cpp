@@ -84,6 +84,10 @@ constexpr auto kErrorRows = [] {
       {kImportBehind, "IMPORTBEHIND {}"},
       {kUnknownIndex, "Unknown index name"},
       {kPathTooCostly, "ERR JSON path would take too much work: {}", kNo, kUseless, true},
+      {kTooMuchMemory,
+       "ERR the command would need more than the {} bytes that --memory-limit leaves it. Process "
+       "the data in parts",
+       kNo, kUseless, true},
   });
 }();
 static_assert(std::ranges::all_of(kErrorRows, [](const ErrorRow& row) {

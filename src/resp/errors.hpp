@@ -66,6 +66,7 @@ enum class ErrorCode : std::uint8_t {
   kImportBehind,
   kUnknownIndex,
   kPathTooCostly,
+  kTooMuchMemory,
 };
 
 struct ErrorRow {

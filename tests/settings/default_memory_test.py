@@ -148,3 +148,18 @@ def test_CommandOrFileSetsAndRemovesMaxmemory_DefaultGoesAndReturns(lone):
     lone.node.stop()
     lone.start()
     assert limits_of(lone.node) == default
+
+
+@pytest.mark.parametrize("words, error", [
+    (["COMMAND", "DOCS", *["set"] * 20_000], "name each one once"),
+    (["COMMAND", "INFO", *["client"] * 20_000], "name each one once"),
+    (["EVAL", "local t, s = {}, ('x'):rep(1e6) for i = 1, 500 do t[i] = s end redis.call('RPUSH', 'l', unpack(t))", 0],
+     "--memory-limit"),
+    (["EVAL", "for i = 1, 45 do redis.call('RPUSH', 'l', ('1'):rep(7000):byte(1, -1)) end redis.call('SORT', 'l')", 0],
+     "--memory-limit")], ids=["docs", "info", "arguments", "sort"])
+def test_RequestThatNeedsMoreThanTheContainer_GetsAnError(new_cluster, words, error):
+    [node] = started(new_cluster(1))
+    wait_until("the newest rules", lambda: node.ask("EVAL", "return redis.REDIS_VERSION", 0) == "7.4.0")
+    peak = node.resident_bytes(peak=True)
+    assert error in node.ask(*words)
+    assert node.resident_bytes(peak=True) - peak < 64 * MIB

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <utility>
 
 #include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
@@ -175,10 +176,19 @@ Reply do_command_count(LocalCall& call) {
   return number_reply(top_specs(specs_at(call.services)).size());
 }
 
+// A description takes kilobytes, so a request that repeats a name could fill the memory.
+std::optional<Reply> refuse_repeated_names(const LocalCall& call, const Specs& all) {
+  const auto is_known = [&](std::string_view name) { return find_spec(name, all) != nullptr; };
+  const auto known = std::ranges::count_if(call.args.subspan(2), is_known);
+  if (std::cmp_less_equal(known, all.size())) return std::nullopt;
+  return Reply::error("ERR more commands are named than exist; name each one once");
+}
+
 // COMMAND INFO [name …]: the reply contains null for an unknown name.
 Reply do_command_info(LocalCall& call) {
   if (call.args.size() == 2) return do_command(call);
   const Specs all = specs_at(call.services);
+  if (auto refusal = refuse_repeated_names(call, all)) return std::move(*refusal);
   Reply::Array entries;
   for (const std::string_view name : call.args.subspan(2)) {
     const Command* spec = find_spec(name, all);
@@ -315,6 +325,7 @@ Reply docs_of(const Command& spec, const Specs& all) {
 // COMMAND DOCS [name …]: describes the named commands, or all. Unknown names are left out.
 Reply do_command_docs(LocalCall& call) {
   const Specs all = specs_at(call.services);
+  if (auto refusal = refuse_repeated_names(call, all)) return std::move(*refusal);
   Specs wanted = call.args.size() == 2 ? top_specs(all) : Specs();
   for (const std::string_view name : call.args.subspan(2)) {
     if (const Command* spec = find_spec(name, all)) wanted.push_back(spec);

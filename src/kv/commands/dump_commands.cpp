@@ -2,6 +2,7 @@
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/text.hpp"
 #include "kv/rdb/dump.hpp"
 #include "kv/store/shifted_times.hpp"
@@ -74,6 +75,8 @@ Reply do_dump(const Keyspace& keyspace, std::uint32_t rules, Args args) {
   if (entry == nullptr) return Reply::null();
   if (is_structure(entry->type()) && weight_of(entry->content()) > ReplyLimit::bytes())
     return reply_too_long();
+  // A growing string takes up to twice its size.
+  if (entry->type() != Type::kString) ScratchLimit::count(2 * entry->value_weight());
   std::string payload = dump_with_unix_times(keyspace, *entry, rules);
   const bool is_too_long = entry->type() != Type::kString && payload.size() > ReplyLimit::bytes();
   return is_too_long ? reply_too_long() : Reply::bulk(std::move(payload));

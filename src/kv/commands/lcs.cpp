@@ -5,6 +5,7 @@
 
 #include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 #include "resp/errors.hpp"
@@ -127,6 +128,7 @@ Reply do_lcs(const Keyspace& keyspace, Args args) {
   if ((a.size() + 1) * (b.size() + 1) > kTableBytesMax / sizeof(std::uint32_t)) {
     return Reply::error(resp::ErrorCode::kLcsTooLarge, {std::to_string(kTableBytesMax)});
   }
+  ScratchLimit::count((a.size() + 1) * (b.size() + 1) * sizeof(std::uint32_t));
   const CommonSubsequence common(a, b);
   if (options.matches) return list_matches(common, options);
   return options.length ? size_reply(common.size()) : Reply::bulk(text_of(common, a));

@@ -9,6 +9,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/range.hpp"
 #include "kv/core/reply_items.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/string_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
@@ -117,7 +118,10 @@ std::vector<std::uint64_t> find_positions(const List& list, std::string_view ele
     const std::uint64_t passed = !found ? left : (is_forward ? *found - index : index - *found) + 1;
     compared += passed;
     if (!found) break;
-    if (matches_to_skip-- <= 0) positions.push_back(*found);
+    if (matches_to_skip-- <= 0) {
+      ScratchLimit::count(ScratchLimit::kElementBytes);
+      positions.push_back(*found);
+    }
     if (positions.size() == options.count.value_or(1)) break;
     left -= passed;
     index = is_forward ? *found + 1 : *found - 1;

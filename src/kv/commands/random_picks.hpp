@@ -11,6 +11,7 @@
 #include "base/prng.hpp"
 #include "kv/core/batch.hpp"
 #include "kv/core/reply.hpp"
+#include "kv/core/scratch_limit.hpp"
 
 namespace holdfast::kv {
 
@@ -18,6 +19,7 @@ namespace holdfast::kv {
 // REQUIRES: count <= size.
 inline std::vector<std::uint64_t> draw_different(Prng& prng, std::uint64_t size,
                                                  std::uint64_t count) {
+  ScratchLimit::count(count * 4 * sizeof(std::uint64_t));  // both containers grow by doubling
   boost::unordered_flat_set<std::uint64_t> drawn;
   std::vector<std::uint64_t> numbers;
   for (std::uint64_t last = size - count; last < size; ++last) {

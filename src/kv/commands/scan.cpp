@@ -9,6 +9,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/commands/scan_page.hpp"
 #include "kv/core/glob.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/key_scan.hpp"
 
@@ -151,6 +152,7 @@ Reply do_keys(const Keyspace& keyspace, Args args) {
     for (const std::string_view key : found) {
       bytes += key.size();
       if (bytes > ReplyLimit::bytes()) return reply_too_long();
+      ScratchLimit::count(ScratchLimit::kElementBytes + key.size());
       matching.push_back(Reply::bulk_of(key));
     }
   }

@@ -7,6 +7,7 @@
 #include "base/integer.hpp"
 #include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/string_items.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
@@ -91,9 +92,14 @@ std::uint64_t visit_intersection(std::vector<const Set*> sets, const Visit& visi
   return tried;
 }
 
+void count_member(std::string_view member) {
+  ScratchLimit::count(ScratchLimit::kStoredElementBytes + member.size());
+}
+
 Set intersection_of(const std::vector<const Set*>& sets) {
   Set result;
   visit_intersection(sets, [&](std::string_view member) {
+    count_member(member);
     result.add_new(member);
     return true;
   });
@@ -105,7 +111,10 @@ Set union_of(const std::vector<const Set*>& sets) {
   const Set* largest = *std::ranges::max_element(sets, {}, &Set::count);
   Set result = largest->clone();
   for (const Set* set : sets) {
-    if (set != largest) visit_all(*set, [&](std::string_view member) { result.add(member); });
+    if (set == largest) continue;
+    visit_all(*set, [&](std::string_view member) {
+      if (result.add(member)) count_member(member);
+    });
   }
   return result;
 }
@@ -128,7 +137,9 @@ Set difference_of(const std::vector<const Set*>& sets) {
   const auto lookups = lookups_in_others(sets);
   visit_all(first, [&](std::string_view member) {
     const auto has_member = [&](const Lookup& set) { return set.contains(member); };
-    if (std::ranges::none_of(lookups, has_member)) result.add_new(member);
+    if (std::ranges::any_of(lookups, has_member)) return;
+    count_member(member);
+    result.add_new(member);
   });
   return result;
 }

@@ -9,6 +9,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/live_hash.hpp"
 #include "kv/store/load_limit.hpp"
@@ -111,10 +112,12 @@ struct Element {
 // Reads `count` elements of a list, a set or a sorted set, beginning with `index`.
 std::vector<Element> read_elements(const Content& content, std::uint64_t index, std::uint64_t count,
                                    Direction direction) {
+  ScratchLimit::count(count * ScratchLimit::kElementBytes);
   std::vector<Element> elements;
   elements.reserve(count);
   const auto add = [&](std::string_view text) {
     count_work(Effort::kCopy, 4 * text.size());
+    ScratchLimit::count(text.size());
     elements.push_back({.text = std::string(text)});
   };
   if (const auto* list = find_in<List>(content)) {
@@ -145,6 +148,7 @@ bool add_weights(const Keyspace& keyspace, const SortOptions& options,
     if (options.by) weight = options.by->find(keyspace, element.text);
     if (weight) count_work(Effort::kCopy, weight->view().size());
     if (options.is_alphabetical) {
+      if (weight) ScratchLimit::count(weight->view().size());
       element.weight = std::move(weight);
     } else if (weight || !options.by) {
       const auto number = parse_number(weight ? weight->view() : element.text, options.rules);

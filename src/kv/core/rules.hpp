@@ -142,6 +142,7 @@ inline constexpr Feature kClockOffset{10};        // the log has the cluster tim
 inline constexpr Feature kDatedBatches{10};       // a leader drops a batch that was long on its way
 inline constexpr Feature kCommitMarks{10};        // members remember how far each other's logs have come
 inline constexpr Feature kHiddenScriptWork{10};   // a script pays for the searches that Lua makes for itself
+inline constexpr Feature kScratchMemory{10};      // a command's arguments and temporary memory are limited
 inline constexpr Feature kKeptLogins{10};         // a restore leaves the store's users as they are
 }  // namespace feature
 // clang-format on

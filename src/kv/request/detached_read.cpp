@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kv/commands/estimates.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/request/request.hpp"
 
 namespace holdfast::kv {
@@ -37,14 +38,17 @@ DetachedRead try_detach(const Command& command, const Reading& reading, Args arg
   const bool has_string = std::ranges::count(entries, Type::kString, &Entry::type) > 0;
   if (entries.empty() || has_string || has_key_patterns(command, args)) return {};
 
-  auto read = [&command, copy = keyspace.excerpt(entries), rules = reading.rules,
+  // Several long reads run at once, so each gets less memory than another command.
+  const std::uint64_t scratch_bytes = scratch_bytes_max(reading) / 2;
+  auto read = [&command, scratch_bytes, copy = keyspace.excerpt(entries), rules = reading.rules,
                context = ReadContext{.now_ms = reading.context.now_ms,
                                      .seed = reading.context.seed,
                                      .memory = reading.context.memory},
                words = std::vector<std::string>(args.begin(), args.end())] {
     const ReplyLimit reply_limit(context.memory);
-    return execute(command, copy, rules, context,
-                   std::vector<std::string_view>(words.begin(), words.end()));
+    const std::vector<std::string_view> views(words.begin(), words.end());
+    return ScratchLimit::run(scratch_bytes,
+                             [&] { return execute(command, copy, rules, context, views); });
   };
   return {std::move(read), work};
 }

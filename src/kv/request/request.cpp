@@ -11,6 +11,7 @@
 #include "base/work_meter.hpp"
 #include "kv/cold/needed_values.hpp"
 #include "kv/commands/estimates.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/script_replies.hpp"
 #include "kv/store/feed_writer.hpp"
@@ -33,6 +34,26 @@ ReadContext next_context(const Command& command, Execution& execution) {
           .is_replicated = true,
           .keys_read = execution.keys_read,
           .draws_evenly = has(execution.rules, feature::kEvenDraws)};
+}
+
+Reply call_handler(const Command& command, Execution& execution, Args args) {
+  return std::visit(Overload{
+                        [&](ReadHandler handler) { return handler(execution.keyspace(), args); },
+                        [&](ContextReadHandler handler) {
+                          return handler(execution.keyspace(), next_context(command, execution),
+                                         args);
+                        },
+                        [&](RulesReadHandler handler) {
+                          return handler(execution.keyspace(), execution.rules, args);
+                        },
+                        [&](WriteHandler handler) { return handler(execution, args); },
+                        [&](ScriptHandler handler) {
+                          return handler(reading_of(execution, next_context(command, execution)),
+                                         &execution, args);
+                        },
+                        [](std::monostate) -> Reply { std::unreachable(); },
+                    },
+                    command.run);
 }
 
 Reply too_much_work(const Command& command) {
@@ -332,23 +353,10 @@ Reply execute(const Command& command, Execution& execution, Args args) {
     return import_refusal(execution.import);
   }
   std::as_const(execution.databases)[execution.database].note_use(command, args, false);
-  return std::visit(Overload{
-                        [&](ReadHandler handler) { return handler(execution.keyspace(), args); },
-                        [&](ContextReadHandler handler) {
-                          return handler(execution.keyspace(), next_context(command, execution),
-                                         args);
-                        },
-                        [&](RulesReadHandler handler) {
-                          return handler(execution.keyspace(), execution.rules, args);
-                        },
-                        [&](WriteHandler handler) { return handler(execution, args); },
-                        [&](ScriptHandler handler) {
-                          return handler(reading_of(execution, next_context(command, execution)),
-                                         &execution, args);
-                        },
-                        [](std::monostate) -> Reply { std::unreachable(); },
-                    },
-                    command.run);
+  if (!command.work.may_be_long()) return call_handler(command, execution, args);
+  const std::uint64_t bytes_max = ScratchLimit::bytes_for(
+      execution.memory, footprint_of(execution), execution.memory.is_tiered, execution.rules);
+  return ScratchLimit::run(bytes_max, [&] { return call_handler(command, execution, args); });
 }
 
 Reply execute(const Command& command, const Reading& reading, Args args) {
@@ -359,7 +367,16 @@ Reply execute(const Command& command, const Reading& reading, Args args) {
   if (reading.context.counts_as_use(command.flags)) {
     keyspace.note_use(command, args, !reading.context.is_replicated);
   }
-  return execute(command, keyspace, reading.rules, reading.context, args);
+  const auto read = [&] {
+    return execute(command, keyspace, reading.rules, reading.context, args);
+  };
+  if (!command.work.may_be_long()) return read();
+  return ScratchLimit::run(scratch_bytes_max(reading), read);
+}
+
+std::uint64_t scratch_bytes_max(const Reading& reading) {
+  return ScratchLimit::bytes_for(reading.context.memory, footprint_of(reading),
+                                 reading.databases.tiering().is_on, reading.rules);
 }
 
 Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,

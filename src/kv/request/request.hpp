@@ -34,6 +34,8 @@ Reply out_of_room(const Execution& execution);
 Reply execute(const Command& command, Execution& execution, Args args);
 // Executes a command as a read. REQUIRES: it has no WriteHandler.
 Reply execute(const Command& command, const Reading& reading, Args args);
+// Returns the ScratchLimit for one command of a read.
+std::uint64_t scratch_bytes_max(const Reading& reading);
 // Executes a read that needs only the keyspace. REQUIRES: it has no WriteHandler or ScriptHandler.
 Reply execute(const Command& command, const Keyspace& keyspace, std::uint32_t rules,
               const ReadContext& context, Args args);

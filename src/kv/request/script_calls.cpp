@@ -193,6 +193,13 @@ void ScriptCalls::call(Args args, script::Protocol protocol, script::ReplySink& 
 }
 
 Reply ScriptCalls::run(Args args) {
+  // Lua holds a string once however often it is passed, but a command may copy each argument.
+  if (has(reading_.rules, feature::kScratchMemory)) {
+    std::uint64_t bytes = 0;
+    for (const std::string_view arg : args) bytes += arg.size();
+    // NOLINTNEXTLINE(misc-throw-by-value-catch-by-reference): the exception is an enumerator.
+    if (bytes > reading_.budget->script_memory_bytes()) throw script::LimitReached::kMemory;
+  }
   const Command* command = find_allowed(args, reading_.rules);
   if (command == nullptr) return Reply::error("ERR Unknown Redis command called from script");
   if (command->audit && execution_ != nullptr) return run_audited(*command, args);

@@ -11,6 +11,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 
@@ -51,6 +52,7 @@ std::vector<Found> search(const Keyspace& keyspace, const SortedSet& set, const 
                 ++tried;
                 const Place place = place_of(member.score);
                 if (const auto distance = query.area.distance_of(place)) {
+                  ScratchLimit::count(ScratchLimit::kElementBytes);
                   found.push_back({member.name, member.score, place, *distance / query.unit});
                 }
                 return !has_enough();
@@ -94,6 +96,7 @@ Reply store_found(Keyspace& keyspace, const SortedSet* set, const GeoQuery& quer
   SortedSet result;
   if (set != nullptr) {
     for (const Found& member : search(keyspace, *set, query)) {
+      ScratchLimit::count(ScratchLimit::kStoredElementBytes + member.name.view().size());
       result.set(member.name.view(), query.stores_distances ? member.distance : member.score);
     }
   }

@@ -11,6 +11,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 
@@ -178,14 +179,25 @@ struct Scored {
   }
 };
 
+// The name of a member is in the temporary containers, and again in the result.
+void count_scored(std::string_view member) {
+  ScratchLimit::count(ScratchLimit::kElementBytes + 2 * member.size());
+}
+
 std::vector<Scored> unite(const Combination& combination) {
   boost::unordered_flat_map<std::string, double> scores;
-  if (!combination.sources.empty()) scores.reserve(combination.sources.back().count());
+  const std::uint64_t least = combination.sources.empty() ? 0 : combination.sources.back().count();
+  ScratchLimit::count(least * sizeof(Scored));
+  scores.reserve(least);
   for (const Source& source : combination.sources) {
     source.visit([&](std::string_view member, double score) {
       count_work(Effort::kCopy, 8 * member.size());
       const auto [at, is_new] = scores.try_emplace(std::string(member), score);
-      if (!is_new) at->second = combination.join(at->second, score);
+      if (is_new) {
+        count_scored(member);
+      } else {
+        at->second = combination.join(at->second, score);
+      }
       return true;
     });
   }
@@ -203,6 +215,7 @@ std::vector<Scored> combine(Combination combination, Combine how) {
     std::ranges::stable_sort(combination.sources, {}, &Source::count);
   }
   const auto add = [&](std::string_view member, double score) {
+    count_scored(member);
     members.push_back({std::string(member), score});
     return true;
   };

@@ -5,6 +5,7 @@
 #include "kv/commands/rows.hpp"
 #include "kv/commands/sorted_set/sorted_set_range.hpp"
 #include "kv/core/reply_items.hpp"
+#include "kv/core/scratch_limit.hpp"
 #include "kv/core/text.hpp"
 #include "kv/store/typed.hpp"
 
@@ -158,8 +159,10 @@ Reply do_zrangestore(Execution& execution, Args args) {
   SortedSet selected;
   const auto visit = [&](const SortedSet& set, Ranks ranks) {
     set.visit(
-        ranks.begin, ranks.count(), Direction::kForward,
-        [&](const SortedSet::Member& member) { selected.set(member.name.view(), member.score); });
+        ranks.begin, ranks.count(), Direction::kForward, [&](const SortedSet::Member& member) {
+          ScratchLimit::count(2 * ScratchLimit::kStoredElementBytes + member.name.view().size());
+          selected.set(member.name.view(), member.score);
+        });
   };
   if (auto error = select_members(keyspace, args.subspan(2), selection, visit)) {
     return std::move(*error);
