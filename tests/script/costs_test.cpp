@@ -45,6 +45,63 @@ TEST(Costs, LongSearchesInsideLua_AreChargedOnlyUnderTheNewRules) {
     EXPECT_GT(steps(body, Rules::kSearches), 3 * steps(body, Rules::kRedis74)) << body;
 }
 
+// With more data, each loop would run for hours if its search were free.
+TEST(Costs, SearchesThatLuaMakesForItself_AreChargedOnlyUnderTheNewRules) {
+  // Numbers with the same hash as `name` fill the table `t`, which has 512 nodes.
+  const std::string collide = R"(
+    local function colliding(name)
+      local hash, t = #name, {}
+      for i = #name, 1, -1 do
+        hash = bit.bxor(hash, (hash * 32 + math.floor(hash / 4) + name:byte(i)) % 2^32) % 2^32
+      end
+      for i = 1, 500 do t[2^52 + (hash % 512 - 0x43300000) % 511 + i * 511] = i end
+      return t
+    end )";
+  const auto steps = [&](const std::string& setup, const std::string& body, Rules rules) {
+    const std::string source = collide + setup + " local before = os.clock() for i = 1, 10 do " +
+                               body + " end return (os.clock() - before) * 1e9";
+    Database database;
+    ReplyText result;
+    Script::compile(source, rules).value().run({}, {}, database, result);
+    return std::stoll(result.text.substr(1));
+  };
+  const std::pair<const char*, const char*> kCases[] = {
+      {"local m = colliding('__index') local t, k = setmetatable({}, m), next(m)",
+       "m[k] = 1 local x = t.a"},
+      {"local t = {} for i = 1, 5000 do t[{}] = 1 end local k = next(t) t[k] = nil "
+       "collectgarbage()",
+       "next(t, k)"},
+      {"local f = loadstring('local t, a = {}, 1 if a then else ' .. ('a = a + 1 '):rep(5000) .. "
+       "'end return t.x.y', 'f')",
+       "pcall(f)"},
+      {"local s = 'nan(' .. ('a'):rep(1e4)", "tonumber(s)"},
+      {"local s = ('local ' .. ('a,'):rep(190) .. 'a return function() '):rep(20) .. "
+       "('b=b '):rep(500) .. ('end '):rep(20)",
+       "loadstring(s, 'f')"},
+      {"local s = 'local x ' for k in pairs(colliding('a')) do s = s .. ('x=%.f '):format(k) end "
+       "s = s .. ('do local a end '):rep(5000) s = s:gsub('x ', 'x do local a end ', 1)",
+       "loadstring(s, 'f')"},
+  };
+  for (const auto& [setup, body] : kCases) {
+    EXPECT_GT(steps(setup, body, Rules::kHiddenSearches), 2 * steps(setup, body, Rules::kSearches))
+        << setup;
+  }
+}
+
+TEST(Costs, NewScriptThatIsSlowToCompile_IsRefusedButAKeptOneCompiles) {
+  std::string scope = "local a";
+  for (int i = 0; i < 190; ++i) scope += ",a";
+  std::string source;
+  for (int i = 0; i < 50; ++i) source += scope + " return function() ";
+  for (int i = 0; i < 5000; ++i) source += "b=b ";
+  for (int i = 0; i < 50; ++i) source += "end ";
+  const auto refused = Script::compile(source, Rules::kHiddenSearches, SIZE_MAX);
+  ASSERT_FALSE(refused.has_value());
+  EXPECT_THAT(refused.error(), testing::StartsWith("ERR The script was stopped after"));
+  EXPECT_TRUE(Script::compile(source, Rules::kHiddenSearches).has_value());
+  EXPECT_TRUE(Script::compile(source, Rules::kSearches, SIZE_MAX).has_value());
+}
+
 TEST(Costs, CountedSearch_FindsKeysOfEveryTypeAsLuaDoes) {
   const char* const source = R"(
     local keys, t, order = {true, false, 0, 1 / 0, -1 / 0, cjson.null, type, 2^31, 2^32 + 1}, {}, {}
@@ -70,6 +127,7 @@ TEST(Costs, CountedSearch_FindsKeysOfEveryTypeAsLuaDoes) {
   };
   EXPECT_THAT(result_under(Rules::kSearches), testing::StartsWith("$"));
   EXPECT_EQ(result_under(Rules::kSearches), result_under(Rules::kRedis74));
+  EXPECT_EQ(result_under(Rules::kHiddenSearches), result_under(Rules::kRedis74));
 }
 
 // Each case must be charged between `least` and 5 * `least` steps. A lower charge lets a loop run

@@ -216,6 +216,28 @@ TEST_F(IndexerTest, HeapIsFull_GivesUpOnlyTheNewIndexUntilThereIsRoom) {
   EXPECT_EQ(count_ones("new"), counted(49));
 }
 
+TEST_F(IndexerTest, HigherLimitForKeptIndexes_SparesThoseOfTheStartButNoNewOne) {
+  Indexer::Memory full{
+      .limit_bytes = 1000, .kept_bytes_max = 2000, .data_bytes = 1500, .heap_bytes = 1600};
+  fill(50);
+  create("i");
+  indexer().step(1);
+  EXPECT_EQ(indexer().limit_memory(full), "");
+  indexer().note_caught_up();
+  settle();
+  EXPECT_EQ(indexer().limit_memory(full), "");
+
+  create("new");
+  indexer().step(1);
+  EXPECT_TRUE(indexer().limit_memory(full).contains("'new'"));
+  settle();
+  EXPECT_EQ(indexer().limit_memory(full), "");
+  EXPECT_EQ(count_ones(), counted(50));
+
+  full.data_bytes = 2001;
+  EXPECT_TRUE(indexer().limit_memory(full).contains("'i'"));
+}
+
 TEST_F(IndexerTest, TooManyAliases_ChangesNothing) {
   create("i");
   for (std::size_t i = 0; i < IndexDefinitions::kCountMax; ++i)
