@@ -267,7 +267,8 @@ void Cluster::restored(Process& process, const raft::Restored& restored) {
                                                              : "start: restored log");
 }
 
-void Cluster::started(Process&, const std::vector<std::string>& notes) {
+void Cluster::started(Process& process, const std::vector<std::string>& notes) {
+  await_witness(process.id());
   for (const std::string& note : notes) counters_.add_line("start: " + note);
 }
 

@@ -105,11 +105,14 @@ class Cluster final : private Process::Surroundings,
   // Deletes the whole folder, even if the cluster does not survive that. REQUIRES: the node runs.
   void delete_folder(NodeId id, Rng& rng);
   void replace_if_files_are_deleted(NodeId id);
-  // Copies the node's disk. Later, put_disk_back() stops the node and gives it this copy, as if a
-  // snapshot of its volume was restored. The node then lacks the log entries that it has stored
-  // since. Returns false and does nothing if there is no copy, or if the cluster might not survive.
+  // Copies the node's disk. Later, put_disks_back() stops the nodes and gives them their copies, as
+  // if snapshots of their volumes were restored. They then lack the votes and entries that they
+  // have stored since. Returns false and does nothing if a copy is missing, or if not even a
+  // cluster that keeps its promises would survive.
   void copy_disk(NodeId id);
-  bool put_disk_back(NodeId id);
+  bool put_disks_back(const std::set<NodeId>& ids);
+  // The caller sees to it that a witness reaches this node in time; see await_witness().
+  void expect_witness(NodeId id) { must_notice_.erase(id); }
   // Without this call, it is a violation if the cluster stops serving as its shard.
   void expect_shard_stop() { may_stop_as_shard_ = true; }
   // From now on until it ends, this process may find that its state is damaged. If another one
@@ -210,7 +213,10 @@ class Cluster final : private Process::Surroundings,
   // `recovering_` and `leaving_`.
   bool survives(const std::set<NodeId>& recovering, const std::set<NodeId>& leaving) const;
   bool is_outside(const raft::Member& member, std::uint64_t cluster) const;
-  bool survives_putting_back(NodeId id, const raft::HardState& copied) const;
+  bool survives_unnoticed(NodeId id) const;
+  bool survives_if_noticed(const std::set<NodeId>& ids) const;
+  void await_witness(NodeId id);
+  bool may_be_suspect(NodeId id);
   void reset_links(NodeId id);
   NodeId in_backbone(NodeId id) const { return far_node(ShardId(site()), id); }
   Backbone* backbone() const { return options_.place.backbone; }
@@ -226,6 +232,7 @@ class Cluster final : private Process::Surroundings,
   void logged(Process& process, node::LogLevel level, const std::string& line) override;
   void turn_ended(Process& process) override;
   void must_join(Process& process) override;
+  void must_restart(Process& process) override;
   void ended(Process& process, node::Exit exit, const std::string& reason) override;
   void frame_refused(Process& process, NodeId from) override;
 
@@ -263,8 +270,11 @@ class Cluster final : private Process::Surroundings,
   struct DiskCopy {
     std::unique_ptr<VirtualDisk> disk;
     raft::HardState state;
+    std::uint64_t directory = 0;
   };
   std::map<NodeId, DiskCopy> disk_copies_;
+  std::set<NodeId> put_back_;     // see may_be_suspect()
+  std::set<NodeId> must_notice_;  // these would do harm if they took part with their old disks
   std::function<void(NodeId)> on_must_join_ = [](NodeId) {};
   std::set<NodeId> leaving_;  // nodes whose removal is planned
   std::set<NodeId> ever_leaving_;

@@ -98,6 +98,8 @@ std::uint64_t Cluster::lose_data(NodeId id) {
   wrong_disks_.erase(id);
   with_deleted_files_.erase(id);
   disk_copies_.erase(id);
+  put_back_.erase(id);
+  must_notice_.erase(id);
   without_data_.insert(id);
   recovering_.insert(id);
   const auto identity = storage::new_identity(id, next_seed());
@@ -148,37 +150,6 @@ void Cluster::delete_folder(NodeId id, Rng& rng) {
 
 void Cluster::replace_if_files_are_deleted(NodeId id) {
   if (with_deleted_files_.contains(id)) lose_data(id);
-}
-
-void Cluster::copy_disk(NodeId id) {
-  const Program* program = process(id).program();
-  const bool has_log = program != nullptr && program->core().durable_index();
-  if (!has_log || !has_data(id) || with_deleted_files_.contains(id)) return;
-  disk_copies_[id] = {process(id).disk().clone(), monitor_.hard_state(id)};
-}
-
-bool Cluster::put_disk_back(NodeId id) {
-  const auto copy = disk_copies_.find(id);
-  if (copy == disk_copies_.end() || !survives_putting_back(id, copy->second.state)) return false;
-  crash(id, true);
-  process(id).replace_disk(std::move(*copy->second.disk));
-  disk_copies_.erase(copy);
-  monitor_.disk_replaced(id);
-  recovering_.insert(id);
-  return true;
-}
-
-// The node does not know at once that it lacks entries. Until then, it may vote for a candidate
-// that lacks them too. Such a candidate can't win if a majority of the voters, without this node,
-// has the node's newest entry. But a node that has forgotten a vote could elect a second leader in
-// the same term, so the copy must have the node's newest term and vote.
-bool Cluster::survives_putting_back(NodeId id, const raft::HardState& copied) const {
-  if (copied != monitor_.hard_state(id)) return false;
-  std::set<NodeId> lacking = recovering_;
-  for (const NodeId other : nodes_) {
-    if (other == id || !monitor_.is_covered_by(id, other)) lacking.insert(other);
-  }
-  return survives(lacking, leaving_);
 }
 
 // Whether the node can't learn of the cluster by itself. If all nodes of --cluster have lost their
@@ -270,7 +241,7 @@ bool Cluster::may_remove(NodeId id) {
 //  - A joining member also counts as a voter, because the leader may promote it before it notices
 //    that the member has failed.
 bool Cluster::survives(const std::set<NodeId>& recovering, const std::set<NodeId>& leaving) const {
-  if (is_off_) return false;
+  if (is_off_ || !must_notice_.empty()) return false;  // the witnesses are needed
   // Without a majority of the restored nodes, no cluster can begin.
   if (options_.restored && !monitor_.has_cluster()) return false;
   // This matters while no node knows a membership, which the checks below need.
@@ -336,7 +307,7 @@ void Cluster::note_membership(const Process& process) {
   std::erase_if(leaving_, [&](NodeId id) { return !membership.contains(id); });
   std::erase_if(recovering_, [&](NodeId id) {
     return has_members_data(id) && membership.is_voter(id) && monitor_.has_recovered(id) &&
-           !with_deleted_files_.contains(id);
+           !with_deleted_files_.contains(id) && !may_be_suspect(id);
   });
 }
 

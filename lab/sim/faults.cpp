@@ -270,7 +270,7 @@ void Faults::end(const Fault& fault) {
       cluster_.streams().heal();
       break;
     case FaultKind::kVolumeSnapshot:
-      return members_.put_disk_back(node);
+      return members_.put_disks_back(fault);
     case FaultKind::kOneWayCut:
     case FaultKind::kFlapping:
       cluster_.network().heal_both(a, b);
@@ -541,6 +541,7 @@ void Faults::dispute_state(NodeId node, std::uint64_t digest) {
 
 void Faults::end_all() {
   over_ = true;
+  members_.end_all();
   upgrades_.check_way_back(cluster_);
   cluster_.heal();
   for (const NodeId a : cluster_.nodes()) {

@@ -10,6 +10,8 @@ namespace {
 using replica::MemberRequest;
 using RequestKind = MemberRequest::Kind;
 
+constexpr std::uint64_t kPutBackFault = std::uint64_t{61} << 56;  // an event, for Events::at()
+
 // Operators repeat a request until this long after the end of its fault.
 constexpr Duration kRetryTime = std::chrono::seconds(3);
 
@@ -97,7 +99,7 @@ void MemberFaults::begin(const Fault& fault) {
     case FaultKind::kDataLost:
       return lose_data(any_node(fault));
     case FaultKind::kVolumeSnapshot:
-      return cluster_.copy_disk(any_node(fault));
+      return copy_disks(fault);
     default:
       return ask(fault, request_for(cluster_, member(fault), kind_of(fault.kind)));
   }
@@ -146,11 +148,50 @@ void MemberFaults::lose_data(NodeId node) {
   cluster_.lose_data(node);
 }
 
-void MemberFaults::put_disk_back(NodeId node) {
-  if (!cluster_.put_disk_back(node)) return;
-  counters_.add("members: disk put back");
-  cluster_.report_action("its volume was put back to the snapshot", node);
-  cluster_.start(node);
+// Mostly one node, and otherwise up to all but one.
+std::set<NodeId> MemberFaults::nodes_to_put_back(const Fault& fault) const {
+  const auto& nodes = cluster_.nodes();
+  Rng rng(fault.draw);
+  const std::size_t count = rng.chance(0.6) ? 1 : rng.between(1, std::max(nodes.size(), 2UZ) - 1);
+  std::set<NodeId> chosen;
+  for (std::size_t i = 0; i < count; ++i) chosen.insert(nodes[(fault.draw + i) % nodes.size()]);
+  return chosen;
+}
+
+// With the coin, another node misses the last writes before the disks are put back.
+void MemberFaults::copy_disks(const Fault& fault) {
+  constexpr Duration kAbsence = std::chrono::milliseconds(150);
+  const std::set<NodeId> chosen = nodes_to_put_back(fault);
+  for (const NodeId node : chosen) cluster_.copy_disk(node);
+  if (!coin(fault) || chosen.size() > 1 || fault.lasts < kAbsence) return;
+  cluster_.events().after(fault.lasts - kAbsence, kPutBackFault, [this, chosen, kAbsence] {
+    const auto absent = std::ranges::find_if(cluster_.nodes(), [&](NodeId node) {
+      return !chosen.contains(node) && node != cluster_.leader();
+    });
+    if (absent != cluster_.nodes().end()) keep_down(*absent, kAbsence);
+  });
+}
+
+// With the coin, the leader is down for a while, although it may have the only copy of those
+// writes.
+void MemberFaults::put_disks_back(const Fault& fault) {
+  const NodeId leader = cluster_.leader();
+  std::set<NodeId> chosen = nodes_to_put_back(fault);
+  while (!chosen.empty() && !cluster_.put_disks_back(chosen)) chosen.erase(chosen.begin());
+  if (chosen.empty()) return;
+  counters_.add(chosen.size() == 1 ? "members: disk put back" : "members: several disks put back");
+  if (coin(fault) && leader && !chosen.contains(leader)) keep_down(leader, fault.lasts);
+  for (const NodeId node : chosen) {
+    cluster_.report_action("its volume was put back to the snapshot", node);
+    cluster_.start(node);
+  }
+}
+
+void MemberFaults::keep_down(NodeId node, Duration time) {
+  if (is_over_) return;
+  cluster_.report_action("power loss", node);
+  cluster_.crash(node, true);
+  cluster_.events().after(time, kPutBackFault, [this, node] { cluster_.start(node); });
 }
 
 void MemberFaults::join_abandoned_members() {

@@ -17,7 +17,9 @@ class MemberFaults {
   void lose_data(NodeId node);
   void join_abandoned_members();
   // Ends a kVolumeSnapshot.
-  void put_disk_back(NodeId node);
+  void put_disks_back(const Fault& fault);
+  // No node is stopped from now on.
+  void end_all() { is_over_ = true; }
   void transfer_leadership(NodeId node) { operator_.send(node, {"RAFT", "TRANSFER"}); }
   void transfer_leadership(NodeId node, NodeId target) {
     operator_.send(node, {"RAFT", "TRANSFER", std::to_string(target.value())});
@@ -32,10 +34,14 @@ class MemberFaults {
   NodeId any_node(const Fault& fault) const;
   NodeId member(const Fault& fault) const;
   NodeId non_member(const Fault& fault) const;
+  std::set<NodeId> nodes_to_put_back(const Fault& fault) const;
+  void copy_disks(const Fault& fault);
+  void keep_down(NodeId node, Duration time);
 
   Cluster& cluster_;
   Counters& counters_;
   Operator operator_;
+  bool is_over_ = false;
 };
 
 }  // namespace holdfast::sim

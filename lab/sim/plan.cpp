@@ -233,6 +233,20 @@ void draw_shards(Plan& plan, Rng rng) {
   plan.add_faults(FaultKind::kToolKilled, 1, {}, rng);
 }
 
+// These copies are old enough that the other nodes have evidence of them.
+void draw_put_backs(Plan& plan, Rng rng) {
+  if (plan.nodes < 2 || plan.faults.empty() || !rng.chance(0.6)) return;
+  for (std::uint64_t left = rng.between(1, 3); left > 0; --left) {
+    const Duration lasts = rng.between(std::chrono::milliseconds(1200), seconds(3));
+    plan.faults.push_back({.kind = FaultKind::kVolumeSnapshot,
+                           .at = rng.between(std::chrono::milliseconds(700), plan.duration - lasts),
+                           .lasts = lasts,
+                           .draw = rng.seed(),
+                           .shard = ShardId(rng.between(1, plan.shards))});
+  }
+  std::ranges::stable_sort(plan.faults, {}, &Fault::at);
+}
+
 }  // namespace
 
 std::string_view to_string(FaultKind kind) {
@@ -386,6 +400,7 @@ Plan Plan::draw(std::uint64_t seed, std::size_t shards) {
   draw_memory(plan, Rng(seed ^ 0x4d656d6f));
   draw_special_faults(plan, Rng(seed ^ 0x53706563));
   if (shards > 1) draw_shards(plan, Rng(seed ^ 0x53686172));
+  draw_put_backs(plan, Rng(seed ^ 0x50757442));
   if (Rng(seed ^ 0x4c6f6361).chance(0.25)) plan.use_local_reads();
   return plan;
 }

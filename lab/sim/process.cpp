@@ -92,6 +92,7 @@ void Process::start(const StartProgram& start_program, std::uint64_t seed, bool 
 VirtualDisk Process::replace_disk(VirtualDisk disk) {
   CHECK(!program_);
   disk.set_space(disk_size_);
+  stored_counts_ = {};
   return std::exchange(disk_, std::move(disk));
 }
 
@@ -161,8 +162,12 @@ void Process::finish(node::Exit exit) {
   if (!node::record_commit(disk_, kFolder, *folder_, program_->core(), exit)) {
     log(node::LogLevel::kWarning, "can't store the commit index");
   }
+  const auto counts = program_->node()->counts_of_suspect();
+  const bool must_restart = counts && storage::write_counts(disk_, kFolder, *counts);
+  if (must_restart) stored_counts_ = *counts;
   end(Health::kDown);
   disk_.kill_process();
+  if (must_restart) return surroundings_.must_restart(*this);
   must_join ? surroundings_.must_join(*this) : surroundings_.ended(*this, exit, last_error_);
 }
 
@@ -382,6 +387,20 @@ bool Process::write_log_now(std::vector<raft::Persist>& batches, Duration patien
   }
   spend(time);
   return log_->finish_now();
+}
+
+void Process::store_counts(const storage::Counts& counts) {
+  constexpr Duration kLookAgainAfter = std::chrono::milliseconds(100);
+  const Duration time = disk_speed_.hangs ? kLookAgainAfter : log_->draw_time();
+  events_.after(time, kDiskDone | id_.value(), [this, incarnation = incarnation_, counts] {
+    if (incarnation != incarnation_) return;
+    if (disk_speed_.hangs) return store_counts(counts);
+    const auto written = storage::write_counts(disk_, kFolder, counts);
+    if (written) stored_counts_ = counts;
+    input([error = written ? "" : written.error().message()](Program& program) {
+      program.node()->counts_stored(error);
+    });
+  });
 }
 
 void Process::run(std::vector<replica::SnapshotJob> jobs) {

@@ -46,6 +46,8 @@ class Process final : private node::Environment,
     virtual void turn_ended(Process& process) = 0;
     // The node has ended because it must join its cluster again; see node::Node::rejoin().
     virtual void must_join(Process& process) = 0;
+    // The node has ended because its disk was put back, and must be started again.
+    virtual void must_restart(Process& process) = 0;
     // The program has ended by itself, or could not start.
     virtual void ended(Process& process, node::Exit exit, const std::string& reason) = 0;
     virtual void frame_refused(Process& process, NodeId from) = 0;
@@ -109,6 +111,8 @@ class Process final : private node::Environment,
   Program* program() { return program_.get(); }
   const Program* program() const { return program_.get(); }
   VirtualDisk& disk() { return disk_; }
+  // The counts that this machine is known to have stored durably on its present disk.
+  const storage::Counts& stored_counts() const { return stored_counts_; }
   // The audit log of all incarnations. It is empty unless the options name one.
   const std::vector<frontend::AuditEntry>& audit_log() const { return audit_log_; }
   // The id of the data folder that the program uses; zero if it uses none.
@@ -142,6 +146,7 @@ class Process final : private node::Environment,
   }
   void write_log(std::vector<raft::Persist> batches) override;
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
+  void store_counts(const storage::Counts& counts) override;
   void run(std::vector<replica::SnapshotJob> jobs) override;
   void run(replica::LongRead read) override;
   void run(std::vector<kv::ColdRead> reads) override;
@@ -179,6 +184,7 @@ class Process final : private node::Environment,
   Surroundings& surroundings_;
   VirtualDisk disk_;
   DiskSpeed disk_speed_;
+  storage::Counts stored_counts_;
   bool has_deleted_files_ = false;
   Instant durable_until_ = Instant::max();  // see delete_files()
   Duration turn_time_{50};

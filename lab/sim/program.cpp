@@ -28,7 +28,8 @@ class NodeProgram final : public Program {
                .restored = std::move(recovered.stored.restored),
                .initial = std::move(recovered.stored.initial),
                .seed = boot.seed,
-               .shard_address = options_.shard_listen},
+               .shard_address = options_.shard_listen,
+               .counts = recovered.counts},
               boot.environment) {}
 
   void receive(NodeId from, wire::PeerMessage message) override {

@@ -50,6 +50,8 @@ constexpr auto kRarePaths = std::to_array<std::string_view>({
     "start: --repair: moved the damaged data to /data/damaged-",
     "members: data lost",
     "members: disk put back",
+    "members: several disks put back",
+    "members: a node has noticed that its disk was put back",
     "members: a node without data has joined",
     "members: add, done",
     "members: add, refused",

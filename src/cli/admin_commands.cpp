@@ -327,6 +327,11 @@ void add_member_command(CLI::App& app, int& exit_code) {
   command->footer(kExamples);
   add_member_list(*command, exit_code);
   add_changes(*command, exit_code);
+  CLI::App* accept = command->add_subcommand("accept-loss",
+                                             "Let a cluster that waits because a disk was put\n"
+                                             "back go on, without the writes that the missing\n"
+                                             "nodes may have");
+  add_members_tool(*accept, exit_code, {30}, OfSeveral::kRefuse, tools::accept_loss);
 }
 
 }  // namespace

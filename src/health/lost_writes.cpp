@@ -18,6 +18,28 @@ Problem lost_writes_at(NodeId node, const std::string& folder) {
                       for_the_shell(folder))};
 }
 
+Problem blocked_by_put_back(const std::vector<NodeId>& suspects, const std::vector<NodeId>& down) {
+  const std::string cause = fmt::format(
+      "The disk of {} was put back to an earlier state, and may lack acknowledged writes.",
+      nodes_text(suspects));
+  const std::string way_out = "accept the loss of these writes with `holdfast member accept-loss`.";
+  if (down.empty()) {
+    return {"no_majority",
+            Problem::Severity::kCritical,
+            {},
+            cause + " No voter with an intact disk is left, so the cluster waits.",
+            "Start the nodes with their newest disks. If those are gone, " + way_out};
+  }
+  return {"no_majority",
+          Problem::Severity::kCritical,
+          {},
+          fmt::format("{0} They may be only at {1}, so the cluster waits for {1}.", cause,
+                      nodes_text(down)),
+          fmt::format("Start {} with its data; the others then catch up by themselves. If that "
+                      "data is gone for good, {}",
+                      nodes_text(down), way_out)};
+}
+
 Problem lost_files_at(NodeId node, const std::string& loss) {
   return {"lost_files", Problem::Severity::kCritical, node,
           fmt::format("Files in the data folder of node {} are gone: {}. A restart would lose "

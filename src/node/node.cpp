@@ -34,6 +34,7 @@ Node::Node(Options& options, Start start, Environment& environment)
       shards_(node_, clients_, shared_, channels_, questions_, start),
       services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, shards_, start),
       identity_(node_, shutdown_, start),
+      put_back_(node_, start),
       founder_(node_, identity_, start),
       declared_settings_(node_, start.initial.log_changes_users) {
   services_.change_options = std::bind_front(&Node::change_options, this);
@@ -110,6 +111,7 @@ void Node::end_turn() {
   if (node_.exit) return;
   identity_.end_if_excluded();
   if (node_.exit) return;
+  put_back_.begin_turn(node_.now());
   founder_.maybe_begin_cluster();
   delivery_.serve_expected_elements();
   if (node_.replica.is_behind()) send_urgent();
@@ -305,7 +307,7 @@ Instant Node::next_deadline() const {
                    peer_monitor_.next_deadline(), cross_node_.waiters.next_deadline(),
                    cross_node_.subscribers.next_deadline(), defragmenter_.next_deadline(),
                    shards_.next_deadline(), channels_.next_deadline(), questions_.next_deadline(),
-                   role_news_.next_deadline(), audit_.next_deadline(),
+                   role_news_.next_deadline(), audit_.next_deadline(), put_back_.next_deadline(),
                    sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 
@@ -382,10 +384,18 @@ void Node::report_leader() {
   if (current.leader && !current.is_own) delivery_.maybe_announce_move();
 }
 
+wire::Hello Node::hello_to(NodeId peer) const {
+  if (shard_of(peer)) return shards_.links().hello_to(peer);
+  wire::Hello hello = identity_.hello_to(peer);
+  put_back_.add_to(hello);
+  return hello;
+}
+
 std::optional<std::string> Node::objection_to(const wire::Hello& hello,
                                               const wire::Hello* connected) {
   auto objection =
       shard_of(hello.from) ? shards_.objection_to(hello) : identity_.objection_to(hello, connected);
+  if (objection) put_back_.refused(hello);
   return objection ? objection : shards_.rules().objection_to(hello);
 }
 
@@ -398,6 +408,7 @@ void Node::peer_introduced(const wire::Hello& hello) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
               hello.from.value(), hello.peer_address);
   }
+  put_back_.introduced(hello);
   peer_monitor_.introduced(hello);
   cross_node_.waiters.link_reset(hello.from);
   node_.replica.peer_connected(hello.from, hello.directory);
@@ -421,6 +432,7 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   questions_.receive_older(from, message);
   if (const auto* report = std::get_if<wire::Report>(&message)) {
     peer_monitor_.receive(from, *report);
+    put_back_.receive(from, *report);
     if (report->waiters) cross_node_.waiters.receive(from, *report->waiters);
   } else {
     const auto* of_raft = std::get_if<raft::Message>(&message);

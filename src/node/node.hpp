@@ -9,6 +9,7 @@
 #include "node/exchange/peer_monitor.hpp"
 #include "node/exchange/rescue_user.hpp"
 #include "node/lifecycle/cluster_founder.hpp"
+#include "node/lifecycle/put_back_watch.hpp"
 #include "node/lifecycle/recovery.hpp"
 #include "node/outages.hpp"
 #include "node/sentinel.hpp"
@@ -46,9 +47,7 @@ class Node final : public PeerEvents {
   void handshake_failed(const std::string& address);
 
   // PeerEvents
-  wire::Hello hello_to(NodeId peer) const override {
-    return shard_of(peer) ? shards_.links().hello_to(peer) : identity_.hello_to(peer);
-  }
+  wire::Hello hello_to(NodeId peer) const override;
   std::optional<std::string> objection_to(const wire::Hello& hello,
                                           const wire::Hello* connected) override;
   bool is_member(NodeId peer) const override { return node_.raft().membership().contains(peer); }
@@ -65,6 +64,8 @@ class Node final : public PeerEvents {
   void disk_room_changed(storage::DiskRoom room, const std::string& reason);
   // Writing the log failed, so it is unknown which batches are durable. The node stops.
   void log_failed(const std::string& reason);
+  // See Environment::store_counts(). `error` is empty if the counts are durable.
+  void counts_stored(const std::string& error) { put_back_.counts_stored(error); }
   // See Environment::run().
   void snapshot_done(replica::SnapshotResult result) {
     node_.replica.snapshot_done(node_.now(), std::move(result));
@@ -87,6 +88,9 @@ class Node final : public PeerEvents {
   // a cluster while the others began another one. The node must then be started again and join the
   // cluster.
   const std::optional<Rejoin>& rejoin() const { return identity_.rejoin(); }
+  // Has a value if the node has ended because its disk was put back. The caller must store these
+  // counts, and start the node again.
+  std::optional<storage::Counts> counts_of_suspect() const { return put_back_.counts_of_suspect(); }
   bool is_shard_stopped() const { return node_.shard_refusal.has_value(); }
   bool is_stopping() const { return shutdown_.is_asked(); }
   // Closes all connections to clients. To be called once exit() has a value.
@@ -149,6 +153,7 @@ class Node final : public PeerEvents {
       &shards_.router()};
   Outages outages_{node_, clients_, shared_.abandoned_writes, shards_.host()};
   Identity identity_;
+  PutBackWatch put_back_;
   ClusterFounder founder_;
   PeerMonitor peer_monitor_{node_};
   DeclaredSettings declared_settings_;

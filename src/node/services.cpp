@@ -137,6 +137,15 @@ std::vector<std::pair<std::string, std::string>> Services::process_info() const 
   return lines;
 }
 
+bool Services::accept_loss() {
+  if (!node_.raft().is_suspect() || !node_.is_blocked_by_suspects()) return false;
+  node_.log(LogLevel::kWarning,
+            "an operator has accepted the loss of the writes that this node's disk lacks");
+  node_.replica.accept_loss(node_.now());
+  node_.has_work = true;
+  return true;
+}
+
 Reply Services::transfer_leadership(NodeId target) {
   if (!node_.raft().is_leader())
     return Reply::error(resp::ErrorCode::kNotLeader, {"RAFT STATUS names it"});

@@ -69,6 +69,7 @@ class Services final : public frontend::LocalReplica,
   }
   health::View health_view() override { return health_.view(); }
   void note_backup() override { health_.backups().backup_saved(); }
+  bool accept_loss() override;
   kv::Reply transfer_leadership(NodeId target) override;
   kv::Reply cut_peers(const std::vector<NodeId>& peers) override;
 

@@ -310,6 +310,15 @@ bool Replica::transfer_leadership(Instant now, NodeId target) {
   return can_elect() && state_->core.transfer(now, target);
 }
 
+void Replica::hold_back(Instant now, bool holds) {
+  state_->core.hold_back(now, holds);
+}
+
+void Replica::accept_loss(Instant now) {
+  state_->now = now;
+  state_->core.accept_loss(now);
+}
+
 void Replica::set_peer_hints(PeerHints hints) {
   raft::Hints(state_->core).set_peers_behind(std::move(hints.behind));
   state_->disk.members().set_unreachable(std::move(hints.down));

@@ -152,6 +152,9 @@ class Replica {
   // is zero. False if this node is not the leader, the target can't become one, or can_elect() is
   // false. The transfer succeeds or is given up within an election timeout.
   bool transfer_leadership(Instant now, NodeId target = {});
+  // See the functions of raft::Core.
+  void hold_back(Instant now, bool holds);
+  void accept_loss(Instant now);
   void set_peer_hints(PeerHints hints);
   // All members know this version of the rules for log entries, so the leader may put them in
   // force; see kv::kRules. Zero: the versions of some members are not known. A change of the

@@ -33,7 +33,8 @@ node::Start make_start(const node::Options& options, Machine::Parts& parts) {
                     .has_data_set_aside = parts.recovered.folder.was_set_aside(),
                     .restored = std::move(parts.recovered.stored.restored),
                     .initial = std::move(parts.recovered.stored.initial),
-                    .seed = random_number()};
+                    .seed = random_number(),
+                    .counts = std::move(parts.recovered.counts)};
   if (options.sentinel_listen) start.replica_address = start.client_address;
   for (const Machine::ExtraPort& further : parts.further_ports) {
     const auto advertised = [&](const std::optional<Address>& given, const Address& listen) {
@@ -110,6 +111,7 @@ node::Exit Machine::run() {
   }
   node_.close_clients();
   if (io_threads_) io_threads_->hand_over();
+  count_writer_.reset();
   snapshots_.close();
   log_.close();
   // The log's thread may have reported a failure while it closed the log. Handle that report, since
@@ -119,7 +121,24 @@ node::Exit Machine::run() {
   const auto recorded =
       node::record_commit(disk, options_.data, folder_, node_.replica().core(), *node_.exit());
   if (!recorded) spdlog::warn("can't store the commit index: {}", recorded.error().message());
+  if (const auto counts = node_.counts_of_suspect()) {
+    if (const auto written = storage::write_counts(disk, options_.data, *counts); !written) {
+      spdlog::critical("can't store that the disk was put back: {}", written.error().message());
+      return node::Exit::kDiskFailed;
+    }
+  }
   return *node_.exit();
+}
+
+void Machine::store_counts(const storage::Counts& counts) {
+  if (!count_writer_) count_writer_.emplace(1);
+  asio::post(*count_writer_, [this, dir = options_.data, counts] {
+    storage::PosixDisk disk;
+    const auto written = storage::write_counts(disk, dir, counts);
+    asio::post(loop_.executor(), [this, error = written ? "" : written.error().message()] {
+      node_.counts_stored(error);
+    });
+  });
 }
 
 void Machine::run_turn() {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <boost/asio/thread_pool.hpp>
 #include <list>
 #include <mutex>
 #include <optional>
@@ -71,6 +72,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   }
   void write_log(std::vector<raft::Persist> batches) override { log_.write(std::move(batches)); }
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
+  void store_counts(const storage::Counts& counts) override;
   void run(std::vector<replica::SnapshotJob> jobs) override { snapshots_.run(std::move(jobs)); }
   void run(replica::LongRead read) override;
   void run(std::vector<kv::ColdRead> reads) override;
@@ -143,6 +145,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   WorkWatch work_watch_;
   std::optional<ReadThreads> readers_;  // started for the first long read
   std::optional<ColdReadThreads> cold_readers_;
+  std::optional<asio::thread_pool> count_writer_;  // started for the first write
   SnapshotThread snapshots_;
   LogThread log_;
   std::optional<RemovalWatch> removal_watch_;

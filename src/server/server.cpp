@@ -213,7 +213,8 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
   notify_service_manager("READY=1");
   const Exit code = machine.run();
   // If the node was told to stop meanwhile, it must not start again.
-  if (!machine.node().is_stopping()) rejoin = machine.node().rejoin();
+  const bool is_suspect = machine.node().counts_of_suspect() && code != Exit::kDiskFailed;
+  if (!machine.node().is_stopping()) rejoin = is_suspect ? node::Rejoin() : machine.node().rejoin();
   if (!rejoin) spdlog::info("stopped");
   return code;
 }
@@ -312,6 +313,7 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
     Rejoin rejoin;
     const Exit code = recover_and_serve(options, joins_again, monitoring, rejoin);
     if (!rejoin) return code;
+    if (rejoin->members.empty()) continue;
     options.join = rejoin->members;
     options.join.insert(options.join.end(), given.begin(), given.end());
     if (rejoin->removed_directory != 0) {

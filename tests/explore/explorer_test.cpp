@@ -60,6 +60,14 @@ INSTANTIATE_TEST_SUITE_P(
                 .changes = 1,
                 .snapshots = 1,
                 .voters = 2}},
+        Corner{"PutBack",
+               {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .put_backs = 1}},
+        // It takes two messages at once to get the acknowledgements of all voters.
+        Corner{
+            "TwoPutBacks",
+            {.terms = 1, .messages = 2, .writes = 0, .proposals = 0, .crashes = 0, .put_backs = 2}},
+        Corner{"PutBackOfTwoVoters",
+               {.nodes = 2, .terms = 3, .messages = 1, .writes = 0, .crashes = 0, .put_backs = 1}},
         Corner{"FiveNodes",
                {.nodes = 5, .terms = 1, .messages = 2, .writes = 0, .proposals = 0, .crashes = 0}}),
     [](const auto& corner) { return std::string(corner.param.name); });
@@ -122,6 +130,7 @@ TEST(Model, ClustersThatDifferOnlyInNodeNames_HaveEqualSuccessors) {
   expect_equal_successors(
       {.terms = 3, .messages = 2, .crashes = 1, .duplicates = 1, .reads = 2, .transfers = 1});
   expect_equal_successors({.messages = 2, .crashes = 1, .snapshots = 2});
+  expect_equal_successors({.terms = 3, .messages = 2, .put_backs = 2});
   expect_equal_successors({.terms = 3, .messages = 2, .crashes = 1, .changes = 2, .snapshots = 1});
 }
 

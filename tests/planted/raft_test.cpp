@@ -81,6 +81,7 @@ struct Hunt {
 // - An entry of an old term is committed by counting. This needs the events of Raft figure 8.
 // - Reads are not confirmed. A deposed leader has the same clock as its successor here, so it steps
 //   down in time.
+// - A suspect counts like any other node. Storms put no disk back.
 // - A log conflicts with a snapshot. Nodes that are far behind have rarely been leaders.
 const auto kHunts = std::to_array<Hunt>({
     {Bug::kVoteNotPersisted, {.messages = 1}},
@@ -105,6 +106,9 @@ const auto kHunts = std::to_array<Hunt>({
     {Bug::kConflictKept, {.messages = 1}},
     {Bug::kCommittedTruncated, {.terms = 3, .messages = 1, .writes = 0, .crashes = 0}},
     {Bug::kQuorumTooSmall, {.messages = 1}},
+    {Bug::kSuspectCounts,
+     {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .put_backs = 1},
+     false},
     {Bug::kSnapshotWrongTerm, {.messages = 1, .writes = 0, .snapshots = 1}},
     {Bug::kSnapshotWithoutMembership,
      {.messages = 1, .writes = 0, .proposals = 0, .changes = 1, .snapshots = 1}},

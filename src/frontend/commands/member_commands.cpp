@@ -237,10 +237,18 @@ std::optional<Reply> submit_raft_entries(LocalCall& call, std::uint64_t request)
   return std::nullopt;
 }
 
+Reply do_raft_acceptloss(LocalCall& call) {
+  return Reply::integer(call.services.cluster.accept_loss() ? 1 : 0);
+}
+
 }  // namespace
 
 // clang-format off
 constexpr LocalCommand kMemberTable[] = {
+    {.spec = {.name = "raft|acceptloss", .arity = 2, .flags = kAdmin,
+     .audit = audit::kMembers, .since = "7.2.0",
+     .summary = "Lets a node whose disk was put back vote again, if the cluster waits for that."},
+     .run = do_raft_acceptloss},
     {.spec = {.name = "raft|add", .arity = -4, .flags = kAdmin,
      .audit = audit::kMembers, .since = "7.2.0",
      .syntax = "node address [LEARNER | REPLACES node]",

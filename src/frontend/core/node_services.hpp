@@ -161,6 +161,9 @@ class Cluster {
   virtual health::View health_view() = 0;
   // A client has saved a whole backup of the cluster.
   virtual void note_backup() {}
+  // If the cluster waits because this node's disk was put back, lets this node count again, and
+  // returns true.
+  virtual bool accept_loss() { return false; }
   // Returns the reply to RAFT TRANSFER. If `target` is zero, any follower may become the leader.
   virtual kv::Reply transfer_leadership(NodeId target) = 0;
   // Drops all messages to and from these peers (RAFT CUT), and returns the reply. An empty list

@@ -140,7 +140,7 @@ inline constexpr Feature kCompressedFacts{9};     // members compress the health
 
 inline constexpr Feature kClockOffset{10};        // the log has the cluster time's offset from the wall clocks
 inline constexpr Feature kDatedBatches{10};       // a leader drops a batch that was long on its way
-inline constexpr Feature kCommitMarks{10};        // members remember how far each other's logs have come
+inline constexpr Feature kDiskCounts{10};         // members keep the evidence of disks that were put back
 inline constexpr Feature kHiddenScriptWork{10};   // a script pays for the searches that Lua makes for itself
 inline constexpr Feature kScratchMemory{10};      // a command's arguments and temporary memory are limited
 inline constexpr Feature kKeptLogins{10};         // a restore leaves the store's users as they are

@@ -119,6 +119,28 @@ const wire::ServingState* Context::serving_state_of(NodeId peer) const {
   return serving ? &*serving : nullptr;
 }
 
+std::set<NodeId> Context::suspects() const {
+  std::set<NodeId> suspects;
+  if (raft().is_suspect()) suspects.insert(options.id);
+  for (const auto& [peer, known] : reports) {
+    if (known.is_suspect && is_up(peer)) suspects.insert(peer);
+  }
+  return suspects;
+}
+
+bool Context::is_election_possible(const std::set<NodeId>& suspects) const {
+  const auto seeks_leader = [&](NodeId id) {
+    if (id == options.id) return true;
+    const wire::ServingState* serving = serving_state_of(id);
+    return is_up(id) && serving != nullptr && serving->hears_receiver && !serving->is_current;
+  };
+  return raft().membership().has_quorum(seeks_leader, suspects);
+}
+
+bool Context::is_blocked_by_suspects() const {
+  return !raft().leader() && is_election_possible({}) && !is_election_possible(suspects());
+}
+
 bool Context::knows_reports(NodeId peer) const {
   const wire::Hello* hello = peers.hello_of(peer);
   return hello != nullptr &&
@@ -132,7 +154,8 @@ wire::OlderPeer Context::as_older_peer(NodeId peer) const {
 
 void Context::add_report(std::vector<replica::Outgoing>& messages, NodeId peer,
                          wire::Report report) const {
-  if (kv::has(rules(), kv::feature::kTaggedReport))
+  // These fields exist only under newer rules, which a node does not know while it replays its log.
+  if (kv::has(rules(), kv::feature::kTaggedReport) || report.count || report.is_suspect)
     return messages.push_back({peer, std::move(report)});
   for (wire::OlderReport& part : wire::split_for(as_older_peer(peer), report)) {
     messages.push_back({peer, std::move(part)});

@@ -29,6 +29,7 @@ struct Start {
   std::optional<Address> sentinel_address = {};
   std::optional<Address> replica_address = {};
   std::optional<Address> shard_address = {};
+  storage::Counts counts = {};  // read from the data folder
 };
 
 // The state that all parts of a Node work on. A test of one part needs only this and an
@@ -59,6 +60,13 @@ struct Context {
   // Whether this node follows a leader, but lags so far behind that a read would wait long.
   bool is_catching_up() const;
   const wire::ServingState* serving_state_of(NodeId peer) const;  // null if not reported
+  // The members, among this node and those that are up, whose disks were put back and that have not
+  // caught up since.
+  std::set<NodeId> suspects() const;
+  // Whether a quorum, including this node, is connected and is looking for a leader.
+  bool is_election_possible(const std::set<NodeId>& suspects) const;
+  // Whether a leader could be elected if the suspects counted like other nodes, but not otherwise.
+  bool is_blocked_by_suspects() const;
   // Whether this node and `peer` are both new enough for kv::feature::kPeerReports. Such nodes
   // report their wire::ServingState, and answer each other's queries (frontend::AskPeers).
   bool knows_reports(NodeId peer) const;

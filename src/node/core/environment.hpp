@@ -18,6 +18,7 @@
 #include "health/metrics.hpp"
 #include "raft/effects.hpp"
 #include "replica/output.hpp"
+#include "storage/count_file.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::node {
@@ -79,6 +80,9 @@ class Environment {
   // While this call waits for a slow disk, the environment may run other turns of the node. A write
   // that takes longer than `patience` counts as slow.
   virtual bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) = 0;
+  // Writes the counts beside the log, which must not wait for them. Node::counts_stored() is called
+  // when that is done. REQUIRES: the previous write is done.
+  virtual void store_counts(const storage::Counts& /*counts*/) {}
   // Runs the jobs in order. Node::snapshot_done() is called for each job that has a result.
   virtual void run(std::vector<replica::SnapshotJob> jobs) = 0;
   // Executes the read while the node continues. Node::read_done() is called with the result.

@@ -18,6 +18,7 @@ struct PeerReport {
   Payload health = {};
   std::optional<bool> can_serve = {};  // releases up to 0.4.0 don't send this
   Payload moves = {};                  // its free space, and its progress in moving slots
+  bool is_suspect = false;
 };
 using PeerReports = std::map<NodeId, PeerReport>;
 

@@ -54,6 +54,7 @@ void PeerMonitor::receive(NodeId peer, const wire::Report& report) {
   if (!report.serving) return;
   node_.reports[peer].serving = report.serving;
   node_.reports[peer].can_serve = report.can_serve;
+  node_.reports[peer].is_suspect = report.is_suspect;
   give_hints();
 }
 
@@ -113,6 +114,7 @@ void PeerMonitor::send_reports(bool is_complete) {
   if (is_complete) {
     report.serving = sent_;
     report.can_serve = sent_can_serve_;
+    report.is_suspect = node_.raft().is_suspect();
     report.unix_ms = node_.unix_ms();
     if (kv::has(node_.rules(), kv::feature::kCompressedFacts)) {
       report.compressed_health = facts_.compress(node_.facts);
@@ -155,15 +157,6 @@ bool PeerMonitor::has_leader() const {
   return node_.environment.is_connected(leader) && (serving == nullptr || serving->hears_receiver);
 }
 
-// Whether a majority, including this node, is connected and is looking for a leader.
-bool PeerMonitor::is_election_possible() const {
-  return node_.raft().membership().has_quorum([&](NodeId id) {
-    if (id == node_.options.id) return true;
-    const wire::ServingState* serving = node_.serving_state_of(id);
-    return node_.is_up(id) && serving != nullptr && serving->hears_receiver && !serving->is_current;
-  });
-}
-
 Link PeerMonitor::find_link(Instant now) {
   if (has_leader()) return Link::kUp;
   const bool has_members = !node_.raft().membership().members.empty();
@@ -171,7 +164,8 @@ Link PeerMonitor::find_link(Instant now) {
   if (!has_members) return Link::kNoCluster;
   if (node_.link == Link::kCutOff) return Link::kCutOff;
   Duration patience = cut_off_after(node_.options);
-  if (is_election_possible()) patience = std::max(patience, node_.options.replica.request_timeout);
+  if (node_.is_election_possible(node_.suspects()))
+    patience = std::max(patience, node_.options.replica.request_timeout);
   return now - unlinked_since_ < patience ? Link::kElecting : Link::kCutOff;
 }
 

@@ -31,7 +31,6 @@ class PeerMonitor {
   void send_reports(bool is_complete);
   void give_hints();
   bool has_leader() const;
-  bool is_election_possible() const;
   frontend::Link find_link(Instant now);
   void log_link(frontend::Link link, Instant now) const;
 

@@ -7,7 +7,8 @@ namespace holdfast::node {
 
 // How a node joins its cluster again; see Node::rejoin().
 struct Rejoin {
-  std::vector<Address> members;  // the members' client addresses, for --join
+  // The members' client addresses, for --join. Without any, the node only starts again.
+  std::vector<Address> members;
   bool sets_data_aside = false;  // the data folder must be set aside first
   // If not zero, the node was removed, and must be added again with the data folder that has this
   // id. The folder has all of the node's votes and entries, so it can stay as it is.

@@ -78,7 +78,9 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
   if (!stored) return refuse(stored.error());
   stored->restored.committed = known.committed;
   if (!known.stored) note_possible_loss(*stored);
-  return Recovered{std::move(*folder), std::move(*stored)};
+  auto counts = storage::read_counts(disk, options.data, folder->identity().directory);
+  stored->restored.suspicion = counts.suspicion;
+  return Recovered{std::move(*folder), std::move(*stored), std::move(counts)};
 }
 
 // Moves the data aside, and goes on with an empty folder. `note` is for the operator; the new place

@@ -8,6 +8,7 @@
 #include "node/core/options.hpp"
 #include "raft/core.hpp"
 #include "replica/persistent_state.hpp"
+#include "storage/count_file.hpp"
 #include "storage/data_folder.hpp"
 
 namespace holdfast::node {
@@ -16,6 +17,7 @@ namespace holdfast::node {
 struct Recovered {
   storage::DataFolder folder;
   replica::PersistentState stored;
+  storage::Counts counts = {};
   // Whether the node may begin a new cluster. False if its folder shows that it has ever belonged
   // to a cluster.
   bool may_begin_cluster = false;

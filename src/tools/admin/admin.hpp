@@ -28,6 +28,8 @@ struct MemberChange {
 int change_members(Environment& environment, Cluster& cluster, const MemberChange& change,
                    Duration timeout);
 int list_members(Environment& environment, Cluster& cluster, bool json, Duration timeout);
+// Lets a cluster that waits because a disk was put back go on, and waits until it has a leader.
+int accept_loss(Environment& environment, Cluster& cluster, Duration timeout);
 // Makes node `target` the leader. If `target` is zero, any node except the current leader will do.
 int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_t target,
                         Duration timeout);
