@@ -236,7 +236,9 @@ void copy_during_moves(World& world) {
   world.tools().add_server(source_server().address, {source, &source->streams()});
   for (const std::string& key : keys) world.moves().keep_moving(key);
   const auto command = Tools::on_store([](auto& environment, auto& store) {
-    return tools::importing::copy_server(environment, source_server(), store, {});
+    return tools::importing::copy_server(
+        environment, source_server(), store,
+        {.existing_keys = tools::importing::ExistingKeys::kReplaced});
   });
   for (; world.has_faults(); world.run_for(world.rng().between(100ms, 1s)))
     world.tools().run("copy", command);

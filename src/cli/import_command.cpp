@@ -109,6 +109,8 @@ struct ImportSettings {
   bool ends = false;
   bool takes_all_masters = false;
   bool skips_both = false;
+  bool only_missing = false;
+  bool overwrites = false;
   std::shared_ptr<Endpoints> endpoints;
   std::optional<SourceSettings> source;
 };
@@ -138,9 +140,16 @@ int run_import(tools::Environment& environment, ImportSettings& settings) {
         "export s3://…` into this command. Download a file of Redis first");
   }
   const bool is_server = settings.input.contains("://") && !std::filesystem::exists(settings.input);
-  if (settings.options.only_missing && (settings.follows || settings.switches)) {
+  if (settings.only_missing && (settings.follows || settings.switches)) {
     throw CLI::ValidationError("--only-missing excludes --follow and --switch-over");
   }
+  if (settings.overwrites && (settings.follows || settings.switches)) {
+    throw CLI::ValidationError(
+        "--overwrite excludes --follow and --switch-over. --follow needs an empty cluster, or "
+        "--replace, which deletes all its keys");
+  }
+  if (settings.only_missing) settings.options.existing_keys = importing::ExistingKeys::kSkipped;
+  if (settings.overwrites) settings.options.existing_keys = importing::ExistingKeys::kReplaced;
   settings.options.only_named_node =
       !settings.takes_all_masters && !settings.follows && !settings.switches;
   if (!is_server && (settings.follows || settings.switches)) {
@@ -230,9 +239,16 @@ void add_import_command(CLI::App& app, int& exit_code) {
       "--skip-failed-writes", options.skips_failed_writes,
       "With --follow: list a write of the source that\nfails in the cluster, and go on");
   command->add_flag("--skip-unsupported", settings->skips_both, "Both of the two options above");
-  command->add_flag("--only-missing", options.only_missing,
-                    "Import only the keys that the cluster lacks, from a\nsnapshot, an export or a "
-                    "server. It names the others");
+  auto* only_missing = command->add_flag(
+      "--only-missing", settings->only_missing,
+      "Import only the keys that the cluster lacks, from a\nsnapshot, an export or a "
+      "server. It names the others");
+  command
+      ->add_flag("--overwrite", settings->overwrites,
+                 "Let the keys and functions of a snapshot, an export or\n"
+                 "a server replace those of the cluster. Without it,\n"
+                 "another value stops the import")
+      ->excludes(only_missing);
   command->add_flag("--all-masters", settings->takes_all_masters,
                     "Copy the whole Redis Cluster of the named node.\n--follow always does");
   auto* follow = command->add_flag("--follow", settings->follows,

@@ -146,7 +146,7 @@ class PuttingBack:
             assert re.search("(?s)functions.*exported 3 keys", output)
             client.must_all(["FLUSHALL", "FUNCTION FLUSH"])
             target.set("a:1 c:1", "new")
-            target.run("import", file_of(target))
+            target.run("import", file_of(target), "--overwrite")
             assert target.values("a:1 a b:1 c:1") == [b"old", None, b"old", b"new"]
             assert (client.do("FUNCTION", "LIST"), target.shape.ask("SCARD", "a:2", db=3)) == ([], 1)
 

@@ -102,7 +102,7 @@ class TargetDatabase:
         for number in (0, 4):  # the first import reads a snapshot; the second is denied PSYNC, and uses SCAN
             words = (source.url, "--source-database=2", f"--target-database={number}")
             assert "2 differences" in target.run("compare", *words, code=1)
-            target.run("import", *words)
+            target.run("import", *words, "--overwrite")
             assert "2 keys compared" in target.run("compare", *words)
             assert target.keys(number) == [b"a", b"live"]
             source.client.do("ACL", "SETUSER", "default", "-psync")

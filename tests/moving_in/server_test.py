@@ -140,7 +140,7 @@ class Copying:
         target.run("import", source.url)
         assert client.do_all(["GET a", "GET own", "INCR a"]) == [b"1", b"1", 2]
 
-    def test_RepeatedCopy_ReplacesNewerValuesUnlessOnlyMissingKeysAreAskedFor(self, target, client, program):
+    def test_RepeatedCopy_ReplacesNewerValuesOnlyOnRequest(self, target, client, program):
         for options in ((), ("--rename-command", "PSYNC", "")):
             with Source(program, *options) as source:
                 client.must_all(["FLUSHALL"])
@@ -149,7 +149,8 @@ class Copying:
                 client.must_all(["INCR a", "DEL b"])
                 target.run("import", source.url, "--only-missing")
                 assert client.do_all(["GET a", "LLEN b", "DBSIZE"]) == [b"2", 1, 2]
-                assert "--only-missing" in target.run("import", source.url)
+                assert "--only-missing" in target.run("import", source.url, code=1)
+                target.run("import", source.url, "--overwrite")
                 assert client.do("GET", "a") == b"1"
 
     def test_SourceThatForbidsPsync_IsScanned(self, target, program):

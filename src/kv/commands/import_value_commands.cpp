@@ -72,6 +72,23 @@ Reply do_import_restore(Execution& execution, Args args) {
   return std::move(*first_error);
 }
 
+// IMPORT INSERT has the arguments of IMPORT RESTORE. It stores only the keys that don't exist, and
+// replies with the names of the others.
+Reply do_import_insert(Execution& execution, Args args) {
+  if (args.size() % 3 != 0) return syntax_error();
+  std::vector<std::string_view> missing{args[0], args[1], args[2]};
+  Reply::Array existing;
+  for (std::size_t at = 3; at < args.size(); at += 3) {
+    if (execution.keyspace().find(args[at]) != nullptr) {
+      existing.push_back(Reply::bulk_of(args[at]));
+    } else {
+      missing.insert(missing.end(), {args[at], args[at + 1], args[at + 2]});
+    }
+  }
+  Reply reply = do_import_restore(execution, missing);
+  return reply.is_error() ? std::move(reply) : Reply::array(std::move(existing));
+}
+
 // Each overload appends `part` of a large value to `whole`. It returns false, and changes nothing,
 // if `part` is not a valid continuation.
 bool add_value_part(const collection::List& part, collection::List& whole) {
@@ -289,6 +306,13 @@ constexpr Command kImportValueCommands[] = {
      .keys = {3, 3, 1, Use::kInsert}, .run = do_import_append, .work = {work_of_appended_value},
      .categories = kLikeRestore, .since = "0.3.0", .syntax = "rdb-version key value",
      .summary = "For `holdfast import`: adds a part of a large value to a key."},
+    {.name = "import|insert", .arity = -6, .flags = kGrows | kNoScript,
+     .audit = audit::kImportChunk,
+     .keys = {3, -1, 3, Use::kOverwrite}, .run = do_import_insert,
+     .work = {work_of_restored_values}, .categories = kLikeRestore,
+     .feature = feature::kKeptLogins, .since = "0.8.0",
+     .syntax = "rdb-version key unix-milliseconds value [key unix-milliseconds value ...]",
+     .summary = "For `holdfast import`: like IMPORT RESTORE, but skips and names existing keys."},
     {.name = "import|release", .arity = -3, .flags = kNoScript | kFrees | kNoValues,
      .keys = {2, -1, 1, Use::kUpdate}, .run = do_import_release, .categories = kLikeRestore,
      .since = "0.3.0", .syntax = "key [key ...]",

@@ -18,6 +18,7 @@
 #include "tools/backup/rdb_export.hpp"
 #include "tools/backup/store_backup.hpp"
 #include "tools/common/terminal.hpp"
+#include "tools/import/export_form.hpp"
 #include "tools/import/rebuild_commands.hpp"
 
 namespace holdfast::tools {
@@ -72,7 +73,11 @@ class Export {
     buffer_.clear();
     done_bytes_ = checksum_ = keys_ = 0;
     database_ = 0;
-    if (rdb_) rdb_->put_header(buffer_);
+    if (rdb_) {
+      rdb_->put_header(buffer_);
+    } else {
+      put_mark(importing::kExportBegins);
+    }
     for (const StoreBackup::Part& part : store.parts()) {
       // All shards have the same functions and loaded scripts.
       StoreBackup::read(
@@ -86,8 +91,15 @@ class Export {
     if (rdb_) {
       buffer_ += static_cast<char>(kv::rdb::kEndOfSnapshot);
       kv::put_little(kv::rdb_checksum(buffer_, checksum_), 8, buffer_);
+    } else {
+      put_mark(importing::kExportEnds);
     }
     write_buffer();
+  }
+
+  // By these marks, `holdfast import` tells an export from other commands, and notices a cut.
+  void put_mark(std::string_view text) {
+    resp::write_request(std::array<std::string_view, 2>{"ECHO", text}, buffer_);
   }
 
   void survey(const StoreBackup::Part& part) {

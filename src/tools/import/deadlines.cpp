@@ -10,6 +10,7 @@
 #include "kv/rdb/dump.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "kv/request/command_table.hpp"
+#include "tools/import/export_form.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -94,7 +95,7 @@ std::optional<DeadlineArgument> find_deadline(const kv::Call& call) {
 }
 
 void HeldDeadlines::add(const Place& place, Args args) {
-  const kv::Call call = kv::parse_call(args);
+  const kv::Call call = is_on ? kv::parse_call(args) : kv::Call();
   if (!call.is_valid() || call.once || !call.row->is_write()) {
     next_.add(place, args);
     if (args.size() == 2 && same_word(args[0], "select"))
@@ -116,7 +117,7 @@ void HeldDeadlines::add(const Place& place, Args args) {
   }
   if (name == "restore") hold_in_payload(3, std::nullopt);
   if (name == "import|append") hold_in_payload(4, parse_unsigned<unsigned>(args[2]).value_or(0));
-  if (name == "import|restore") {
+  if (restores_keys(name)) {
     hold_restored_keys();
   } else if (!replaced_.empty()) {
     kv::for_each_key(call.row->keys, args, [&](std::size_t at) { note(args[at], database_); });

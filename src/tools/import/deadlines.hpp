@@ -31,6 +31,7 @@ class HeldDeadlines : public Destination {
   HeldDeadlines(Environment& environment, Destination& next, const Target& target)
       : environment_(environment), next_(next), can_hold_(target.takes_import_commands) {}
 
+  bool is_on = true;  // false while no later command can extend a TTL, as in an export
   // Whether relative TTLs, such as EX 60, are shifted too. False if the input is a pipe: a pipe may
   // never end, and the keys would then never expire. (Files written by Redis use absolute times.)
   bool holds_relative = true;

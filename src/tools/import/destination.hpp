@@ -16,6 +16,7 @@
 //   Input ─┬─► SnapshotReader ─┬─► Translator ─┬─► HeldDeadlines ─► Importer ─┬─► Pipeline
 //          └─► CommandReader  ─┘               └─► StepWriter (--follow) ─────┘
 //
+// Without --follow, an ExportReader precedes the Translator, and a KeyGuard follows it.
 // StoreImporter and StoreWriter run an Importer or a StepWriter for each shard.
 namespace holdfast::tools::importing {
 
@@ -45,7 +46,8 @@ struct Place {
   std::uint64_t offset = 0;
   // When this command is done, the total of imported commands or keys grows by `count`.
   std::uint32_t count = 0;
-  bool may_keep_key = false;  // for --only-missing: the command is a no-op if its key exists
+  bool may_keep_key = false;  // the command leaves an existing key as it is; see OnlyMissing
+  bool is_temporary = false;  // the command builds a value under a temporary name
 
   // Returns this position with a `count` of zero, for a command that the import generates itself.
   Place uncounted() const { return {file, number, offset}; }
@@ -90,6 +92,14 @@ struct Target {
   std::uint32_t databases = kv::kDatabasesMax;
   // False if the target is too old for the IMPORT commands, or the user may not run them.
   bool takes_import_commands = true;
+  bool takes_insert = true;  // the same for IMPORT INSERT
+};
+
+// What an import does with a key of a snapshot, an export or a server that the target has too.
+enum class ExistingKeys : std::uint8_t {
+  kCompared,  // it stays, and another value is a conflict
+  kSkipped,   // --only-missing
+  kReplaced,  // --overwrite
 };
 
 }  // namespace holdfast::tools::importing

@@ -56,10 +56,12 @@ bool is_same_value(const collection::SortedSet& one, const collection::SortedSet
   return is_same;
 }
 
+enum class FieldExpiries : std::uint8_t { kCompared, kIgnored };
+
 // Compares two hashes, ignoring expired fields, which a server may still dump. Field expiries that
 // are thousands of years away all count as equal, because an import may change them.
-bool is_same_value(const collection::Hash& one, const collection::Hash& other,
-                   std::uint64_t now_ms) {
+bool is_same_value(const collection::Hash& one, const collection::Hash& other, std::uint64_t now_ms,
+                   FieldExpiries expiries) {
   using Field = collection::Hash::Field;
   const auto expiry_of = [](const Field& field) {
     return std::min(field.expires_ms, kv::kFieldShift.added_ms);
@@ -69,8 +71,9 @@ bool is_same_value(const collection::Hash& one, const collection::Hash& other,
     part.visit(0, part.count(), [&](const Field& field) {
       if (field.expires_ms != 0 && field.expires_ms <= now_ms) return true;
       const auto found = whole.find(field.name);
-      return has_all = found && found->value.view() == field.value.view() &&
-                       expiry_of(*found) == expiry_of(field);
+      return has_all =
+                 found && found->value.view() == field.value.view() &&
+                 (expiries == FieldExpiries::kIgnored || expiry_of(*found) == expiry_of(field));
     });
     return has_all;
   };
@@ -125,7 +128,7 @@ std::optional<std::string> text_in_dump(std::string_view payload) {
 }
 
 KeyDifference difference_of_values(std::string_view source, std::string_view cluster,
-                                   std::uint64_t now_ms) {
+                                   std::uint64_t now_ms, FieldExpiries expiries) {
   constexpr std::size_t kBytesMax = INT32_MAX;
   if (source == cluster) return {};
   if (const auto text = text_in_dump(source), copy = text_in_dump(cluster); text && copy)
@@ -141,7 +144,7 @@ KeyDifference difference_of_values(std::string_view source, std::string_view clu
   const auto is_same_collection = [&]<class T>(const T& value) {
     const T& copy = *kv::find_in<T>((*other)->content());
     if constexpr (std::is_same_v<T, collection::Hash>) {
-      return is_same_value(value, copy, now_ms);
+      return is_same_value(value, copy, now_ms, expiries);
     } else if constexpr (std::is_same_v<T, json::Document>) {
       return value.text() == copy.text();
     } else {
@@ -207,6 +210,10 @@ DumpedKey KeyReader::read(const std::string& name, std::uint64_t now_ms) {
   }
 }
 
+bool has_same_value(std::string_view payload, std::string_view other, std::uint64_t now_ms) {
+  return difference_of_values(payload, other, now_ms, FieldExpiries::kIgnored).text.empty();
+}
+
 KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,
                             std::uint64_t tolerance_ms, std::uint64_t now_ms) {
   if (!source.error.empty()) return {"can't be read at the source: " + source.error};
@@ -221,7 +228,8 @@ KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,
             : cluster.payload ? "is only in the cluster"
                               : ""};
   }
-  KeyDifference difference = difference_of_values(*source.payload, *cluster.payload, now_ms);
+  KeyDifference difference =
+      difference_of_values(*source.payload, *cluster.payload, now_ms, FieldExpiries::kCompared);
   const auto [earlier_ms, later_ms] = std::minmax(source.expires_ms, cluster.expires_ms);
   if (!difference.text.empty() || later_ms - earlier_ms <= tolerance_ms) return difference;
   const auto when = [](std::uint64_t ms) { return ms == 0 ? "never" : "at " + std::to_string(ms); };

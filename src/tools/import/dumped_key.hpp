@@ -44,5 +44,7 @@ class KeyReader {
 // times, delivery counts and idle consumers.
 KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,
                             std::uint64_t tolerance_ms, std::uint64_t now_ms);
+// Compares two payloads of DUMP in the same way, but ignores when the fields of hashes expire.
+bool has_same_value(std::string_view payload, std::string_view other, std::uint64_t now_ms);
 
 }  // namespace holdfast::tools::importing

@@ -1,6 +1,6 @@
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <memory>
-#include <new>
 #include <utility>
 
 #include "base/integer.hpp"
@@ -9,8 +9,11 @@
 #include "kv/request/command_table.hpp"
 #include "tools/import/command_reader.hpp"
 #include "tools/import/deadlines.hpp"
+#include "tools/import/export_reader.hpp"
+#include "tools/import/file_pass.hpp"
 #include "tools/import/import.hpp"
 #include "tools/import/input.hpp"
+#include "tools/import/key_guard.hpp"
 #include "tools/import/repeated_documents.hpp"
 #include "tools/import/source_sizes.hpp"
 #include "tools/import/store_importer.hpp"
@@ -27,88 +30,8 @@ constexpr std::size_t kSurveyedBytesMax = 32 << 20;
 // Redis's default limit for the size of an argument (proto-max-bulk-len).
 constexpr std::size_t kRedisArgumentBytesMax = 512 << 20;
 
-// One pass over a file, which decompresses it if necessary and shows the progress.
-class Pass : ByteSource {
- public:
-  Pass(Environment& environment, const File& file, std::string activity)
-      : environment_(environment),
-        activity_(std::move(activity)),
-        total_(file.size()),
-        source_(file),
-        stored_(*this) {
-    decompressor_ = decompressed(stored_);
-    if (decompressor_) plain_.emplace(*decompressor_);
-  }
-
-  Input& input() { return plain_ ? *plain_ : stored_; }
-  bool is_compressed() const { return plain_.has_value(); }
-  // Copies the rest of a pipe to a temporary file, without decompressing it.
-  // REQUIRES: !is_compressed(), or nothing has been read from input() yet.
-  File spool() {
-    File copy = File::temporary(environment_);
-    for (std::string_view bytes; !(bytes = stored_.peek()).empty(); stored_.skip(bytes.size())) {
-      copy.append(bytes);
-    }
-    return copy;
-  }
-
- private:
-  std::size_t read(std::span<char> bytes) override {
-    line_.show_progress(activity_, source_.offset(), total_);
-    return source_.read(bytes);
-  }
-
-  Environment& environment_;
-  std::string activity_;
-  std::uint64_t total_;
-  StatusLine line_{environment_};
-  FileSource source_;
-  Input stored_;
-  std::unique_ptr<ByteSource> decompressor_;
-  std::optional<Input> plain_;
-};
-
 bool begins_like_append_only_file(Input& input) {
   return input.starts_with("*") || input.starts_with("#TS:");
-}
-
-// Returns whether commands follow the snapshot. Trailing bytes that are not commands are ignored,
-// as in Redis. With `tells`, they cause a warning, unless they have the length of the end marker
-// that `redis-cli --rdb -` writes.
-bool has_commands_after(Environment& environment, const SnapshotReader& snapshot, Input& input,
-                        bool tells) {
-  const std::string_view rest = input.peek(2 * kSnapshotMarkBytes);
-  if (rest.empty()) return false;
-  for (const std::size_t at : {std::size_t{0}, std::min(kSnapshotMarkBytes, rest.size())}) {
-    if (Input next(rest.substr(at)); rest[0] == '*' || rest[0] == '#' || !is_snapshot(next))
-      continue;
-    throw Failure("a second snapshot begins at offset " + std::to_string(input.offset() + at) +
-                  ". Import the snapshots one by one");
-  }
-  if (rest[0] == '*' || rest[0] == '#' || rest.contains("\r\n$") || snapshot.precedes_commands())
-    return true;
-  if (tells && rest.size() != kSnapshotMarkBytes) {
-    environment.notice("the snapshot ends at offset " + std::to_string(input.offset()) +
-                       ". The bytes after it are no commands, and are ignored, as Redis does");
-  }
-  // Read to the end, so that a decompressor verifies its checksum.
-  while (!input.peek().empty()) input.skip(input.peek().size());
-  return false;
-}
-
-void feed_all(Input& input, CommandReader& commands) {
-  for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
-    commands.feed(bytes);
-  }
-}
-
-void finish_commands(const Input& input, CommandReader& commands, bool needs_last_line_break) {
-  try {
-    commands.finish(needs_last_line_break);
-  } catch (const TruncatedInput&) {
-    if (const InputEnd* end = input.end()) end->require_cut_command(commands.offset());
-    throw;
-  }
 }
 
 // Returns the users if the input is an ACL file or a redis.conf. Any other input is left unread.
@@ -136,6 +59,24 @@ struct Nowhere : Destination {
   void add(const Place& /*place*/, Args /*args*/) override {}
 };
 
+struct OnlySelects : Destination {
+  explicit OnlySelects(Destination& destination) : next(destination) {}
+  void add(const Place& place, Args args) override {
+    if (kv::same_word(args[0], "select")) next.add(place, args);
+  }
+
+  Destination& next;
+};
+
+// Runs a check, and adds to its Failure that nothing has changed.
+void before_any_change(const std::function<void()>& check) {
+  try {
+    check();
+  } catch (const Failure& failure) {
+    throw Failure(std::string(failure.what()) + "\nholdfast: nothing was imported", failure.kind);
+  }
+}
+
 // Throws if a file of handwritten commands is corrupt, for example if its decompression fails. A
 // mistyped command is tolerated here, because the import must still execute the commands before it.
 void look_for_damage(Input& input, CommandFormat format) {
@@ -149,17 +90,6 @@ void look_for_damage(Input& input, CommandFormat format) {
   } catch (const Mistyped&) {
     // Read to the end, so that a decompressor verifies its checksum.
     while (!input.peek().empty()) input.skip(input.peek().size());
-  }
-}
-
-void read_snapshot_at(SnapshotReader& snapshot, Input& input, std::string_view name,
-                      const Options& options) {
-  snapshot.only_database = options.databases.source;
-  try {
-    snapshot.read(name);
-  } catch (const std::bad_alloc&) {
-    throw Failure("the snapshot is damaged before offset " + std::to_string(input.offset()) +
-                  ", or has a value that is too large for the memory");
   }
 }
 
@@ -182,6 +112,34 @@ void name_indexes_left_behind(Environment& environment, const SnapshotReader& sn
                      " and their aliases are left behind. Create them again with FT.CREATE and "
                      "FT.ALIASADD; their documents are imported");
 }
+
+// Finds the exports among the commands of a file, and checks their form.
+struct ExportSurvey : Destination {
+  ExportSurvey(const Options& options, Destination& destination)
+      : is_strict(options.existing_keys != ExistingKeys::kReplaced),
+        bounds(options.only_missing()),
+        next(destination) {}
+
+  void add(const Place& place, Args args) override {
+    if (is_strict) unmarked.add(args);
+    if (bounds.take_mark(args)) {
+      has_marks = true;
+      return;
+    }
+    // A skipped command may have begun a key. The file is then read once more, without skipping.
+    if (is_strict && bounds.is_within() && !reader->has_skipped())
+      require_part_of_export(place, args, parts.read(args));
+    next.add(place, args);
+  }
+
+  bool is_strict;
+  bool has_marks = false;
+  ExportBounds bounds;
+  KeyParts parts;
+  UnmarkedExport unmarked;
+  Destination& next;
+  const CommandReader* reader = nullptr;
+};
 
 // The first pass over the files, which checks that they can be imported, and writes nothing.
 class Survey : Destination {
@@ -220,6 +178,9 @@ class Survey : Destination {
     check_limits(node, target_, largest_);
   }
   bool has_commands() const { return has_commands_; }
+  bool has_marked_export() const { return has_marked_export_; }
+  bool is_unmarked_export() const { return is_unmarked_export_; }
+  std::uint64_t highest_database() const { return largest_.highest_database; }
   // The sizes cover only snapshots, because the effect of a command is not known.
   SourceSizes take_sizes() { return std::move(sizes_); }
 
@@ -241,16 +202,26 @@ class Survey : Destination {
       lacks_checksum_ = !snapshot.has_checksum();
       if (!has_commands_after(environment_, snapshot, input, true)) return true;
     }
-    if (options_.only_missing && (!name.empty() || input.offset() > 0)) {
+    const bool is_append_only = !name.empty() || input.offset() > 0;
+    if (options_.only_missing() && is_append_only)
       throw Failure("--only-missing takes a snapshot or an export, and no append-only file");
+    Translator translator(environment_, *this, target_, note, OneDatabase(options_.databases));
+    ExportSurvey exports(options_, translator);
+    CommandReader commands(name, input.offset(), exports, {.kept_bytes_max = kept_bytes_max});
+    exports.reader = &commands;
+    const auto note_exports = [&] {
+      has_marked_export_ |= exports.has_marks;
+      is_unmarked_export_ = !is_append_only && exports.unmarked.is_whole_file();
+    };
+    try {
+      feed_all(input, commands);
+      finish_commands(input, commands, true);
+      exports.bounds.require_end();
+    } catch (const TruncatedInput&) {
+      note_exports();  // --allow-truncated may still import the file
+      throw;
     }
-    OnlyMissing missing(*this, 0, false);
-    Translator translator(environment_,
-                          options_.only_missing ? missing : static_cast<Destination&>(*this),
-                          target_, note, OneDatabase(options_.databases));
-    CommandReader commands(name, input.offset(), translator, {.kept_bytes_max = kept_bytes_max});
-    feed_all(input, commands);
-    finish_commands(input, commands, true);
+    note_exports();
     return !commands.has_skipped();
   }
 
@@ -285,6 +256,8 @@ class Survey : Destination {
   SourceSizes sizes_{options_};
   std::uint64_t unsupported_ = 0;
   bool has_commands_ = false;
+  bool has_marked_export_ = false;
+  bool is_unmarked_export_ = false;
   bool lacks_checksum_ = false;
 };
 
@@ -299,8 +272,20 @@ class FileImport {
   int send(Cluster& cluster);
 
  private:
-  void send_file(const InputFile& file, StoreImporter& importer, Translator& translator,
-                 RepeatedDocuments& documents);
+  // The stages through which a file goes to the target.
+  struct Stages {
+    Translator& translator;
+    RepeatedDocuments& documents;
+    KeyGuard& guard;
+    HeldDeadlines& held;
+  };
+
+  void refuse_conflicts(StoredKeys& stored);
+  void compare_file(const InputFile& file, Translator& translator);
+  void send_file(const InputFile& file, const Stages& stages);
+  ExportBounds bounds() const {
+    return ExportBounds(is_unmarked_export_ || options_.only_missing());
+  }
   // Returns the parser's options, which limit the argument size for pipes and handwritten input. A
   // pipe can't be checked in advance, so a corrupt length could otherwise exhaust the memory.
   CommandFormat format() const {
@@ -321,6 +306,9 @@ class FileImport {
   std::optional<SourceSizes> sizes_;
   bool is_typed_ = false;
   bool has_commands_ = true;
+  bool has_marked_export_ = false;
+  bool is_unmarked_export_ = false;
+  std::uint64_t highest_database_ = 0;
 };
 
 bool FileImport::read_whole(const InputFile& file, bool tells,
@@ -378,11 +366,63 @@ void FileImport::check(Cluster& cluster) {
   }
   cluster.run({}, [&](Cluster::Node& node) { survey.judge(node.link); });
   has_commands_ = is_typed_ || survey.has_commands();
+  has_marked_export_ = survey.has_marked_export();
+  is_unmarked_export_ = survey.is_unmarked_export();
+  highest_database_ = survey.highest_database();
   sizes_ = survey.take_sizes();
 }
 
-void FileImport::send_file(const InputFile& file, StoreImporter& importer, Translator& translator,
-                           RepeatedDocuments& documents) {
+// Passes the file's snapshot and exports to `translator`, and prints no notices about them.
+void FileImport::compare_file(const InputFile& file, Translator& translator) {
+  Pass pass(environment_, file.file, "comparing");
+  Input& input = pass.input();
+  translator.add_words({}, {"SELECT", "0"});
+  if (is_snapshot(input)) {
+    const LeaveOut ignore = [](const Place&, const std::string&) { return true; };
+    LargestParts unused;
+    SnapshotReader snapshot(input, &translator, ignore, unused);
+    return read_snapshot_at(snapshot, input, file.name, options_);
+  }
+  if (!has_marked_export_ && !is_unmarked_export_) return;
+  OnlySelects selects(translator);
+  ExportReader exports(environment_, bounds(), translator, selects, [](bool /*is_export*/) {});
+  CommandReader commands(file.name, input.offset(), exports, format());
+  feed_all(input, commands);
+  finish_commands(input, commands, true);
+  exports.finish();
+}
+
+// Throws Failure if the target has other values for keys or libraries of the files.
+void FileImport::refuse_conflicts(StoredKeys& stored) {
+  constexpr std::uint64_t kListedMax = 20;
+  if (options_.existing_keys != ExistingKeys::kCompared || pipe_ || is_typed_) return;
+  bool is_empty = stored.libraries().empty();
+  for (std::uint32_t database = 0; is_empty && database <= highest_database_; ++database)
+    is_empty = !stored.may_have_keys(database);
+  if (is_empty) return;
+  std::uint64_t conflicts = 0;
+  Nowhere nowhere;
+  ConflictCheck check(environment_, stored, nowhere, [&](const std::string& text) {
+    if (++conflicts <= kListedMax) environment_.notice(text);
+  });
+  const LeaveOut ignore = [](const Place&, const std::string&) { return true; };
+  Translator translator(environment_, check, target_, ignore, OneDatabase(options_.databases));
+  translator.warns_of_rounding = false;
+  bool is_whole = false;
+  for (const InputFile& file : files_)
+    is_whole = read_whole(file, false, [&] { compare_file(file, translator); });
+  translator.flush();
+  check.end_key(is_whole);
+  check.flush();
+  if (conflicts == 0) return;
+  throw Failure(fmt::format(
+      "the input has {} conflicts with the cluster, whose values may be newer{}. {}", conflicts,
+      conflicts > kListedMax ? fmt::format("; the first {} are named above", kListedMax) : "",
+      kHowToSettleConflicts));
+}
+
+void FileImport::send_file(const InputFile& file, const Stages& stages) {
+  auto& [translator, documents, guard, held] = stages;
   std::optional<Pass> own;
   Input& input = (pipe_ ? *pipe_ : own.emplace(environment_, file.file, "importing")).input();
   // Each file's commands start in database 0, because Redis loads each file with a new client.
@@ -390,6 +430,7 @@ void FileImport::send_file(const InputFile& file, StoreImporter& importer, Trans
   if (&file != &files_.front()) select_first();
   if (file.name.empty() && input.peek().empty()) environment_.notice("the input is empty");
   if (is_snapshot(input)) {
+    guard.set_on(true);
     const LeaveOut leave_out = leave_out_if_allowed(environment_, options_);
     LargestParts unused;
     SnapshotReader snapshot(input, &translator, leave_out, unused);
@@ -400,22 +441,35 @@ void FileImport::send_file(const InputFile& file, StoreImporter& importer, Trans
     select_first();
   }
   if (input.starts_with(kByteOrderMark)) input.skip(kByteOrderMark.size());
-  CommandReader commands(file.name, input.offset(), documents, format());
+  ExportReader::Announce announce;
+  if (options_.existing_keys != ExistingKeys::kReplaced) {
+    announce = [&](bool is_export) {
+      guard.set_on(is_export);
+      held.is_on = !is_export;
+    };
+  }
+  ExportReader exports(environment_, bounds(), translator, documents, std::move(announce));
+  CommandReader commands(file.name, input.offset(), exports, format());
   for (std::string_view bytes; !(bytes = input.peek()).empty(); input.skip(bytes.size())) {
     commands.feed(bytes);
-    if (!file.file.is_readable(kPipeWaitMs)) importer.flush();
+    if (file.file.is_readable(kPipeWaitMs)) continue;
+    translator.flush();
+    guard.flush();
   }
   finish_commands(input, commands, !is_typed_ && !pipe_);
+  exports.finish();
 }
 
 int FileImport::send(Cluster& cluster) {
   if (users_) {
     TargetShards shards(environment_, cluster);
-    import_users(environment_, *users_, shards.home(), options_.only_missing);
+    import_users(environment_, *users_, shards.home(), options_.only_missing());
     return 0;
   }
   StoreImporter importer(environment_, cluster);
   TargetShards& shards = importer.shards();
+  StoredKeys stored(environment_, shards);
+  before_any_change([&] { refuse_conflicts(stored); });
   if (sizes_ && say_whether_it_fits(environment_, shards, sizes_->by_shard(shards)) &&
       has_commands_)
     environment_.notice("that estimate leaves out the commands that follow the snapshot");
@@ -423,19 +477,21 @@ int FileImport::send(Cluster& cluster) {
   held.holds_relative = !pipe_;
   held.is_typed = is_typed_;
   // `held` postpones the expiry of keys, because a later command may extend their TTL. If the input
-  // is only a snapshot, there are no later commands, so `held` is bypassed.
-  Destination& direct = has_commands_ ? static_cast<Destination&>(held) : importer;
-  OnlyMissing missing(held, environment_.random(), importer.has_several_shards());
-  Translator translator(environment_, options_.only_missing ? missing : direct, target_,
-                        leave_out_if_allowed(environment_, options_),
+  // is only a snapshot, there are no later commands.
+  held.is_on = has_commands_;
+  KeyGuard guard(environment_, options_.existing_keys, target_, stored, importer, held);
+  Translator translator(environment_, guard, target_, leave_out_if_allowed(environment_, options_),
                         OneDatabase(options_.databases));
   RepeatedDocuments documents(environment_, translator);
   // Handwritten JSON commands get Holdfast's own semantics, which are those of Redis 8.
   if (is_typed_) documents.origin = Origin::kRedis8;
-  const auto release = [&](bool is_whole) {
+  const auto finish_keys = [&](bool is_whole) {
+    translator.flush();
+    guard.finish(is_whole);
+  };
+  const auto release = [&](bool has_failed) {
     try {
-      translator.flush();
-      missing.end_key(is_whole);
+      if (has_failed) finish_keys(false);
       held.release();
       importer.flush();
     } catch (const Failure&) {
@@ -456,16 +512,18 @@ int FileImport::send(Cluster& cluster) {
     try {
       create_indexes(options_.indexes, translator);
       for (const InputFile& file : files_) {
-        is_whole =
-            read_whole(file, true, [&] { send_file(file, importer, translator, documents); });
+        is_whole = read_whole(file, true, [&] {
+          send_file(file, {translator, documents, guard, held});
+        });
       }
+      finish_keys(is_whole);
     } catch (const Failure&) {
       environment_.forget_interruption();
       importer.discard_transaction();
-      release(false);
+      release(true);
       throw;
     }
-    release(is_whole);
+    release(false);
   });
 }
 
@@ -484,11 +542,7 @@ int import_files(Environment& environment, std::vector<InputFile> files, Cluster
   const Target target =
       cluster.run({}, [&](Cluster::Node& node) { return examine_target(environment, node.link); });
   FileImport job(environment, std::move(files), target, options);
-  try {
-    job.check(cluster);
-  } catch (const Failure& failure) {
-    throw Failure(std::string(failure.what()) + "\nholdfast: nothing was imported", failure.kind);
-  }
+  before_any_change([&] { job.check(cluster); });
   return job.send(cluster);
 }
 

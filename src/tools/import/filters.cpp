@@ -3,29 +3,13 @@
 #include "frontend/core/local_command.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "tools/common/terminal.hpp"
+#include "tools/import/export_form.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
 
-// The index of the first key in IMPORT RESTORE. Each key is followed by its expiry and its value.
-constexpr std::size_t kFirstRestoredKey = 3;
-
 std::string_view name_of(const kv::Call& call) {
   return call.is_valid() ? call.row->name : "";
-}
-
-bool is_about_scripts(std::string_view name) {
-  return name.starts_with("function|") || name.starts_with("script|");
-}
-
-// Returns the position of the command's only key, or zero if the command has no key or several.
-std::size_t only_key_of(const kv::Call& call) {
-  std::size_t keys = 0;
-  std::size_t last = 0;
-  if (call.is_valid()) {
-    kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) { ++keys, last = at; });
-  }
-  return keys == 1 ? last : 0;
 }
 
 // Returns the index of the argument that names the target database of MOVE or COPY … DB, or zero.
@@ -37,12 +21,25 @@ std::size_t find_target_database(const kv::Call& call) {
   return 0;
 }
 
+}  // namespace
+
+bool is_about_scripts(std::string_view name) {
+  return name.starts_with("function|") || name.starts_with("script|");
+}
+
+std::size_t only_key_of(const kv::Call& call) {
+  std::size_t keys = 0;
+  std::size_t last = 0;
+  if (call.is_valid()) {
+    kv::for_each_key(call.row->keys, call.args, [&](std::size_t at) { ++keys, last = at; });
+  }
+  return keys == 1 ? last : 0;
+}
+
 bool is_stream_payload(std::string_view payload) {
   return !payload.empty() &&
          kv::holdfast_type_of(static_cast<unsigned char>(payload[0])) == kv::Type::kStream;
 }
-
-}  // namespace
 
 std::optional<std::uint32_t> target_database_of(const kv::Call& call) {
   const std::size_t at = find_target_database(call);
@@ -147,74 +144,6 @@ void OneDatabase::select(const Place& place, bool is_ours, Destination& next) co
   next.add_words(place, {"SELECT", std::to_string(is_ours ? ours : other)});
 }
 
-OnlyMissing::OnlyMissing(Destination& next, std::uint64_t random, bool keeps_slots)
-    : next_(next),
-      prefix_("holdfast-import-" + std::to_string(random)),
-      tags_(keeps_slots ? kSlotCount : 0),
-      temporary_(prefix_) {
-  for (std::uint32_t tag = 1, found = 0; found < tags_.size(); ++tag) {
-    if (std::exchange(tags_[key_slot(std::to_string(tag))], tag) == 0) ++found;
-  }
-}
-
-void OnlyMissing::begin_key(std::string_view key) {
-  key_ = key;
-  if (!tags_.empty()) temporary_ = prefix_ + "{" + std::to_string(tags_[key_slot(key)]) + "}";
-}
-
-void OnlyMissing::add(const Place& place, Args args) {
-  const kv::Call call = kv::parse_call(args);
-  const std::string_view name = call.once ? "" : name_of(call);
-  if (is_about_scripts(name)) return;
-  if (kv::same_word(args[0], "select")) {
-    end_key();
-    return next_.add(place, args);
-  }
-  if (name == "ft.create" || name == "ft.aliasadd") {
-    std::vector<std::string_view> words(args.begin(), args.end());
-    words[0] = name == "ft.create" ? "FT._CREATEIFNX" : "FT._ALIASADDIFNX";
-    return next_.add(place, words);
-  }
-  if (name == "import|restore") {
-    for (std::size_t at = kFirstRestoredKey; at + 2 < args.size(); at += 3) {
-      end_key();
-      begin_key(args[at]);
-      next_.add_words({place.file, place.number, place.offset, place.count > 0 ? 1U : 0U},
-                      {args[0], args[1], args[2], temporary_, args[at + 1], args[at + 2]});
-      place_ = place;
-      has_value_ = may_end_ = true;
-    }
-    return;
-  }
-  const std::size_t at = name.empty() ? 0 : only_key_of(call);
-  const bool goes_on = at > 0 && key_ == args[at];
-  const bool deletes = name == "del" || name == "unlink";
-  if (at == 0 || !(goes_on || deletes || name == "set" || name == "restore")) {
-    throw Failure(place.text() + ": --only-missing takes a snapshot or an export, and " +
-                  in_quotes(args[0]) + " does not rebuild a key as they do");
-  }
-  if (!goes_on || deletes) end_key(!goes_on);
-  std::vector<std::string_view> words(args.begin(), args.end());
-  if (!goes_on && name == "set") {
-    words.emplace_back("NX");
-    return next_.add(place.keeping_key(), words);
-  }
-  begin_key(args[at]);
-  place_ = place;
-  has_value_ = !deletes;
-  words[at] = temporary_;
-  next_.add(place, words);
-  may_end_ = name == "persist" || name == "pexpireat";
-}
-
-void OnlyMissing::end_key(bool is_whole) {
-  const auto key = std::exchange(key_, std::nullopt);
-  if (!key || !std::exchange(has_value_, false)) return;
-  if (is_whole || may_end_)
-    next_.add_words(place_.uncounted().keeping_key(), {"RENAMENX", temporary_, *key});
-  next_.add_words(place_.uncounted(), {"UNLINK", temporary_});
-}
-
 LiveFeeds::LiveFeeds(Environment& environment, Cluster& cluster) : environment_(environment) {
   for (const Fields& feed : Fields::of_rows(cluster.call({"FEED", "LIST"}))) {
     feeds_[{static_cast<std::uint32_t>(feed.number("database")), feed.text("key")}] = false;
@@ -237,7 +166,7 @@ std::optional<LiveFeeds::Commands> LiveFeeds::replace(Args args, std::uint32_t d
   const kv::Call call = kv::parse_call(args);
   if (!call.is_valid() || call.once) return std::nullopt;
   const std::string_view name = call.row->name;
-  const bool restores = name == "import|restore";
+  const bool restores = restores_keys(name);
   if (restores || name == "del" || name == "unlink") {
     const std::size_t width = restores ? 3 : 1;
     const Args head = args.first(restores ? kFirstRestoredKey : 1);

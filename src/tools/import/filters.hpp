@@ -12,6 +12,10 @@
 // The stages of an import that leave some of its commands out.
 namespace holdfast::tools::importing {
 
+bool is_about_scripts(std::string_view name);
+bool is_stream_payload(std::string_view payload);
+// Returns the position of the command's only key, or zero if the command has no key or several.
+std::size_t only_key_of(const kv::Call& call);
 // Returns the database to which MOVE or COPY … DB writes, or nullopt for any other command.
 std::optional<std::uint32_t> target_database_of(const kv::Call& call);
 
@@ -56,34 +60,6 @@ class OneDatabase {
   bool is_selected_;
 };
 
-// Implements --only-missing: imports only the keys that the target lacks. A string uses SET … NX.
-// Any other value is built under a temporary name and moved by RENAMENX, so it arrives whole or not
-// at all.
-// REQUIRES: all commands for one key are consecutive, as in an export or a translated snapshot.
-class OnlyMissing : public Destination {
- public:
-  // With `keeps_slots`, a temporary name has the same slot as the real key. A sharded store
-  // requires that for RENAMENX.
-  OnlyMissing(Destination& next, std::uint64_t random, bool keeps_slots);
-
-  // Throws Failure if the command neither begins a new key nor continues the current one.
-  void add(const Place& place, Args args) override;
-  // Finishes the current key. If its value may be incomplete, the key is not imported.
-  void end_key(bool is_whole = true);
-
- private:
-  void begin_key(std::string_view key);
-
-  Destination& next_;
-  std::string prefix_;
-  std::vector<std::uint32_t> tags_;  // for each slot, a number that hashes to it
-  std::string temporary_;            // the temporary name for `key_`
-  std::optional<std::string> key_;   // the key that is being built
-  Place place_;                      // the position of the last command for `key_`
-  bool has_value_ = false;
-  bool may_end_ = false;  // the last command for `key_` shows that its value is complete
-};
-
 // Keeps an import from overwriting the stream of a change feed (FEED CREATE) with an older copy.
 class LiveFeeds {
  public:
@@ -93,12 +69,11 @@ class LiveFeeds {
   // Returns the commands that take the place of this one, or nullopt if it stays as it is.
   using Commands = std::vector<std::vector<std::string_view>>;
   std::optional<Commands> replace(Args args, std::uint32_t database);
-
- private:
   // Returns whether `key` is a feed's stream that the input tries to overwrite, either with this
   // command (`is_replaced`) or with an earlier one.
   bool is_feed(std::uint32_t database, std::string_view key, bool is_replaced);
 
+ private:
   Environment& environment_;
   // Maps each feed's database and key to whether the input has tried to overwrite its stream.
   std::map<std::pair<std::uint32_t, std::string>, bool> feeds_;

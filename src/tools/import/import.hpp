@@ -14,9 +14,9 @@ struct Options {
   bool allows_truncated = false;
   bool skips_unsupported = false;    // skip data that Holdfast can't store
   bool skips_failed_writes = false;  // --follow goes on after a write that the target refuses
-  bool only_missing = false;         // don't overwrite keys that the target already has
-  bool replaces = false;             // --follow may delete what the target has; see evidence.hpp
-  std::uint64_t starts_over = 0;     // --start-over N: the data of import N may be deleted
+  ExistingKeys existing_keys = ExistingKeys::kCompared;
+  bool replaces = false;          // --follow may delete what the target has; see evidence.hpp
+  std::uint64_t starts_over = 0;  // --start-over N: the data of import N may be deleted
   bool copies_users = false;
   bool only_named_node = false;      // of a Redis Cluster, read only the node in the source's URL
   std::string sentinel_master = {};  // the master's name; optional if the sentinel has only one
@@ -24,15 +24,17 @@ struct Options {
   DatabaseChoice databases = {};
   // The search indexes to create, if the snapshots come from a running server that has listed them.
   std::optional<kv::IndexDefinitions> indexes = {};
+
+  bool only_missing() const { return existing_keys == ExistingKeys::kSkipped; }
 };
 
 // Returns the callback for data that Holdfast can't store. With `options.skips_unsupported`, the
 // data is skipped with a notice. Otherwise the data is rejected.
 LeaveOut leave_out_if_allowed(Environment& environment, const Options& options);
 
-// Imports the files in order, and returns the exit code. RDB and append-only files are checked in a
-// first pass, so that a bad file changes nothing. Handwritten or piped commands are sent as they
-// are read. An ACL file creates users.
+// Imports the files in order, and returns the exit code. RDB and append-only files are checked
+// first, so that a bad file or a conflict changes nothing. Handwritten or piped commands are sent
+// as they are read. An ACL file creates users.
 int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options);
 

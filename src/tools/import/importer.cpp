@@ -7,7 +7,8 @@
 
 #include "base/check.hpp"
 #include "frontend/core/local_command.hpp"
-#include "health/text.hpp"
+#include "frontend/core/text.hpp"
+#include "tools/import/export_form.hpp"
 #include "tools/import/indexes.hpp"
 #include "tools/import/users.hpp"
 
@@ -34,18 +35,28 @@ bool confuses_replies(const frontend::ClientCall& call) {
          (call.local != nullptr && call.local->spec.name == "client|reply");
 }
 
-// Returns the output line for an existing key, which --only-missing has skipped.
-// REQUIRES: the command is SET … NX or RENAMENX.
-std::string describe_kept_key(const Pipeline::Command& command) {
-  resp::ReplyParser parser;
+// Appends the keys that the command has left as they are.
+// REQUIRES: the command is SET … NX, RENAMENX or IMPORT INSERT.
+void note_declined(const Pipeline::Command& command, std::vector<DeclinedKey>& keys) {
+  if (!command.is_declined && command.existing_keys.empty()) return;
+  resp::ReplyParser parser(resp::ReplyLimits{.bulk_bytes_max = INT32_MAX});
   parser.feed(command.request);
   CHECK(parser.next() == resp::ReplyParser::Event::kReply);
   const resp::Value request = parser.take();
-  const auto& words = items_in(request);
-  const std::string key = text_in(words.at(text_in(words.at(0)) == "RENAMENX" ? 2 : 1));
-  return fmt::format("left as it is{}: {}\n",
-                     command.database == 0 ? "" : fmt::format(" in database {}", command.database),
-                     health::as_text(key));
+  Words words;
+  for (const resp::Value& word : items_in(request)) words.push_back(text_in(word));
+  if (words[0] == "RENAMENX") {
+    keys.push_back({.database = command.database, .name = words[2], .temporary = words[1]});
+  } else if (words[0] == "IMPORT") {
+    const std::vector<std::string_view> args = frontend::views(words);
+    auto existing = command.existing_keys.begin();  // they are in the order of the request
+    for (std::size_t at = kFirstRestoredKey; at < args.size(); at += kWordsOfRestoredKey) {
+      if (existing == command.existing_keys.end() || *existing != args[at]) continue;
+      keys.push_back({command.database, *existing++, restoring_one_key(args, at)});
+    }
+  } else {
+    keys.push_back({command.database, words[1], words});
+  }
 }
 
 }  // namespace
@@ -76,11 +87,6 @@ int Importer::run(const std::function<void()>& produce) {
       pipeline_.cluster().call({"SESSION", "CLOSE", session_.id}, {.patience = {}});
     }
   } catch (const Failure&) {  // NOLINT(bugprone-empty-catch): the session expires by itself
-  }
-  if (kept_keys_ > 0) {
-    environment_.notice(
-        fmt::format("{}{} keys exist already, and were left as they are. They are named above",
-                    label_of(pipeline_.cluster()), kept_keys_));
   }
   const std::chrono::duration<double> taken = environment_.now() - begin;
   environment_.print(fmt::format("{}{} commands answered in {:.1f} s, {} errors\n",
@@ -287,20 +293,27 @@ Pipeline::Verdict Importer::settle_refused(const Pipeline::Step& step, Pipeline:
 
 void Importer::report(Pipeline::Writes writes) {
   answered_ += count_in(writes);
-  std::string kept;
   for (const Pipeline::Write& write : writes) {
     for (const Pipeline::Command& command : write.commands) {
-      if (command.place.may_keep_key && command.is_declined) {
-        ++kept_keys_;
-        kept += describe_kept_key(command);
+      const Place& place = command.place;
+      if (place.may_keep_key) note_declined(command, declined_);
+      // RENAMENX finds no temporary key if the imported key has expired.
+      if (command.error.empty() || (place.may_keep_key && command.error == "ERR no such key"))
+        continue;
+      std::string text = place.text() + ": " + with_remedy(without_secrets(command.error));
+      if (place.is_temporary) {
+        ++failed_parts_;
+        if (resp::classify_error(command.error).code == resp::ErrorCode::kNoKeyPermission)
+          text += ". Allow the user the keys holdfast-import-*, or add --overwrite";
       }
-      if (!command.error.empty())
-        report_error(command.place.text() + ": " + with_remedy(without_secrets(command.error)));
+      report_error(text);
     }
   }
-  // List all keys that --only-missing has skipped, however many. The user can't get the list from a
-  // second run, because all keys exist by then.
-  if (!kept.empty()) environment_.notice(kept);
+}
+
+void Importer::take_declined(std::vector<DeclinedKey>& keys) {
+  std::ranges::move(declined_, std::back_inserter(keys));
+  declined_.clear();
 }
 
 void Importer::report_error(const std::string& text) {

@@ -4,12 +4,22 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tools/import/filters.hpp"
 #include "tools/import/pipeline.hpp"
 #include "tools/import/servers.hpp"
 
 namespace holdfast::tools::importing {
+
+// A key that a command of OnlyMissing has left as it is, because it existed.
+struct DeclinedKey {
+  std::uint32_t database = 0;
+  std::string name;
+  // The imported value is either built by this command, or stored in the target under this name.
+  Words command = {};
+  std::string temporary = {};
+};
 
 // Sends commands to a cluster that also serves other clients. It counts errors and continues.
 //
@@ -34,6 +44,10 @@ class Importer : public Destination, Pipeline::Guard {
   // Forgets a transaction whose EXEC will not come.
   void discard_transaction() { open_ = {}; }
   void report_error(const std::string& text);
+  // Moves the keys that were declined since the last call to `keys`.
+  void take_declined(std::vector<DeclinedKey>& keys);
+  // The number of commands with Place::is_temporary that have failed.
+  std::uint64_t failed_parts() const { return failed_parts_; }
 
  private:
   void add_command(const Place& place, Args args);
@@ -75,7 +89,8 @@ class Importer : public Destination, Pipeline::Guard {
   std::optional<std::uint64_t> tied_from_;
   std::uint64_t answered_ = 0;
   std::uint64_t errors_ = 0;
-  std::uint64_t kept_keys_ = 0;
+  std::uint64_t failed_parts_ = 0;
+  std::vector<DeclinedKey> declined_;
   std::optional<std::string> stopped_;  // why nothing more can be sent
 };
 

@@ -27,6 +27,7 @@ class Pipeline {
     std::string request = {};
     std::string error = {};    // the error reply to the latest attempt, if any
     bool is_declined = false;  // the reply was null or zero, as when NX finds the key existing
+    Words existing_keys = {};  // the reply to IMPORT INSERT
   };
   struct Write {
     std::vector<Command> commands = {};

@@ -4,6 +4,7 @@
 #include "tools/import/dumped_key.hpp"
 #include "tools/import/evidence.hpp"
 #include "tools/import/import.hpp"
+#include "tools/import/key_guard.hpp"
 #include "tools/import/source.hpp"
 #include "tools/import/source_sizes.hpp"
 #include "tools/import/store_importer.hpp"
@@ -102,20 +103,6 @@ void refuse_after_following(TargetShards& shards, const SourceView& source,
       record.how_to_start_over());
 }
 
-// Warns if the target has keys that the copy may overwrite. This is no error, because users repeat
-// a copy to refresh a target, just as they repeat the import of a file.
-void warn_of_replacing(Environment& environment, TargetShards& shards,
-                       std::optional<std::uint32_t> target) {
-  const std::string field = (target ? "db" + std::to_string(*target) : "") + ":keys=";
-  const auto counts_keys = [&](Cluster& shard) {
-    return text_in(shard.call({"INFO", "keyspace"})).contains(field);
-  };
-  if (std::ranges::none_of(shards, counts_keys)) return;
-  environment.notice(
-      "the cluster has keys. Those of the source replace the ones with the same names, also newer "
-      "ones; --only-missing would keep them");
-}
-
 }  // namespace
 
 int copy_by_scanning(Environment& environment, SourceView& source, Cluster& cluster,
@@ -137,25 +124,24 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
   const LeaveOut leave_out = leave_out_if_allowed(environment, options);
   const auto indexes =
       indexes_to_import(environment, masters.front().first, nullptr, options.databases, leave_out);
-  OnlyMissing missing(importer, environment.random(), importer.has_several_shards());
-  Translator translator(environment,
-                        options.only_missing ? missing : static_cast<Destination&>(importer),
-                        target, leave_out, OneDatabase(options.databases));
+  StoredKeys stored(environment, importer.shards());
+  KeyGuard guard(environment, options.existing_keys, target, stored, importer, importer);
+  Translator translator(environment, guard, target, leave_out, OneDatabase(options.databases));
   const auto copy_all = [&] {
     try {
       create_indexes(indexes, translator);
       for (std::size_t index = 0; auto& [from, before] : masters) {
         const SourceInfo& about = source.masters[index++].about;
         const auto databases = databases_to_copy(environment, from, about, options.databases);
-        if (!options.only_missing) copy_functions(from, about, translator, leave_out);
+        if (!options.only_missing()) copy_functions(from, about, translator, leave_out);
         copy_keys(environment, from, databases, translator);
       }
     } catch (const Failure&) {
       environment.forget_interruption();
-      missing.end_key(false);
+      guard.finish(false);
       throw;
     }
-    missing.end_key();
+    guard.finish(true);
     source.require_unmoved_slots();
     for (auto& [from, before] : masters) require_unchanged(environment, from, before);
   };
@@ -172,10 +158,7 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
                        "add --all-masters");
   }
   TargetShards shards(environment, cluster);
-  if (!options.only_missing) {
-    refuse_after_following(shards, source, options.databases.target);
-    warn_of_replacing(environment, shards, options.databases.target);
-  }
+  if (!options.only_missing()) refuse_after_following(shards, source, options.databases.target);
   if (options.copies_users) copy_users(environment, source, shards.home());
   name_differences(environment, source, shards.home());
   std::vector<InputFile> files;

@@ -214,6 +214,11 @@ Target examine_target(Environment& environment, Link& node) {
   target.takes_import_commands = has_feature(environment, node, kv::feature::kImport) &&
                                  !refuses_with(resp::ErrorCode::kNoPermission, node,
                                                {"IMPORT", "RESTORE", "0", "key", "0", ""});
+  target.takes_insert = target.takes_import_commands &&
+                        kv::has(Fields::of_pairs(node.demand({"RAFT", "STATUS"})).number("rules"),
+                                kv::feature::kKeptLogins) &&
+                        !refuses_with(resp::ErrorCode::kNoPermission, node,
+                                      {"IMPORT", "INSERT", "0", "key", "0", ""});
   return target;
 }
 

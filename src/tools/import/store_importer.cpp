@@ -31,6 +31,18 @@ void StoreImporter::flush() {
   for (Importer& importer : importers_) importer.flush();
 }
 
+std::vector<DeclinedKey> StoreImporter::take_declined() {
+  std::vector<DeclinedKey> keys;
+  for (Importer& importer : importers_) importer.take_declined(keys);
+  return keys;
+}
+
+std::uint64_t StoreImporter::failed_parts() const {
+  std::uint64_t sum = 0;
+  for (const Importer& importer : importers_) sum += importer.failed_parts();
+  return sum;
+}
+
 void StoreImporter::discard_transaction() {
   transaction_.clear();
   home().discard_transaction();

@@ -20,6 +20,8 @@ class StoreImporter : public Destination {
   void flush();
   void discard_transaction();
   void report_error(const std::string& text) { home().report_error(text); }
+  std::vector<DeclinedKey> take_declined();
+  std::uint64_t failed_parts() const;
 
  private:
   using Importers = std::deque<Importer>;

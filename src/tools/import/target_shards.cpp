@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "frontend/core/local_command.hpp"
+#include "tools/import/export_form.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -119,8 +120,7 @@ bool TargetShards::route(const Place& place, Args args, std::uint32_t database,
   const auto head = static_cast<std::size_t>(command.keys.first);
   const auto width = static_cast<std::size_t>(command.keys.step);
   const bool is_separable = name == "del" || name == "unlink" || name == "mset" ||
-                            name == "json.mset" || name == "import|restore" ||
-                            name == "import|release";
+                            name == "json.mset" || restores_keys(name) || name == "import|release";
   if (is_separable && (args.size() - head) % width == 0)
     return split(place, args, head, width, database, take), true;
   std::optional<std::size_t> owner;
@@ -146,7 +146,9 @@ void TargetShards::split(const Place& place, Args args, std::size_t head, std::s
   std::size_t uncounted = place.count;
   for (const auto& [shard, words] : parts) {
     Place part = place;
-    part.count = static_cast<std::uint32_t>(std::min(uncounted, (words.size() - head) / width));
+    const std::size_t share =
+        shard == parts.rbegin()->first ? uncounted : (words.size() - head) / width;
+    part.count = static_cast<std::uint32_t>(std::min(uncounted, share));
     uncounted -= part.count;
     take(shard, part, words);
   }

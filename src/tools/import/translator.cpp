@@ -262,7 +262,8 @@ void Translator::add_part(const StoredKey& key, const ValuePart& part) {
   const auto text = text_of_document(part.bytes);
   if (!text) return add_value(key, part);
   const std::string rounding = describe_rounding(key.name, *text);
-  if (!rounding.empty() && rounded_keys_.insert(key.name).second) environment_.notice(rounding);
+  if (warns_of_rounding && !rounding.empty() && rounded_keys_.insert(key.name).second)
+    environment_.notice(rounding);
   if (!is_cbor_document(part.bytes)) return add_value(key, part);
   // The document is in the binary format CBOR, so convert it to JSON text here. If the target
   // decoded it, low-precision floats (JSON.SET … FPHA) would get more digits than the source shows.

@@ -26,6 +26,8 @@ class Translator : public Destination, public SnapshotSink {
     database_.begin(next_);
   }
 
+  bool warns_of_rounding = true;
+
   void add(const Place& place, Args args) override;
   // Adds a key with the payload of DUMP. Returns false if its checksum is wrong.
   bool add_dumped(StoredKey key, std::string_view payload);
