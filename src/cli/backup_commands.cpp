@@ -211,10 +211,11 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
   command.add_flag_callback(
       "--no-room-check", [&settings] { settings.checks_room = false; },
       "Begin although the running store seems too small");
-  add_repeated(
-      command, "--skip-user", "NAME", settings.skipped_users,
-      "Leave out this user of the backup, such as\n`default` with its old password. For a running\n"
-      "store. It may be repeated");
+  add_repeated(command, "--skip-user", "NAME", settings.skipped_users,
+               "Leave out this user of the backup. For a running\nstore. It may be repeated");
+  add_repeated(command, "--take-user", "NAME", settings.taken_users,
+               "Take this user as it is in the backup, with its old\npasswords, in place of the "
+               "running store's. It may\nbe repeated");
   command.add_flag("--abort")->description(
       "Drop what an unfinished restore has loaded into a\nrunning store, and let it serve again");
   as_path(command.add_option("--data", options.data,
@@ -382,8 +383,11 @@ void add_restore_command(CLI::App& app, int& exit_code) {
         throw CLI::ValidationError(std::string(flag) +
                                    " is for a data folder, not for a running store");
     }
-    if (!is_live && !settings->skipped_users.empty())
-      throw CLI::ValidationError("--skip-user is for a running store, not for a data folder");
+    for (const char* flag : {"--skip-user", "--take-user"}) {
+      if (!is_live && command->count(flag) > 0)
+        throw CLI::ValidationError(std::string(flag) +
+                                   " is for a running store, not for a data folder");
+    }
     if (!is_live) complete_folder(*command, *server, *settings);
     const auto tool = [&](tools::Environment& environment) {
       if (aborts) return tools::abort_restore(environment, *endpoints);

@@ -120,20 +120,74 @@ def test_ShardOneIsDown_AnotherShardLetsTheOwnerInUntilTheUserIsDeleted(holdfast
 @shapeless("it restores one store into another")
 @pytest.mark.parametrize("shards", [1, 2])
 @pytest.mark.parametrize("rules, option, admitted", [
-    ([], [], ["new", "old"]), (["-@dangerous"], [], ["new", "old"]), (["off"], [], ["new"]),
+    ([], [], ["new"]), (["nopass"], [], ["new"]), (["off"], [], ["new"]), ([], ["--take-user=default"], ["old"]),
     ([], ["--skip-user=default", "--skip-user=nobody"], ["new"])])
-def test_RestoreIntoARunningStore_ItsOwnLoginStillWorks(holdfast, tmp_path, shards, rules, option, admitted):
+def test_RestoreIntoARunningStore_OnlyAnOptionChangesItsLogin(holdfast, tmp_path, shards, rules, option, admitted):
     with Cluster(holdfast, 1, password="old") as old, Store(holdfast, [1] * shards, password="new") as new:
         old[1].connect().must_all([["ACL", "SETUSER", "admin", *ADMIN], ["ACL", "SETUSER", "default", *rules]])
         old.tool.must("backup", tmp_path / "backup", "--user=admin", "--password=secret")
-        expect(new.join().tool.run("restore", tmp_path / "backup", *option), 0, "--skip-user")
+        expect(new.join().tool.run("restore", tmp_path / "backup", *option), 0, "users have come")
         for cluster in new:
             cluster.kill()
+        for node in new.nodes:
+            node.login = {"username": "admin", "password": "secret"}
         new.start()
         for node in new.nodes:
             assert [password for password in ("new", "old") if logs_in(node, "default", password)] == admitted
             assert logs_in(node, "admin", "secret")
         new[shards][1].await_answer("ACL", "SETUSER", "another")
+
+
+@not_in("moving", reason="a restore is refused while slots move")
+@pytest.mark.parametrize("source", ["backup", "archive"])
+def test_StoreHasDeniedAccessSinceTheBackup_ARestoreDoesNotGiveItBack(new_shape, cleanup, tmp_path, source):
+    shape = new_shape(password="own")
+    shape.start()
+    client = shape.connect()
+    client.must_all([*(["ACL", "SETUSER", name, *ADMIN] for name in ("rotated", "limited", "off", "deleted", "taken")),
+                     "ACL SETUSER reader on nopass ~* +@all", "SET k v"])
+    if source == "backup":
+        shape.tool.must("backup", tmp_path / source)
+    else:
+        with shape.tool.start("backup", "--follow", tmp_path / source) as archiver:
+            wait_until("the archive is whole", lambda: shape.tool.run("verify", tmp_path / source).returncode == 0)
+            assert archiver.stop() == 0
+    client.must_all(["ACL SETUSER rotated resetpass >new", "ACL SETUSER limited -@write", "ACL SETUSER off off",
+                     "ACL SETUSER reader -@write", "ACL DELUSER deleted taken", "FLUSHALL"])
+    before = client.must("ACL", "LIST")
+    for node in shape.clusters[0]:  # the store must also remember the deletions in its snapshots
+        node.connect().must("RAFT", "SNAPSHOT")
+    shape.clusters[0].kill()
+    shape.clusters[0].start()
+    expect(shape.tool.run("restore", tmp_path / source, "--take-user=nobody"), 1, "--take-user")
+    expect(shape.tool.run("restore", tmp_path / source, "--take-user=taken"), 0, "'deleted' is left out")
+    assert [line for line in shape.connect().must("ACL", "LIST") if not line.startswith("user taken ")] == before
+    assert shape.connect(username="taken", password="secret").do("GET", "k") == "v"
+
+
+@shapeless("it restores one store into another")
+@pytest.mark.parametrize("password", [None, "new"])
+def test_BackupHasAUserWithoutAPassword_OnlyAnOpenStoreLetsItIn(holdfast, tmp_path, password):
+    with Cluster(holdfast, 1) as old, Cluster(holdfast, 1, password=password) as new:
+        old[1].connect().must_all(["ACL SETUSER guest on nopass ~* +@all"])
+        old.tool.must("backup", tmp_path / "backup")
+        new.tool.must("restore", tmp_path / "backup")
+        assert logs_in(new[1], "guest", "any") == (password is None)
+
+
+@shapeless("it restores one store into another")
+@pytest.mark.parametrize("configured, admitted", [("new", "new"), ("first", "changed")])
+def test_RestoredFolderIsStarted_ANewPasswordReplacesTheOldOnes(holdfast, tmp_path, cleanup, configured, admitted):
+    with Cluster(holdfast, 1, password="first") as old:
+        wait_until("the newest rules", lambda: old[1].status()["rules"] == old[1].status()["rules_known"])
+        old[1].connect().must("ACL", "SETUSER", "default", "resetpass", ">changed")
+        old.tool.must("backup", tmp_path / "backup", "--password=changed")
+    (node,) = cleanup.push(Cluster(holdfast, 1, password=configured))
+    holdfast.must("restore", tmp_path / "backup", "--id=1", f"--data={node.data}")
+    node.login = {"password": admitted}
+    node.start()
+    node.await_answer("SET", "k", "v")
+    assert [password for password in ("first", "changed", "new") if logs_in(node, "default", password)] == [admitted]
 
 
 def test_UserMayOnlyWrite_CommandsOfOperatorsAreRefused(shape):

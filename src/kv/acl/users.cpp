@@ -4,6 +4,8 @@
 #include <ranges>
 #include <utility>
 
+#include "base/check.hpp"
+#include "base/checksum.hpp"
 #include "kv/core/text.hpp"
 
 namespace holdfast::kv {
@@ -15,6 +17,14 @@ std::size_t memory_of_user(std::string_view name, const User& user) {
   const std::vector<std::string> rules = user.rules();
   const std::vector<std::string_view> words(rules.begin(), rules.end());
   return ((kUserBytes + name.size() + memory_of_rules(words)) / kStepBytes + 1) * kStepBytes;
+}
+
+// In the encoding, this takes the place of a user's number of rules, and the deleted users follow.
+constexpr std::uint32_t kDeletedUsersFollow = UINT32_MAX;
+
+// Whether anybody can log in as this user, and may then do everything.
+bool denies_nothing(const User& user) {
+  return user.is_on() && user.needs_no_password() && user.has_all_rights();
 }
 
 }  // namespace
@@ -83,17 +93,47 @@ void Users::merge_logins(Index index, Users other) {
     const User saved = std::exchange(user, *own);
     user.add_logins_of(saved);
   }
+  spare_administrators(other);
+  merge(index, other);
+}
+
+std::vector<std::string> Users::spare_administrators(Users& other) const {
   // The state does not tell whether the nodes accept certificates.
   constexpr Logins kLogins = Logins::kAlsoCertificates;
   Users merged = *this;
-  merged.merge(index, other);
-  if (!merged.has_administrator(kLogins)) {
-    std::erase_if(other.users_, [&](const auto& user) {
-      const User* const own = find(user.first);
-      return own == nullptr ? user.first == kDefaultUser : own->is_administrator(kLogins);
-    });
+  merged.merge({}, other);
+  std::vector<std::string> names;
+  if (merged.has_administrator(kLogins)) return names;
+  for (const std::string& name : other.users_ | std::views::keys) {
+    const User* const own = find(name);
+    if (own == nullptr ? name == kDefaultUser : own->is_administrator(kLogins))
+      names.push_back(name);
   }
-  merge(index, other);
+  for (const std::string& name : names) other.users_.erase(name);
+  return names;
+}
+
+UserRefusals Users::screen(Users& backup, Args taken) const {
+  const User* const own_default = find(kDefaultUser);
+  const bool is_open = own_default == nullptr || denies_nothing(*own_default);
+  UserRefusals refusals;
+  for (auto& [name, user] : backup.users_) {
+    if (std::ranges::count(taken, name) > 0) continue;
+    if (const User* const own = find(name)) {
+      if (!denies_nothing(*own)) refusals.emplace_back(name, UserRefusal::kKept);
+    } else if (std::ranges::count(deleted_, checksum(name)) > 0) {
+      refusals.emplace_back(name, UserRefusal::kDeleted);
+    } else if (!is_open && user.is_on() && user.needs_no_password()) {
+      CHECK(!user.apply("off"));
+      refusals.emplace_back(name, UserRefusal::kSwitchedOff);
+    }
+  }
+  for (const auto& [name, refusal] : refusals) {
+    if (refusal != UserRefusal::kSwitchedOff) backup.users_.erase(name);
+  }
+  for (std::string& name : spare_administrators(backup))
+    refusals.emplace_back(std::move(name), UserRefusal::kKept);
+  return refusals;
 }
 
 bool Users::has_administrator(Logins logins, Args except) const {
@@ -113,6 +153,13 @@ bool Users::erase(Index index, std::string_view name) {
   return true;
 }
 
+void Users::note_deletion(std::string_view name) {
+  constexpr std::size_t kDeletedMax = 4096;
+  std::erase(deleted_, checksum(name));
+  if (deleted_.size() >= kDeletedMax) deleted_.erase(deleted_.begin());
+  deleted_.push_back(checksum(name));
+}
+
 // The format is described in snapshot_chunk.hpp.
 std::string Users::encoded() const {
   std::string bytes;
@@ -125,6 +172,11 @@ std::string Users::encoded() const {
     out.put(static_cast<std::uint32_t>(rules.size()));
     for (const std::string& rule : rules) out.put_bytes(rule);
   }
+  if (deleted_.empty()) return bytes;
+  out.put_bytes("");
+  out.put(Index());
+  out.put(kDeletedUsersFollow);
+  for (const std::uint64_t name : deleted_) out.put(name);
   return bytes;
 }
 
@@ -132,13 +184,19 @@ bool Users::restore(std::string_view encoded) {
   Reader in(encoded);
   changed_at_ = in.id<Index>();
   users_.clear();
+  deleted_.clear();
   memory_ = 0;
   while (in.ok() && !in.at_end()) {
     const std::string_view name = in.bytes();
+    const auto created_at = in.id<Index>();
+    const auto count = in.u32();
+    if (count == kDeletedUsersFollow) {
+      while (in.ok() && !in.at_end()) deleted_.push_back(in.u64());
+      break;
+    }
     if (!users_.empty() && users_.rbegin()->first >= name) return false;
     User& user = users_[std::string(name)];
-    user.created_at = in.id<Index>();
-    const auto count = in.u32();
+    user.created_at = created_at;
     for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
       if (user.apply(in.bytes())) return false;
     }

@@ -277,7 +277,7 @@ void State::apply(const Evict& batch, ApplyEvents&) {
 void State::apply(const Renumber& batch, ApplyEvents&) {
   if (!has(rules, feature::kRenumbering)) return;
   if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
-  declarations = {};  // they are those of the nodes of another cluster
+  declarations.begin_restored_cluster(rules);
   shards.forget_nodes();
   databases.set_tiering({.is_on = databases.tiering().is_on});
   std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());

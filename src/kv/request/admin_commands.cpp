@@ -187,7 +187,9 @@ Reply do_delete_users(Execution& execution, Args args) {
   if (are_last_administrators(execution, args.subspan(1), logins)) return no_administrator_left();
   std::int64_t count = 0;
   for (const std::string_view name : args.subspan(1)) {
-    if (execution.users.erase(execution.index, name)) ++count;
+    if (!execution.users.erase(execution.index, name)) continue;
+    if (has(execution.rules, feature::kKeptLogins)) execution.users.note_deletion(name);
+    ++count;
   }
   return Reply::integer(count);
 }

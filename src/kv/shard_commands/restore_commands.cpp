@@ -35,6 +35,8 @@ namespace {
 // that the restore is over. The jump is large, so that ordinary catalog changes can't add up to it.
 constexpr std::uint64_t kVersionsPerRestore = 1'000'000;
 constexpr std::uint64_t kRestoredNumberMax = Entry::kRevisionMax / 4;
+// The encoding of a RestoredCatalog lists each of its taken users like a setting with this name.
+constexpr std::string_view kTakenUser = "taken-user";
 
 // Concatenates the arguments. `holdfast restore` splits long data into several arguments, because
 // each argument must fit max-value-bytes.
@@ -328,6 +330,26 @@ void take_restored_settings(const ClusterSettings& saved, Execution& execution) 
   execution.databases.declare(std::move(settings.caches));
 }
 
+// Adds the backup's users, and returns the reply to IMPORT COMMIT. From feature::kKeptLogins on,
+// that has the name and the UserRefusal of each user that was not restored as it is.
+Reply take_restored_users(RestoredCatalog& catalog, Execution& execution) {
+  if (!has(execution.rules, feature::kLoginsOfBoth)) {
+    execution.users.merge(execution.index, catalog.users);
+    return Reply::ok();
+  }
+  if (!has(execution.rules, feature::kKeptLogins)) {
+    execution.users.merge_logins(execution.index, catalog.users);
+    return Reply::ok();
+  }
+  Reply::Array refused;
+  for (const auto& [name, refusal] : execution.users.screen(catalog.users, catalog.taken_users)) {
+    refused.push_back(Reply::bulk_of(name));
+    refused.push_back(Reply::integer(std::to_underlying(refusal)));
+  }
+  execution.users.merge(execution.index, catalog.users);
+  return refused.empty() ? Reply::ok() : Reply::array(std::move(refused));
+}
+
 // IMPORT COMMIT attempt bytes …
 // Installs the backup's users, indexes, settings and functions from `bytes`, and ends the restore.
 Reply do_import_commit(Execution& execution, Args args) {
@@ -336,20 +358,18 @@ Reply do_import_commit(Execution& execution, Args args) {
   if (args[2] != std::to_string(state.owner) || state.writes == 0) return restore_is_over();
   if (!state.is_restoring()) return Reply::ok();
   const std::string bytes = joined_arguments(args.subspan(3));
-  const auto catalog = RestoredCatalog::decode(bytes);
+  auto catalog = RestoredCatalog::decode(bytes);
+  if (catalog && !catalog->taken_users.empty() && !has(execution.rules, feature::kKeptLogins))
+    catalog.reset();
   if (!catalog || !execution.libraries.replace_all(catalog->libraries))
     return Reply::error("ERR the users, settings or functions of the backup are malformed");
-  if (has(execution.rules, feature::kLoginsOfBoth)) {
-    execution.users.merge_logins(execution.index, catalog->users);
-  } else {
-    execution.users.merge(execution.index, catalog->users);
-  }
+  Reply reply = take_restored_users(*catalog, execution);
   execution.databases.set_indexes(catalog->indexes);
   take_restored_settings(catalog->settings, execution);
   ShardState& shards = execution.shards;
   if (shards.is_sharded()) shards.catalog_version = std::max(shards.catalog_version, state.owner);
   end_restore(execution);
-  return Reply::ok();
+  return reply;
 }
 
 // IMPORT ABORT attempt. Drops the data loaded so far, and ends the restore.
@@ -412,7 +432,11 @@ std::string RestoredCatalog::encoded() const {
   Writer out(bytes);
   out.put_bytes(users.encoded());
   out.put_bytes(indexes.encoded());
-  out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size() - 2));
+  out.put(static_cast<std::uint32_t>(ClusterSettings::kNames.size() - 2 + taken_users.size()));
+  for (const std::string_view name : taken_users) {
+    out.put_bytes(kTakenUser);
+    out.put_bytes(name);
+  }
   for (const std::string_view name : ClusterSettings::kNames) {
     // read-mode is not restored, because some modes are safe only on machines with reliable clocks.
     // data-tiering also depends on the machines, and must be set before the keys arrive.
@@ -431,7 +455,11 @@ std::optional<RestoredCatalog> RestoredCatalog::decode(std::string_view bytes) {
   if (!catalog.indexes.restore(in.bytes())) in.fail();
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const std::string_view name = in.bytes();
-    if (!catalog.settings.set(name, in.bytes())) in.fail();
+    if (name == kTakenUser) {
+      catalog.taken_users.push_back(in.bytes());
+    } else if (!catalog.settings.set(name, in.bytes())) {
+      in.fail();
+    }
   }
   while (!in.at_end()) catalog.libraries.push_back(in.bytes());
   if (!in.finished()) return std::nullopt;

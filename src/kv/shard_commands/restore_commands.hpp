@@ -41,6 +41,8 @@ struct RestoredCatalog {
   ClusterSettings settings = {};
   std::vector<std::string_view> libraries = {};  // source code of the function libraries
   IndexDefinitions indexes = {};
+  // The users that replace the store's; see Users::screen(). From feature::kKeptLogins on.
+  std::vector<std::string_view> taken_users = {};
 
   std::string encoded() const;
   static std::optional<RestoredCatalog> decode(std::string_view bytes);  // points into `bytes`

@@ -11,6 +11,9 @@
 namespace holdfast::kv {
 namespace {
 
+// In the encoding, this separates the two passwords, which are ACL rules and so have no space.
+constexpr char kBeforePasswordOfBackup = ' ';
+
 // Returns the value on which all nodes in `values` agree, or nullopt if they differ or there is
 // none.
 std::optional<std::string> agreed_value(const std::map<NodeId, std::string>& values) {
@@ -37,6 +40,12 @@ void Declarations::declare(NodeId node, bool has_started, const Lines& lines,
     password_.clear();
   } else if (password != lines.end()) {
     record[password->first] = {password->second};
+  }
+  const std::string of_backup = std::exchange(password_of_backup_, {});
+  if (!of_backup.empty() && password != lines.end() && password->second != of_backup &&
+      password->second != kNoPassword && state.users.find(kDefaultUser) != nullptr) {
+    const std::array<std::string_view, 2> rules{"resetpass", password->second};
+    static_cast<void>(state.users.set(state.index, kDefaultUser, {}, rules));  // both are valid
   }
   for (const std::string_view setting : ClusterSettings::kNames) {
     const std::string initial = ClusterSettings::default_of(setting);
@@ -81,6 +90,13 @@ void Declarations::set_members(std::set<NodeId> members, const Governed& state) 
   }
   std::erase_if(nodes_, [&](const auto& node) { return !members_.contains(node.first); });
   settle(state);
+}
+
+void Declarations::begin_restored_cluster(std::uint32_t rules) {
+  std::string of_backup =
+      password_of_backup_.empty() ? std::string(last_password()) : password_of_backup_;
+  *this = {};
+  if (has(rules, feature::kKeptLogins)) password_of_backup_ = std::move(of_backup);
 }
 
 void Declarations::overrule(std::string_view setting) {
@@ -164,9 +180,11 @@ std::map<NodeId, std::string> Declarations::values_of(std::string_view setting) 
 // The format is described in snapshot_chunk.hpp.
 std::string Declarations::encoded() const {
   std::string bytes;
-  if (members_.empty() && password_.empty()) return bytes;
+  if (members_.empty() && password_.empty() && password_of_backup_.empty()) return bytes;
   Writer out(bytes);
-  out.put_bytes(password_);
+  out.put_bytes(password_of_backup_.empty()
+                    ? password_
+                    : password_ + kBeforePasswordOfBackup + password_of_backup_);
   out.put(static_cast<std::uint32_t>(members_.size()));
   for (const NodeId id : members_) out.put(id);
   for (const auto& [id, record] : nodes_) {
@@ -185,7 +203,10 @@ bool Declarations::restore(std::string_view encoded) {
   Reader in(encoded);
   *this = {};
   if (encoded.empty()) return true;
-  password_ = in.bytes();
+  const std::string_view passwords = in.bytes();
+  const std::size_t mark = passwords.find(kBeforePasswordOfBackup);
+  password_ = passwords.substr(0, mark);
+  if (mark != std::string_view::npos) password_of_backup_ = passwords.substr(mark + 1);
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) members_.insert(in.id<NodeId>());
   while (in.ok() && !in.at_end()) {
     Record& record = nodes_[in.id<NodeId>()];

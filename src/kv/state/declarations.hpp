@@ -60,6 +60,10 @@ class Declarations {
   // Records that the setting got a new value, for example by CONFIG SET. The new value overrides
   // all current declarations.
   void overrule(std::string_view setting);
+  // Forgets all declarations, because they are those of the nodes of another cluster. If the first
+  // node of the new cluster declares another password than they did, that replaces all passwords of
+  // the user `default`. This keeps a backup from bringing back a password that has leaked.
+  void begin_restored_cluster(std::uint32_t rules);
   // Called when the user `default` is first stored in the replicated state. `rule` is its initial
   // password, which comes from a node's configuration.
   void inherit_password(std::string_view rule) { password_ = rule; }
@@ -104,6 +108,8 @@ class Declarations {
   std::map<NodeId, Record> nodes_;
   std::set<NodeId> members_;
   std::string password_;  // the last password on which all members agreed; empty if unknown
+  // The `password_` of the cluster that has made the backup, until a restored node declares.
+  std::string password_of_backup_;
 };
 
 }  // namespace holdfast::kv

@@ -41,7 +41,8 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               u64 number of scripts and libraries of functions,
 //               bytes users: u64 log entry that changed a user last, and for each user, by name:
 //                 bytes name, u64 log entry that created it, u32 number of rules, and these as
-//                 bytes in the form of ACL LIST
+//                 bytes in the form of ACL LIST. If users were deleted, there follow an empty name,
+//                 u64 0, u32 2^32 - 1, and for each deleted user: u64 checksum of its name
 //             Only if version 5 of the rules or a newer one is in force:
 //               u64 for each of the settings max-work-ms, max-reply-bytes and max-script-memory
 //               bytes subscribers, for each name and each node that has some:
@@ -62,6 +63,7 @@ using Sources = std::map<NodeId, SourceProgress>;
 //             Only if version 6 of the rules or a newer one is in force:
 //               u64 id of the cluster of the last Renumber, u64 floor of revisions; zero if none
 //               bytes declarations, empty if there are none: bytes last password of all members,
+//                 which in a restored cluster may be followed by a space and that of the backup,
 //                 u32 number of members, u64 for each, and for each node that has declared:
 //                 u64 node, u32 number of lines, and for each: bytes name, bytes value,
 //                 u8 what has happened to it (0: nothing, 1: a restart, 2: a change)

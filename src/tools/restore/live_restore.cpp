@@ -11,6 +11,7 @@
 #include "tools/restore/merged_store.hpp"
 #include "tools/restore/restore.hpp"
 #include "tools/restore/restore_target.hpp"
+#include "tools/restore/restored_users.hpp"
 
 namespace holdfast::tools {
 namespace {
@@ -103,10 +104,8 @@ class LiveRestore {
                               needs[shards_.owner_of(pair.key, database)].add(database, pair);
                             });
     kv::RestoredCatalog catalog = restored_catalog(store);
-    for (const std::string& name : options.skipped_users) {
-      if (!catalog.users.erase({}, name))
-        environment_.notice("--skip-user: the backup has no user " + in_quotes(name));
-    }
+    choose_users(environment_, options, catalog);
+    const std::size_t users = catalog.users.all().size();
     catalog.indexes = backup.indexes();
     for (const auto& [name, defined] : catalog.indexes.all())
       needs.front().highest_database = std::max(needs.front().highest_database, name.first);
@@ -114,6 +113,8 @@ class LiveRestore {
     if (is_restored(source)) {
       // An earlier run has committed already. Committing again just waits until all shards serve.
       home().commit(catalog.encoded());
+      if (!catalog.taken_users.empty())
+        environment_.notice("--take-user changes no user after a restore; use ACL SETUSER");
       return environment_.print(
           "This backup is restored already, and no key has changed since. Later changes of users, "
           "functions and indexes stay.\n");
@@ -124,19 +125,21 @@ class LiveRestore {
       targets_[at].check_limits(needs[at]);
       if (options.checks_room && !targets_[at].is_restoring()) targets_[at].check_room(needs[at]);
     }
-    prepare_users(catalog.users);
+    kv::UserRefusals refusals = prepare_users(catalog, home());
     close_store(source);
     try {
       load(store, feeds, options.long_numbers);
-      home().commit(catalog.encoded());
+      const resp::Value reply = home().commit(catalog.encoded());
+      if (home().screens_users()) refusals = refusals_in(reply);
     } catch (const Failure& failure) {
       throw unfinished(failure);
     }
+    const std::size_t restored_users = report_users(environment_, users, refusals);
     warn_of_numbers(environment_, store.header(), options.long_numbers);
     mention_indexes(environment_, store.header());
     environment_.print(fmt::format(
         "restored {} keys, {} sessions and {} users into {}\n", store.header().keys,
-        store.sessions_for(slots_except({})).size(), catalog.users.all().size(),
+        store.sessions_for(slots_except({})).size(), restored_users,
         targets_.size() == 1 ? "the cluster" : fmt::format("{} shards", targets_.size())));
   }
 
@@ -191,24 +194,6 @@ class LiveRestore {
         "{} is not empty: {}. A backup is restored only into an empty store", target.name(),
         is_same ? "it was restored from this backup already, and the store has changed since"
                 : "it has keys, feeds, indexes or functions"));
-  }
-
-  // Tells the operator how the backup's users will affect the logins to the store.
-  void prepare_users(const kv::Users& users) {
-    if (users.all().empty()) return;
-    const bool has_default = users.find(kv::kDefaultUser) != nullptr;
-    const std::string option = has_default ? "--skip-user default" : "--skip-user NAME";
-    if (!home().keeps_logins()) {
-      return environment_.notice(fmt::format(
-          "the store has nodes older than 0.6.0, so the backup's users and their passwords will "
-          "replace those with the same names. {} leaves that user out",
-          option));
-    }
-    if (has_default) home().store_default_user();
-    environment_.notice(fmt::format(
-        "the passwords of the backup's users{} will work, and so will those of this store. A user "
-        "that has passwords from both gets the permissions of both. {} leaves the backup's out",
-        has_default ? ", among them `default`," : "", option));
   }
 
   std::uint64_t next_attempt() const {

@@ -20,7 +20,9 @@ struct RestoreOptions {
   bool long_numbers = false;
   bool is_partial = false;  // shards may be missing
   bool checks_room = true;
-  std::vector<std::string> skipped_users = {};  // only for a running store
+  // These are only for a running store.
+  std::vector<std::string> skipped_users = {};
+  std::vector<std::string> taken_users = {};
 };
 
 // restore() creates a node's data directory, and restore_to_store() loads the backup into a running

@@ -170,8 +170,8 @@ void RestoreTarget::finish() {
   if (is_skipping_) throw OtherRecords();
 }
 
-void RestoreTarget::commit(const std::string& catalog) {
-  demand({"IMPORT", "COMMIT", attempt_}, catalog);
+resp::Value RestoreTarget::commit(const std::string& catalog) {
+  return demand({"IMPORT", "COMMIT", attempt_}, catalog);
 }
 
 void RestoreTarget::abort() {

@@ -49,8 +49,9 @@ class RestoreTarget {
   const Fields& state() const { return state_; }  // the last reply to IMPORT CHECK
   bool is_restoring() const { return state_.text("phase") == "restoring"; }
   void refresh();
-  // Whether the store's existing ACL logins still work after commit() has added the backup's users.
-  bool keeps_logins() const { return kv::has(rules_, kv::feature::kLoginsOfBoth); }
+  // Whether commit() protects the store's users by itself; see kv::Users::screen().
+  bool screens_users() const { return kv::has(rules_, kv::feature::kKeptLogins); }
+  resp::Value list_users() { return cluster_.call({"ACL", "LIST"}); }
   // Stores the user `default` in the replicated state, so that commit() can preserve that user's
   // password. Without this call, the password may exist only in the nodes' settings.
   void store_default_user() { demand({"ACL", "SETUSER", std::string(kv::kDefaultUser)}); }
@@ -66,7 +67,7 @@ class RestoreTarget {
   // Returns the writer for one more record. This and finish() may throw OtherRecords.
   Writer next_record(kv::RestoreRecord kind);
   void finish();
-  void commit(const std::string& catalog);
+  resp::Value commit(const std::string& catalog);
   void abort();
 
  private:

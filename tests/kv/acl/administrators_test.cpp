@@ -92,5 +92,44 @@ TEST(RestoredUsers, BothHaveDefault_NoLoginOfTheStoreIsLost) {
   }
 }
 
+TEST(RestoredUsers, StoreDeniesSomething_ItsUserStays) {
+  struct Case {
+    Words own;
+    Words saved;
+    bool stays;
+  };
+  const std::vector<Case> cases{
+      {{kOwnPassword}, {kSavedPassword}, true},
+      {{kOwnPassword}, {}, true},
+      {{"-flushall"}, {}, true},
+      {{"off"}, {kSavedPassword}, true},
+      {{}, {"off"}, true},  // no administrator would be left
+      {{}, {kSavedPassword}, false},
+  };
+  for (const Case& each : cases) {
+    Users own;
+    Users saved;
+    ASSERT_EQ(own.set(Index(1), kDefaultUser, "nopass", views(each.own)), kOk);
+    ASSERT_EQ(saved.set(Index(1), kDefaultUser, "nopass", views(each.saved)), kOk);
+    EXPECT_EQ(own.screen(saved, {}).size(), each.stays ? 1U : 0U);
+    EXPECT_EQ(saved.all().empty(), each.stays);
+  }
+}
+
+TEST_F(Administrators, UserIsDeleted_OnlyTheNewRulesRememberThat) {
+  const auto would_come_back = [&] {
+    EXPECT_EQ(change("ann", {"on"}), kOk);
+    Users saved = users();
+    machine.run({std::string(kDeleteUsers), "ann"});
+    Users loaded;
+    EXPECT_TRUE(loaded.restore(users().encoded()));
+    return loaded.screen(saved, {}).empty();
+  };
+  machine.raise_rules(feature::kTiering.since);
+  EXPECT_TRUE(would_come_back());
+  machine.raise_rules();
+  EXPECT_FALSE(would_come_back());
+}
+
 }  // namespace
 }  // namespace holdfast::kv
