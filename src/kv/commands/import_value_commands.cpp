@@ -310,7 +310,7 @@ constexpr Command kImportValueCommands[] = {
      .audit = audit::kImportChunk,
      .keys = {3, -1, 3, Use::kOverwrite}, .run = do_import_insert,
      .work = {work_of_restored_values}, .categories = kLikeRestore,
-     .feature = feature::kKeptLogins, .since = "0.8.0",
+     .feature = feature::kImportInsert, .since = "0.8.0",
      .syntax = "rdb-version key unix-milliseconds value [key unix-milliseconds value ...]",
      .summary = "For `holdfast import`: like IMPORT RESTORE, but skips and names existing keys."},
     {.name = "import|release", .arity = -3, .flags = kNoScript | kFrees | kNoValues,

@@ -144,6 +144,7 @@ inline constexpr Feature kDiskCounts{10};         // members keep the evidence o
 inline constexpr Feature kHiddenScriptWork{10};   // a script pays for the searches that Lua makes for itself
 inline constexpr Feature kScratchMemory{10};      // a command's arguments and temporary memory are limited
 inline constexpr Feature kKeptLogins{10};         // a restore leaves the store's users as they are
+inline constexpr Feature kImportInsert{10};       // IMPORT INSERT
 }  // namespace feature
 // clang-format on
 

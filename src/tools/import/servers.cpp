@@ -216,7 +216,7 @@ Target examine_target(Environment& environment, Link& node) {
                                                {"IMPORT", "RESTORE", "0", "key", "0", ""});
   target.takes_insert = target.takes_import_commands &&
                         kv::has(Fields::of_pairs(node.demand({"RAFT", "STATUS"})).number("rules"),
-                                kv::feature::kKeptLogins) &&
+                                kv::feature::kImportInsert) &&
                         !refuses_with(resp::ErrorCode::kNoPermission, node,
                                       {"IMPORT", "INSERT", "0", "key", "0", ""});
   return target;
