@@ -83,6 +83,7 @@ class Examination {
       memory(member.id, *facts);
       clients(member.id, facts->load);
       clock(member.id, facts->clock_ahead_ms);
+      cluster_time(member.id, facts->cluster_time_ahead_ms);
       certificate(member.id, facts->security);
       ports(member.id, facts->security);
       audit_log(member.id, facts->disk.audit);
@@ -356,6 +357,17 @@ class Examination {
                     time_text(magnitude(ahead_ms)), ahead_ms > 0 ? "ahead of" : "behind"),
         "Check NTP on all nodes. If a majority of the clocks is wrong, keys expire at wrong "
         "times.");
+  }
+
+  void cluster_time(NodeId id, std::int64_t ahead_ms) {
+    if (ahead_ms > -kWrongClockMs && ahead_ms < kWrongClockMs) return;
+    add("clock", kWarning, id,
+        fmt::format("The cluster time, by which keys expire, is {} {} the clocks of the members.",
+                    time_text(magnitude(ahead_ms)), ahead_ms > 0 ? "ahead of" : "behind"),
+        ahead_ms > 0 ? "Check NTP on all nodes. Once all nodes are upgraded, the time follows a "
+                       "majority of the clocks within a minute."
+                     : "Check NTP on all nodes. If their clocks are right, restart all nodes at "
+                       "once, or let the time catch up by six minutes per hour.");
   }
 
   void certificate(NodeId id, const SecurityFacts& security) {

@@ -295,6 +295,8 @@ struct Facts {
   std::uint64_t uptime_seconds = 0;
   bool is_stopping = false;
   std::int64_t clock_ahead_ms = 0;  // relative to the median of the members' wall clocks
+  // The same for the time that clients see. Only the leader reports it.
+  std::int64_t cluster_time_ahead_ms = 0;
   RaftFacts raft = {};
   DiskFacts disk = {};
   MemoryFacts memory = {};
@@ -441,6 +443,7 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("cold_busy_minutes", facts.tiering.reads.busy_minutes);
   visit("coolable_bytes", facts.tiering.coolable_bytes);
   visit("wrong_data", facts.obstacles.wrong_data);
+  visit("cluster_time_ahead_ms", facts.cluster_time_ahead_ms);
 }
 
 struct Member {

@@ -176,6 +176,8 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                       .ports = port_facts(),
                       .link_failures = host.link_failures};
   std::ranges::move(advise_for(services_.shared.libraries, node_), std::back_inserter(facts.drift));
+  if (node_.raft().is_leader() && node_.replica.is_current())
+    facts.cluster_time_ahead_ms = facts.clock_ahead_ms - status.wall_ahead_ms;
   add_shard_facts(facts);
   facts.stopped_scripts = scripts_.facts(status);
   if (host.busy && (status.last_index > status.applied_index ||

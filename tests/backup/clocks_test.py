@@ -86,6 +86,13 @@ class Clocks:
                 assert_times(copy[1].connect(), tag, expiry_ms)
                 assert copy[1].ask("EXISTS", f"{{{tag}}}later") == (copy is not copies[0])
 
+    def test_AllClocksJumpAhead_TheDoctorComparesTheClusterTimeWithThem(self, new_shape, holdfast, tmp_path):
+        faults = Faults(tmp_path)
+        shape = new_shape(program=faults.inject(holdfast))
+        shape.start()
+        faults["clock"] = AHEAD_S
+        wait_until("the finding", lambda: "behind the clocks" in shape.cluster.tool.run("doctor").stdout)
+
     @shapeless("the clock is wrong from the first start on")
     def test_BackupIsMadeWhileTheClockIsAhead_KeysKeepTheTimeThatTheyHaveLeft(self, tool, holdfast, cleanup, tmp_path):
         faults = Faults(tmp_path)

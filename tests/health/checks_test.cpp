@@ -117,6 +117,8 @@ std::vector<Fault> faults_of_one_node() {
       {"clients", [](Member&, Facts& f) { f.load.clients = f.load.clients_max = 10; }, "most 10"},
       {"clock", [](Member&, Facts& f) { f.clock_ahead_ms = -600'000; }, "10 minutes behind"},
       {"clock", [](Member&, Facts& f) { f.clock_ahead_ms = INT64_MIN; }, "days behind"},
+      {"clock", [](Member&, Facts& f) { f.cluster_time_ahead_ms = 600'000; },
+       "10 minutes ahead of the clocks"},
       {"certificate",
        [](Member&, Facts& f) {
          f.security = {"a", 7 * 86'400 - 9};
