@@ -44,9 +44,10 @@ StateCheck::StateCheck(NodeId self, const std::optional<storage::Doubt>& doubt, 
   for (const NodeId node : doubt->opponents) opponents_[node] = doubt->since;
   is_overdue_ = true;
   is_copy_ = doubt->is_copy;
+  if (doubt->digest == 0) return;
+  differs_since_ = doubt->since;
   // If the snapshot is older, the entries are applied again, perhaps with the right result.
-  if (doubt->digest != 0 && snapshot >= doubt->since)
-    checkpoints_[doubt->since][self_] = doubt->digest;
+  if (snapshot >= doubt->since) checkpoints_[doubt->since][self_] = doubt->digest;
 }
 
 void StateCheck::add(NodeId node, const wire::StateDigest& state,
@@ -170,9 +171,15 @@ std::optional<std::string> StateCheck::step(Instant now, const raft::Membership&
   if (opponents_.empty()) {
     votes_due_.reset();
     is_overdue_ = is_copy_ = false;
-  } else {
-    votes_due_ = votes_due_.value_or(now + stretched(kTimeForVotes));
-    is_overdue_ |= now >= *votes_due_;
+  } else if (!votes_due_) {
+    votes_due_ = now + stretched(kTimeForVotes);
+  } else if (now >= *votes_due_ && !std::exchange(is_overdue_, true)) {
+    // In a tie, the opponents are in doubt too, so their copies don't vote. A majority that forms
+    // at this entry may therefore decide, even if none has ever agreed with this node.
+    const auto disputed = checkpoints_.find(first_difference(opponents_));
+    const bool is_tie =
+        disputed != checkpoints_.end() && !agreed_digest(disputed->second, membership);
+    if (is_tie && !is_copy_ && !differs_since_) differs_since_ = disputed->first;
   }
   const std::string text = objection();
   if (std::exchange(reported_, text) == text || text.empty()) return std::nullopt;
@@ -201,7 +208,8 @@ std::optional<std::optional<storage::Doubt>> StateCheck::take_changed_doubt() {
   std::optional<storage::Doubt> doubt;
   if (!opponents_.empty()) {
     const Index since = first_difference(opponents_);
-    doubt = {.since = since, .digest = own_digest(since).value_or(0), .is_copy = is_copy_};
+    doubt = {.since = since, .is_copy = is_copy_};
+    if (since <= differs_since_) doubt->digest = own_digest(since).value_or(0);
     for (const NodeId node : opponents_ | std::views::keys) doubt->opponents.insert(node);
   }
   if (doubt == stored_) return std::nullopt;

@@ -11,6 +11,7 @@ pytestmark = shapeless("the memory of one node is damaged")
 
 RIGHT = "the-right-value-of-this-test"
 WRONG = "the-wrong-value-of-this-test"
+ALLOCATED = re.compile(r"^(\w+)-(\w+) rw-p \w+ 00:00 0 *(?:\[heap])?$", re.M)  # a line of /proc/PID/maps
 
 
 def damage_memory(node):
@@ -18,7 +19,7 @@ def damage_memory(node):
     process = Path(f"/proc/{node.popen.pid}")
     node.suspend()
     with (process / "mem").open("r+b", buffering=0) as memory:
-        for begin, end in re.findall(r"^(\w+)-(\w+) rw-p \w+ 00:00 0 *(?:\[heap])?$", (process / "maps").read_text(), re.M):
+        for begin, end in ALLOCATED.findall((process / "maps").read_text()):
             size = int(end, 16) - int(begin, 16)
             if size > 1 << 28:
                 continue  # the shadow memory of a sanitizer
@@ -29,13 +30,17 @@ def damage_memory(node):
     node.resume()
 
 
-def make_differ(healthy, faulty):
-    """Damages a value, and then writes until the nodes have compared their data."""
+def make_differ(healthy, faulty, *absent):
+    """Kills the `absent` nodes, damages a value, and then writes until the others have compared their data."""
     client = healthy.connect()
     client.must("SET", "k", RIGHT)
-    assert faulty.ask("GET", "k") == RIGHT
+    for node in (faulty, *absent):
+        assert node.ask("GET", "k") == RIGHT
+    for node in absent:
+        node.kill()
     damage_memory(faulty)
     assert faulty.ask("GET", "k") == WRONG
+    faulty.connect().must("SAVE")  # so a restart does not mend the value
     while not isinstance(client.do("INCR", "n"), Error):
         pass
     for node in (healthy, faulty):
@@ -61,7 +66,6 @@ def test_TwoNodesDiffer_NeitherAnswersUntilTheFaultyOneIsRemoved(holdfast, tmp_p
         with cluster.tool.start("doctor") as doctor:
             assert doctor.wait() != 0 and "holdfast member remove" in doctor.log()
 
-        faulty.connect().must("SAVE")  # so a restart does not mend the value
         cluster.kill()
         healthy.start()
         healthy.await_log("it is not certain which is right")
@@ -77,9 +81,8 @@ def test_TwoNodesDiffer_NeitherAnswersUntilTheFaultyOneIsRemoved(holdfast, tmp_p
 
 def test_ThirdNodeReturns_DecidesAndTheFaultyOneIsRepaired(holdfast):
     with Cluster(holdfast, 3) as cluster:
-        faulty, healthy, absent = cluster.leader_first()
-        absent.kill()
-        make_differ(healthy, faulty)
+        healthy, faulty, absent = cluster.leader_first()
+        make_differ(healthy, faulty, absent)
         assert is_refusal(healthy.ask("GET", "k")) and is_refusal(faulty.ask("GET", "k"))
         absent.start()
         wait_until("the healthy node answers", lambda: healthy.ask("GET", "k") == RIGHT)

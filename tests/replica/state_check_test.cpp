@@ -109,6 +109,16 @@ TEST_F(StateCheckTest, NoMajorityDecides_NodeIsInDoubtAndOperatorIsToldOnce) {
   EXPECT_FALSE(check_.is_damaged());
 }
 
+TEST_F(StateCheckTest, TieAtTheFirstCheckpoint_ThirdNodeDecidesAlsoAfterARestart) {
+  add(1, 10, kBad);
+  add(2, 10, kGood);
+  wait_for_votes();
+  check_ = StateCheck(NodeId(1), check_.take_changed_doubt().value(), Index(12));
+  add(2, 10, kGood);
+  add(3, 10, kGood);
+  EXPECT_TRUE(check_.is_damaged());
+}
+
 TEST_F(StateCheckTest, OpponentLeavesTheCluster_DoubtEnds) {
   differ_from_node_2();
   ASSERT_TRUE(check_.take_changed_doubt().value());
