@@ -120,7 +120,11 @@ class ClockJumps {
     world_.run_for(before_crash);
     Cluster& cluster = *rng_.pick(jumping_);
     const NodeId leader = cluster.leader();
-    if (leader && rng_.chance(0.4)) cluster.crash(leader, rng_.chance(0.5));
+    if (leader && rng_.chance(0.4)) {
+      cluster.crash(leader, rng_.chance(0.5));
+      // If it leads again, no clock tells it how much time has passed since the last entry.
+      unmeasured_ms_ = (before_crash + 3s) / 1ms;
+    }
     world_.run_for(kReadingTime - before_crash);
   }
 
@@ -164,7 +168,9 @@ class ClockJumps {
     const std::int64_t passed_ms = kJumpLifeMs - number_from(words);
     const std::int64_t passed_max_ms = true_ms() - written_from_ms_;
     const std::int64_t slack_ms = passed_max_ms * 16 / 100 + 3000;
-    if (passed_ms >= passed_min_ms - slack_ms && passed_ms <= passed_max_ms + slack_ms) return;
+    if (passed_ms >= passed_min_ms - unmeasured_ms_ - slack_ms &&
+        passed_ms <= passed_max_ms + slack_ms)
+      return;
     throw World::Violation(fmt::format("{} has lost {} ms of its time to live in {} ms", words[1],
                                        passed_ms, passed_min_ms));
   }
@@ -193,7 +199,8 @@ class ClockJumps {
   std::vector<Cluster*> jumping_;
   std::int64_t written_from_ms_ = 0;  // these two bound the true time of the relative expiries
   std::int64_t written_until_ms_ = 0;
-  std::int64_t expiry_ms_ = 0;  // the absolute one
+  std::int64_t expiry_ms_ = 0;      // the absolute one
+  std::int64_t unmeasured_ms_ = 0;  // keys may live longer by this time
   Instant right_by_;
 };
 
