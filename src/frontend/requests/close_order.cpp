@@ -38,6 +38,7 @@ CloseOrder::~CloseOrder() {
 void CloseOrder::add_slots_of_command(const kv::Call& call, Uses uses,
                                       std::optional<std::uint32_t> database) {
   if (!call.is_valid() || (uses == Uses::kWrites && !call.row->writes(call.args))) return;
+  has_write_ |= uses == Uses::kWrites;
   const kv::Command& row = *call.row;
   const std::size_t before = slots_.size();
   kv::for_each_key(row.keys, call.args,
@@ -125,7 +126,7 @@ Verdict CloseOrder::give_up(const ClientCall& call) {
 }
 
 void CloseOrder::note_submitted(std::uint64_t request) {
-  if (slots_.empty()) keyless_ = request;
+  if (has_write_ && slots_.empty()) keyless_ = request;
   remove_repeated_slots(slots_);
   for (const std::uint16_t slot : slots_) {
     pending_.push_back({request, slot});

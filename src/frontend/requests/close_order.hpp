@@ -47,6 +47,7 @@ class CloseOrder final : public HoldReason {
       if (const Verdict verdict = follow_abandoned(call); !verdict.passes()) return verdict;
     }
     slots_.clear();
+    has_write_ = false;
     add_slots(call, Uses::kWrites, client_.database);
     admitted_ = {replies_.next_number(), replies_.waiting(ReplyQueue::Path::kLog)};
     return Verdict::pass();
@@ -118,11 +119,12 @@ class CloseOrder final : public HoldReason {
 
   Admitted admitted_;
   std::vector<std::uint16_t> slots_;  // scratch space, reused to avoid allocations
+  bool has_write_ = false;            // add_slots() has met a write, even one without slots
   std::deque<Pending> pending_;       // submitted writes in order, from the oldest unanswered one
   std::set<std::uint16_t> doubtful_;  // slots of the writes that have got UNKNOWN before the close
   std::vector<std::uint16_t> input_;  // slots of the writes that were in the input at the close
   std::uint64_t close_ = 0;           // the sequence number of this connection's close, or zero
-  // The last unanswered request in the log that writes no slot, such as PUBLISH, or zero. Nobody
+  // The last unanswered write that has no slot, such as PUBLISH, or zero. Nobody
   // waits for it, but the connection must stay, so that an outage can withdraw it.
   std::uint64_t keyless_ = 0;
   // The value of AbandonedWrites::last_close() when the held command arrived. The command does not
