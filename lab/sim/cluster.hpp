@@ -110,6 +110,7 @@ class Cluster final : private Process::Surroundings,
   // have stored since. Returns false and does nothing if a copy is missing, or if not even a
   // cluster that keeps its promises would survive.
   void copy_disk(NodeId id);
+  bool has_disk_copy(NodeId id) const { return disk_copies_.contains(id); }
   bool put_disks_back(const std::set<NodeId>& ids);
   // The caller sees to it that a witness reaches this node in time; see await_witness().
   void expect_witness(NodeId id) { must_notice_.erase(id); }

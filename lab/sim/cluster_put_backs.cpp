@@ -33,7 +33,7 @@ void Cluster::copy_disk(NodeId id) {
 }
 
 bool Cluster::put_disks_back(const std::set<NodeId>& ids) {
-  if (!std::ranges::all_of(ids, [&](NodeId id) { return disk_copies_.contains(id); })) return false;
+  if (!std::ranges::all_of(ids, [&](NodeId id) { return has_disk_copy(id); })) return false;
   const bool must_notice = survives_if_noticed(ids);
   if (!must_notice && (ids.size() > 1 || !survives_unnoticed(*ids.begin()))) return false;
   for (const NodeId id : ids) {

@@ -172,14 +172,26 @@ void MemberFaults::copy_disks(const Fault& fault) {
   });
 }
 
-// With the coin, the leader is down for a while, although it may have the only copy of those
+// Tries again until the cluster would survive it, and after a second also with fewer nodes. With
+// the coin, the leader is then down for a while, although it may have the only copy of the last
 // writes.
-void MemberFaults::put_disks_back(const Fault& fault) {
+void MemberFaults::put_disks_back(const Fault& fault, int attempt) {
+  constexpr int kAttemptsWithAll = 4;
   const NodeId leader = cluster_.leader();
   std::set<NodeId> chosen = nodes_to_put_back(fault);
-  while (!chosen.empty() && !cluster_.put_disks_back(chosen)) chosen.erase(chosen.begin());
-  if (chosen.empty()) return;
-  counters_.add(chosen.size() == 1 ? "members: disk put back" : "members: several disks put back");
+  while (!chosen.empty() && !cluster_.put_disks_back(chosen))
+    chosen.erase(chosen.begin(), attempt < kAttemptsWithAll ? chosen.end() : ++chosen.begin());
+  if (chosen.empty()) {
+    for (const NodeId node : nodes_to_put_back(fault)) {
+      if (!cluster_.has_disk_copy(node)) cluster_.copy_disk(node);
+    }
+    return cluster_.events().after(std::chrono::milliseconds(250), kPutBackFault,
+                                   [this, fault, attempt] {
+                                     if (!is_over_) put_disks_back(fault, attempt + 1);
+                                   });
+  }
+  counters_.add("members: disk put back");
+  if (chosen.size() > 1) counters_.add("members: several disks put back");
   if (coin(fault) && leader && !chosen.contains(leader)) keep_down(leader, fault.lasts);
   for (const NodeId node : chosen) {
     cluster_.report_action("its volume was put back to the snapshot", node);

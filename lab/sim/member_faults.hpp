@@ -17,7 +17,7 @@ class MemberFaults {
   void lose_data(NodeId node);
   void join_abandoned_members();
   // Ends a kVolumeSnapshot.
-  void put_disks_back(const Fault& fault);
+  void put_disks_back(const Fault& fault, int attempt = 0);
   // No node is stopped from now on.
   void end_all() { is_over_ = true; }
   void transfer_leadership(NodeId node) { operator_.send(node, {"RAFT", "TRANSFER"}); }

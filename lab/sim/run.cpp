@@ -46,6 +46,9 @@ RunResult run(const Plan& plan, Observer* observer) {
   result.virtual_time = world.now() - Events::kStart;
   result.counters.merge(world.counters_of_clusters());
   result.counters.add("runs with shards", plan.shards > 1 ? 1 : 0);
+  const bool has_put_back = result.counters.counts().contains("members: disk put back");
+  result.counters.add("runs with disks put back or clocks that jump",
+                      has_put_back || plan.has_clock_jumps ? 1 : 0);
   return result;
 }
 

@@ -155,6 +155,11 @@ class Examination {
                  "they don't connect.");
     }
     if (has_majority(view_)) return;
+    for (const Member& member : view_.members) {
+      if (member.current() == nullptr || member.facts->raft.blocking_suspects.empty()) continue;
+      return problems_.push_back(
+          blocked_by_put_back(member.facts->raft.blocking_suspects, voters.down));
+    }
     if (beyond_majority(view_, &Member::is_up) >= 0) {
       if (beyond_majority(view_, accepts_deletes) < 0) return add_unstored_votes();
       return add("no_majority", kCritical, {},

@@ -34,6 +34,8 @@ struct RaftFacts {
   // Whether this build supports a newer version of the rules for log entries than the cluster uses.
   // `rules_known` is never lower than `rules`.
   bool awaits_upgrade() const { return rules != rules_known; }
+  // The members whose disks were put back, if that is why no leader can be elected.
+  std::vector<NodeId> blocking_suspects = {};
 };
 
 struct AuditFacts {
@@ -444,6 +446,7 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("coolable_bytes", facts.tiering.coolable_bytes);
   visit("wrong_data", facts.obstacles.wrong_data);
   visit("cluster_time_ahead_ms", facts.cluster_time_ahead_ms);
+  visit("blocking_suspects", facts.raft.blocking_suspects);
 }
 
 struct Member {

@@ -233,8 +233,10 @@ health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status
     const wire::ServingState* serving = node_.serving_state_of(member.id);
     if (serving != nullptr) committed = std::max(committed, serving->applied);
   }
+  if (node_.is_blocked_by_suspects())
+    std::ranges::copy(node_.suspects(), std::back_inserter(raft.blocking_suspects));
   const bool awaits_election =
-      node_.link == frontend::Link::kElecting && leader_ &&
+      node_.link == frontend::Link::kElecting && leader_ && raft.blocking_suspects.empty() &&
       status.membership.has_quorum([&](NodeId id) { return node_.is_up(id); });
   raft.has_majority = node_.link == frontend::Link::kUp || awaits_election;
   catch_up_.update(now, committed, status.applied_index);

@@ -8,7 +8,7 @@ import struct
 
 import pytest
 
-from admin.chores import await_equal_replicas, await_value, await_value_after_loss, expect, needs_others, put_disk_back
+from admin.chores import await_equal_replicas, await_value, expect, needs_others, put_disk_back
 from harness import wait_until
 from harness.marks import not_in, started_with
 
@@ -83,7 +83,7 @@ def test_DoctorsCommandAcceptsTheLoss_TheClusterGoesOnAndTheLastCopyIsKept(shape
     command = re.search("`holdfast (.*?)`", problem["advice"])[1]
     assert command in reverted.log()
     expect(tool.run(*shlex.split(command)), 0, f"node {reverted.id}: the loss is accepted")
-    await_value_after_loss(shape, witness, "old")
+    assert witness.ask("GET", "k") == "old"
     holder.start()
     holder.await_log("acknowledged writes are lost")
     await_value(holder, "old")

@@ -175,34 +175,6 @@ int transfer_leadership(Environment& environment, Cluster& cluster, std::uint64_
   return 0;
 }
 
-// Each member decides for itself whether the cluster waits because of its disk.
-int accept_loss(Environment& environment, Cluster& cluster, Duration timeout) {
-  const Instant deadline = environment.now() + timeout;
-  const auto members =
-      Fields::of_rows(cluster.demand({"RAFT", "MEMBERS"}, {Choice::kAny, timeout}));
-  bool is_accepted = false;
-  for (const Fields& member : members) {
-    const auto address = cluster.group().address_of(member.number("id"));
-    if (!address || member.number("connected") == 0) continue;
-    Link link = cluster.open(*address, false).link;
-    if (link.demand({"RAFT", "ACCEPTLOSS"}) != resp::Value{std::int64_t{1}}) continue;
-    environment.print(fmt::format("node {}: the loss is accepted\n", member.number("id")));
-    is_accepted = true;
-  }
-  if (!is_accepted) {
-    throw Failure(
-        "not done: the cluster does not wait because of a disk that was put back. `holdfast "
-        "doctor` says what is wrong");
-  }
-  try {
-    cluster.demand({"RAFT", "MEMBERS"}, {Choice::kLeader, deadline - environment.now(), true});
-  } catch (const LinkLost& lost) {
-    throw Failure(std::string("no leader has been elected yet: ") + lost.what(),
-                  Failure::Kind::kUnknown);
-  }
-  return 0;
-}
-
 int make_snapshots(Environment& environment, const std::vector<Cluster*>& shards,
                    Duration timeout) {
   int exit_code = 0;
