@@ -97,13 +97,15 @@ std::optional<std::string> ClusterClock::set_unix_time(Instant now, std::uint64_
 }
 
 // The agreed time seems to be behind for as long as all messages of the peers are late. This node's
-// own clock is never late. So unless that is behind as well, only a drift is corrected.
+// own clock is never late. So unless that is behind as well, only a drift is corrected. An own
+// clock that is far ahead says nothing, because it is wrong itself.
 void ClusterClock::correct(Instant now, std::uint64_t own_ms, std::uint64_t agreed_ms) {
   const std::uint64_t ms = time_.ms_at(now);
   const Duration passed = std::max(now - std::max(time_.at, own_.at), Duration());
   const Duration behind = excess(agreed_ms, ms);
   const Duration perhaps_ahead = excess(ms, agreed_ms);
-  const Duration ahead = excess(ms, std::max(agreed_ms, own_ms));
+  const bool is_own_wrong = own_ms >= ms + kWrongMs;
+  const Duration ahead = is_own_wrong ? perhaps_ahead : excess(ms, std::max(agreed_ms, own_ms));
   time_.at -= std::min(behind, passed / kFastCorrection);
   time_.at += std::max(std::min(ahead, passed / kFastCorrection),
                        std::min(perhaps_ahead, passed / kDriftCorrection));

@@ -194,6 +194,17 @@ TEST(ClusterClock, OnlyThePeersSeemBehind_CorrectsNoMoreThanADrift) {
 }
 
 // Kills: each entry undoes the last correction, so that a busy cluster stays ahead for ever.
+// Kills: a leader whose own clock is still far ahead keeps an error of a second for half an hour
+// (seed 226).
+TEST(ClusterClock, OwnClockIsFarAhead_FollowsTheMajorityAtFullPace) {
+  ClusterClock clock;
+  clock.lead(kStart, 0, kWall + 1000);
+  for (std::uint64_t i = 1; i <= 20; ++i) {
+    clock.set_unix_time(kStart + seconds(i), kWall + 40'000 + 1000 * i, kWall + 1000 * i);
+  }
+  EXPECT_EQ(clock.read(kStart + seconds(20), 0), kWall + 20'000);
+}
+
 TEST(ClusterClock, TimeIsReadAroundEachCorrection_SlowsDownAllTheSame) {
   ClusterClock clock;
   clock.lead(kStart, 0, kWall);
