@@ -235,7 +235,7 @@ void draw_shards(Plan& plan, Rng rng) {
 
 // These copies are old enough that the other nodes have evidence of them.
 void draw_put_backs(Plan& plan, Rng rng) {
-  if (plan.nodes < 2 || plan.faults.empty() || !rng.chance(0.6)) return;
+  if (plan.nodes < 2 || plan.faults.empty() || !rng.chance(0.85)) return;
   for (std::uint64_t left = rng.between(1, 3); left > 0; --left) {
     const Duration lasts = rng.between(std::chrono::milliseconds(1200), seconds(3));
     plan.faults.push_back({.kind = FaultKind::kVolumeSnapshot,

@@ -119,10 +119,13 @@ class VolumeSnapshot : public testing::Test {
     EXPECT_TRUE(cluster.run_until([&] { return bool(cluster.leader()); }, 5s));
     cluster.run_for(1s);
     follower = cluster.others(cluster.leader()).front();
+    // The follower raises no count until the test is over, so no other node gets evidence.
+    const storage::Counts counts = cluster.process(follower).stored_counts();
+    cluster.run_until([&] { return cluster.process(follower).stored_counts() != counts; }, 1s);
     cluster.copy_disk(follower);
-    cluster.run_for(1s);
+    cluster.run_for(200ms);
     client.stop();
-    cluster.run_for(1s);
+    cluster.run_for(200ms);
   }
 
   Cluster cluster{kv_cluster(3, 1)};
@@ -134,7 +137,7 @@ class VolumeSnapshot : public testing::Test {
 TEST_F(VolumeSnapshot, IsRestored_NodeNoticesThatItLacksEntries) {
   NodeId joins;
   cluster.on_must_join([&](NodeId node) { joins = node; });
-  ASSERT_TRUE(cluster.put_disk_back(follower));
+  ASSERT_TRUE(cluster.put_disks_back({follower}));
   cluster.start(follower);
   EXPECT_TRUE(cluster.run_until([&] { return joins == follower; }, 5s));
   EXPECT_FALSE(cluster.has_data(follower));
@@ -144,7 +147,7 @@ TEST_F(VolumeSnapshot, IsRestored_NodeNoticesThatItLacksEntries) {
 TEST_F(VolumeSnapshot, LacksTheNewestVote_IsNotRestored) {
   cluster.crash(cluster.leader(), false);
   ASSERT_TRUE(cluster.run_until([&] { return bool(cluster.leader()); }, 5s));
-  EXPECT_FALSE(cluster.put_disk_back(follower));
+  EXPECT_FALSE(cluster.put_disks_back({follower}));
 }
 
 // A cluster of three nodes that compare their states after each log entry.
