@@ -139,7 +139,7 @@ TEST(Timeline, FullOfMessages_OldHeartbeatsGoFirst) {
         is_heartbeat(message) ? small.gaps().heartbeats_from : small.gaps().messages_from;
     if (message.sent >= from) ++expected;
   }
-  const auto missing = small.messages().size() - expected;
+  const auto missing = expected - small.messages().size();
   EXPECT_LE(missing, 1u);  // one of two messages that were sent at the same time
   EXPECT_GT(small.gaps().heartbeats_from, Events::kStart);
   EXPECT_EQ(small.gaps().messages_from, Events::kStart);
