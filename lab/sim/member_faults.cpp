@@ -148,7 +148,7 @@ void MemberFaults::lose_data(NodeId node) {
   cluster_.lose_data(node);
 }
 
-// Mostly one node, and otherwise up to all but one.
+// Usually chooses one node, and otherwise up to all but one.
 std::set<NodeId> MemberFaults::nodes_to_put_back(const Fault& fault) const {
   const auto& nodes = cluster_.nodes();
   Rng rng(fault.draw);
@@ -158,7 +158,7 @@ std::set<NodeId> MemberFaults::nodes_to_put_back(const Fault& fault) const {
   return chosen;
 }
 
-// With the coin, another node misses the last writes before the disks are put back.
+// If coin(fault) is true, another node misses the last writes before the disks are put back.
 void MemberFaults::copy_disks(const Fault& fault) {
   constexpr Duration kAbsence = std::chrono::milliseconds(150);
   const std::set<NodeId> chosen = nodes_to_put_back(fault);
@@ -172,9 +172,9 @@ void MemberFaults::copy_disks(const Fault& fault) {
   });
 }
 
-// Tries again until the cluster would survive it, and after a second also with fewer nodes. With
-// the coin, the leader is then down for a while, although it may have the only copy of the last
-// writes.
+// Tries again until the cluster would survive it, and after a second also with fewer nodes. If
+// coin(fault) is true, the leader is then down for a while, although it may have the only copy of
+// the last writes.
 void MemberFaults::put_disks_back(const Fault& fault, int attempt) {
   constexpr int kAttemptsWithAll = 4;
   const NodeId leader = cluster_.leader();

@@ -16,7 +16,7 @@ inline Duration outage_time(const Options& options) {
                               stretched(std::chrono::milliseconds(500)));
 }
 
-// This is the same for a node of another shard, which sends no heartbeats, but only keep-alives.
+// The outage time for a node of another shard is longer, because it sends only keep-alives.
 inline Duration far_outage_time(const Options& options) {
   return outage_time(options) + std::chrono::milliseconds(200);
 }

@@ -12,7 +12,7 @@ Outages::Outages(Context& node, Clients& clients, frontend::AbandonedWrites& aba
   leadership_.in_touch_at = node.started;
 }
 
-// The client of such a node can't go elsewhere, and frontend::CloseOrder keeps its writes in order.
+// A client of a store's only node can't go elsewhere, and frontend::CloseOrder orders its writes.
 bool Outages::is_alone() const {
   return node_.raft().membership().members.size() == 1 &&
          !node_.replica.machine().shards().has_several();
@@ -64,7 +64,7 @@ void Outages::tell_round(NodeId follower, const BatchRound& round) {
   node_.send_later({{follower, wire::Report{.batch_round = told}}});
 }
 
-// The leader drops the batches that are under way, so the writes that are still wanted go again.
+// The leader drops the batches that are under way, so this node resends the writes still wanted.
 void Outages::take_round(Instant now, const wire::TermCount& round) {
   if (round.term != leadership_.term || round.count <= sent_.round) return;
   sent_.round = round.count;
@@ -75,7 +75,7 @@ void Outages::take_round(Instant now, const wire::TermCount& round) {
 void Outages::date(std::vector<replica::Outgoing>& messages) {
   for (replica::Outgoing& outgoing : messages) {
     auto* batch = std::get_if<wire::Forward>(&outgoing.message);
-    // A leader that has told a round knows dates, even if this node has not applied its rules yet.
+    // A leader that has sent a round accepts dated batches, even if this node has older rules.
     if (batch == nullptr ||
         (sent_.round == 0 && !kv::has(node_.rules(), kv::feature::kDatedBatches)))
       continue;

@@ -21,7 +21,7 @@ class Outages {
 
   // Must be called for each message, or part of one, from a node of another shard.
   void note_far_peer(Instant now, NodeId peer);
-  // These two are for the other peers. The first returns false if the message must be dropped.
+  // Call these two for peers of this shard. admits() returns false if the message must be dropped.
   bool admits(Instant now, NodeId from, const wire::PeerMessage& message);
   void peer_is_sending(Instant now, NodeId from);
   // Must be called before the replica sends writes.

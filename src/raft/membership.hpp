@@ -62,9 +62,9 @@ struct Membership {
   // The highest value that a majority of each set has reached; a default value if there are no
   // voters.
   //
-  // The disks of `suspects` were put back. A majority then counts only if its other nodes are half
-  // of the set, and so have a node in common with each earlier majority. The whole set counts too,
-  // because no further node could know more, unless it consists only of suspects.
+  // The disks of `suspects` were put back. A majority then counts only if its intact nodes are at
+  // least half of the set, and so overlap each earlier majority. The whole set also counts if it
+  // has an intact node, because no further node could know more.
   template <std::invocable<NodeId> ValueOf>
   auto reached_by_quorum(ValueOf value_of, const std::set<NodeId>& suspects = {}) const {
     const auto reached_in = [&](bool Member::*is_counted) {

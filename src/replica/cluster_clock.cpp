@@ -82,7 +82,7 @@ std::uint64_t WallClocks::latest_ms(Instant now, const raft::Membership& members
 std::optional<std::string> ClusterClock::set_unix_time(Instant now, std::uint64_t own_ms,
                                                        std::uint64_t agreed_ms) {
   if (!started_) started_ = now;
-  // If another offset is coming, the cluster time keeps its pace, and keys the time they have left.
+  // While a new offset is pending, the cluster time keeps its pace, so that no TTL changes.
   if (leads_ && agreed_ms != 0 && !offset_watch_.is_waiting())
     correct(now, own_ms + offset_ms_, agreed_ms + offset_ms_);
   own_ = {own_ms, now};
@@ -152,11 +152,11 @@ void ClusterClock::lead(Instant now, std::uint64_t applied_ms, std::uint64_t agr
 
 // A leader that was only just started has begun without an offset, because the rest of its log
 // might have changed that. The time that has passed since the last entry has two explanations:
-//  1. The offset still holds. This is the rule, and the cluster time moves on by the offset.
-//  2. The clocks have jumped ahead by the offset, because the machines boot with the same wrong
-//  time
-//     again, or because the clocks were behind and are right now. This is assumed if they show a
-//     time shortly after the last entry. The offset then ends, and no key expires early.
+//  1. The offset still holds. This is the usual case, and the cluster time moves on by the offset.
+//  2. The clocks have jumped ahead by the offset. Either the machines have booted with the same
+//     wrong time again, or the clocks were behind and have been corrected. This is assumed if they
+//     show a time shortly after that of the last entry. The offset then ends, so that no key
+//     expires early.
 std::optional<std::uint64_t> ClusterClock::resume(Instant now, std::uint64_t applied_ms,
                                                   std::uint64_t agreed_ms) {
   constexpr std::uint64_t kRestartMaxMs = 600'000;

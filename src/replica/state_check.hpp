@@ -42,7 +42,7 @@ class StateCheck {
   void add_to(wire::Report& report, std::optional<wire::StateDigest> own, bool is_complete) const;
   // The state was replaced by a snapshot that `source` has sent.
   void begin_again(NodeId source);
-  // Must be called in each turn. Returns a line for the operator if objection() has changed to it.
+  // Must be called in each turn. Returns a line for the log if there is a new objection().
   std::optional<std::string> step(Instant now, const raft::Membership& membership);
 
   bool is_damaged() const { return !healthy_nodes_.empty(); }

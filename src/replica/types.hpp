@@ -108,8 +108,8 @@ struct MemoryLimits {
   std::uint64_t maxmemory = 0;
   std::uint64_t heap_bytes_max = 0;     // writes are refused above it, whatever can be evicted
   std::uint64_t request_bytes_max = 0;  // see kv::MemoryBudget
-  // If this is above `heap_bytes_max`, it takes its place for the indexes that the node already
-  // has.
+  // The search indexes that the node already has may grow until the heap reaches this size or
+  // `heap_bytes_max`, whichever is higher.
   std::uint64_t kept_indexes_bytes_max = 0;
   bool may_evict = true;  // whether maxmemory-policy applies at `maxmemory`
 };

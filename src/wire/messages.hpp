@@ -17,7 +17,7 @@ namespace holdfast::wire {
 // fields, and a new kind of message is sent only when newer rules are in force (see kv::kRules).
 inline constexpr std::uint16_t kVersion = 6;
 
-// A count of the data folder with this id, for one other member; see node::PutBackWatch.
+// The count that the data folder `directory` keeps for one other member; see node::PutBackWatch.
 struct Count {
   std::uint64_t directory = 0;
   std::uint64_t count = 0;
@@ -259,12 +259,12 @@ struct Report {
   // Under feature::kCompressedFacts, this is sent instead of `health`; see node::CompressedFacts.
   std::optional<Payload> compressed_health = {};
   std::optional<Count> count = {};  // the sender's count for the receiver, which is on its disk
-  bool is_suspect = false;          // counts only together with `serving`; see raft/suspects.cpp
-  // These two are for node::BatchRound. The first is from the leader, and the second for it.
+  bool is_suspect = false;          // valid only if `serving` is set; see raft/suspects.cpp
+  // For node::BatchRound, the leader sends `batch_round`, and a follower sends `batches_sent`.
   std::optional<TermCount> batch_round = {};
   std::optional<TermCount> batches_sent = {};
   // The next four are for replica::StateCheck. The sender's data differs from that of `opponents`
-  // since this entry; these two count only together with `serving`.
+  // since the entry `doubts_since`. These two are valid only if `serving` is set.
   Index doubts_since = {};
   std::vector<NodeId> opponents = {};
   std::optional<StateDigest> state = {};  // is sent only while some member is in doubt

@@ -20,8 +20,8 @@ namespace holdfast::kv {
 // lost, so the caller must discard() the copier and abort the step.
 class SlotCopier {
  public:
-  // `rules` must be in force at the target. LargeKeys explains `kept_bytes_max`, and ChunkWriter
-  // `shift`.
+  // `rules` must be in force at the target. See LargeKeys for `kept_bytes_max`. `shift` translates
+  // the source's cluster time into the target's.
   SlotCopier(SlotSpan span, std::uint32_t rules, std::uint64_t kept_bytes_max = UINT64_MAX,
              TimeShift shift = {})
       : span_(span),

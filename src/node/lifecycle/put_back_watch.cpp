@@ -68,7 +68,7 @@ void PutBackWatch::introduced(const wire::Hello& hello) {
 // Raises all counts beyond what any member has heard from the lost disk, so that the members which
 // connect later don't report the same event again.
 void PutBackWatch::pass_evidence(std::uint64_t heard) {
-  constexpr std::uint64_t kLeap = std::uint64_t{1} << 32;  // a count needs 80 years for this
+  constexpr std::uint64_t kLeap = std::uint64_t{1} << 32;  // 80 years of normal counting
   counts_.floor = std::max(counts_.floor, heard) + kLeap;
   for (storage::Counts::Peer& peer : counts_.peers | std::views::values)
     peer.own = std::max(peer.own, counts_.floor);

@@ -96,7 +96,7 @@ void ConflictCheck::end_key(bool is_whole) {
   }
   const DumpedKey imported = scratch_.take(key->name);
   if (!is_whole) return;
-  // If the target has lost the key meanwhile, it was deleted or has expired, so it stays away.
+  // If the target has lost the key meanwhile, it was deleted or has expired, so it is skipped.
   count(compare_with_stored(environment_, target_, database_, key->name, imported,
                             target_.read(database_, key->name)));
 }

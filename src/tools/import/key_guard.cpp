@@ -116,7 +116,7 @@ void KeyGuard::settle_declined() {
 }
 
 // Another client has created this key since it was looked up, or the source has sent it twice. If
-// the target lacks it again, it was deleted or has expired, so it stays away.
+// the target lacks it again, it was deleted or has expired, so it is skipped.
 Finding KeyGuard::compare_declined(const DeclinedKey& key) {
   DumpedKey imported;
   if (key.temporary.empty()) {
