@@ -33,7 +33,7 @@ Problem blocked_by_put_back(const std::vector<NodeId>& suspects, const std::vect
   return {"no_majority",
           Problem::Severity::kCritical,
           {},
-          fmt::format("{0} They may be only at {1}, so the cluster waits for {1}.", cause,
+          fmt::format("{0} Perhaps only {1} can supply them, so the cluster waits for {1}.", cause,
                       nodes_text(down)),
           fmt::format("Start {} with its data; the others then catch up by themselves. If that "
                       "data is gone for good, {}",

@@ -45,6 +45,8 @@ def leave_write_at_one_node(shape):
     snapshot_disk(reverted, witness)
     witness.kill()
     wait_until("the write", lambda: holder.ask("SET", "k", "acknowledged") == "OK")
+    # The record of this write tells the holder's next process that the first one was committed.
+    wait_until("a further write", lambda: holder.ask("SET", "k", "acknowledged") == "OK")
     holder.kill()
     put_disk_back(reverted)
     witness.start()

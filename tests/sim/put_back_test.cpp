@@ -41,6 +41,8 @@ class PutBack : public testing::TestWithParam<std::uint64_t> {
     cluster.run_for(2s);
     cluster.crash(witness, true);
     ASSERT_EQ(ask(leader, {"INCR", "orders"}), 1);
+    // The record of this write tells the leader's next process that the first one was committed.
+    ASSERT_EQ(ask(leader, {"INCR", "other"}), 1);
     cluster.crash(leader, true);
     ASSERT_TRUE(cluster.put_disks_back({reverted}));
     cluster.expect_witness(reverted);
