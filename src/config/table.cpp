@@ -308,8 +308,8 @@ constexpr Setting kMemoryRows[] = {
      },
      .help = "The process stays below this much memory. --maxmemory and the other limits follow "
              "from it, unless they are set. Default: the limit of the cgroup, or else 3/4 of the "
-             "machine's memory; none if --maxmemory is set. auto: the cgroup's limit, or else all of that memory. Set the same "
-             "value on all nodes. 0: no limit",
+             "machine's memory; none if --maxmemory is set. auto: the cgroup's limit, or else all "
+             "of that memory. Set the same value on all nodes. 0: no limit",
      .see = "memory.md#one-limit-for-the-process"},
     {.name = "maxmemory", .type = kSize, .field = at<&Options::maxmemory>,
      .follows = &Options::default_memory_limit, .max = kNoLimit, .changes = kAnyTime,

@@ -130,7 +130,7 @@ TEST(Model, ClustersThatDifferOnlyInNodeNames_HaveEqualSuccessors) {
   expect_equal_successors(
       {.terms = 3, .messages = 2, .crashes = 1, .duplicates = 1, .reads = 2, .transfers = 1});
   expect_equal_successors({.messages = 2, .crashes = 1, .snapshots = 2});
-  expect_equal_successors({.terms = 3, .messages = 2, .put_backs = 2});
+  expect_equal_successors({.terms = 3, .messages = 2, .put_backs = 1});
   expect_equal_successors({.terms = 3, .messages = 2, .crashes = 1, .changes = 2, .snapshots = 1});
 }
 

@@ -141,11 +141,13 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
   const Duration timeout = c_.settings.replica.request_timeout;
   const Dispatch::Id id = dispatch.id;
   count_bytes(dispatch, 0);
+  withdraw_after_outage(dispatch);  // the slot may have left the shard at which it has waited
   if (dispatch.how.slots == 0) dispatch.shard = shard_for(c_, dispatch.route.slot);
   count_bytes(dispatch, dispatch.command.size() + replica::kRequestOverheadBytes);
   const bool is_local = is_own(dispatch.shard);
+  withdraw_after_outage(dispatch);
 
-  if (must_withdraw(dispatch)) {
+  if (dispatch.how.may_write && c_.client.has_hung_up && c_.client.are_writes_withdrawn) {
     give_up(id.request, "the client has closed its connection, and a node has stalled or is down");
   } else if (dispatch.is_overtaken) {
     give_up(id.request, "its shard has changed, and a later command for its slot came first");
@@ -181,12 +183,11 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
 
 // The client of a closed connection may have repeated this write at another node during an outage
 // of the shard.
-bool Dispatcher::must_withdraw(const Dispatch& dispatch) {
+void Dispatcher::withdraw_after_outage(const Dispatch& dispatch) {
   const ClientState& client = c_.client;
-  if (!client.has_hung_up || !dispatch.how.may_write) return false;
+  if (!client.has_hung_up || !dispatch.how.may_write) return;
   if (!is_own(dispatch.shard) && router().had_outage_since(dispatch.shard, client.waits_since))
     c_.withdraw_writes();
-  return client.are_writes_withdrawn;
 }
 
 // Returns a shard that the request needs, but that is not ready. Returns zero if all are ready.

@@ -113,7 +113,7 @@ class Dispatcher {
   bool is_own(ShardId shard) const { return shard == c_.services.machine.shards().own; }
   bool must_follow(const Route& route) const;
   bool try_send(Dispatch& dispatch);
-  bool must_withdraw(const Dispatch& dispatch);
+  void withdraw_after_outage(const Dispatch& dispatch);
   ShardId find_unready(const Dispatch& dispatch);
   kv::Routing note_sent(Dispatch& dispatch);
   void note_back(const Dispatch& dispatch);

@@ -32,6 +32,7 @@ void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
     second.keys_read = &keys_read;
     second.state().digest();
     for (const auto& one : section.cases) {
+      if (one.name.contains("'import', 'insert'") && !has(rules, feature::kImportInsert)) continue;
       second.state().begin_snapshot();
       SCOPED_TRACE(one.name);
       std::uint64_t work = 0;
@@ -45,16 +46,18 @@ void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
          "differently, even by one look-up, it needs new rules for log entries.";
   for (const Command& row : all_commands()) {
     if (row.has(flag::kAlone) && row.has(flag::kNoScript)) continue;  // can't be run in a loop
+    if (!has(rules, row.feature)) continue;
     EXPECT_TRUE(looped.contains(row.name))
         << row.name << " needs a case in bench/work/commands.txt";
   }
 }
 
-// The second call uses the rules of release 0.6.0. Its total differs from the first, because
-// commands with random results draw different values under those rules, and regular expressions
-// count their whole size.
+// The second call uses the rules of release 0.7.0, which lack one case. The third uses those of
+// 0.6.0. Its total differs because commands with random results draw different values under those
+// rules, and regular expressions count their whole size.
 TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
-  expect_work_of_cases(kRules, 60'575'232);
+  expect_work_of_cases(kRules, 60'580'124);
+  expect_work_of_cases(feature::kTiering.since, 60'575'232);
   expect_work_of_cases(feature::kReadTransactions.since, 60'113'341);
 }
 
