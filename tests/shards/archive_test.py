@@ -182,7 +182,7 @@ def test_AllNodesOfAShardAreReplacedUnseen_TheMapLeadsToTheNewOnes(store, archiv
     archive.archiver.suspend()
     old, new = shard[1], shard.add()
     new.start()
-    wait_until("a second voter", lambda: new.status().get("role") == "follower")
+    wait_until("a second voter", lambda: len(new.status().get("voters", [])) == 2)
     shard.tool_at(new).must("member", "remove", 1)
     shard.forget(old)
     wait_until("the map has the new node", lambda: new.address in other.tool.must("shard", "status", "--json"))
