@@ -27,7 +27,7 @@ void shift_group_times(collection::Stream& stream, TimeShift shift) {
 bool has_inner_times(const Content& content) {
   if (const auto* hash = find_in<collection::Hash>(content)) return hash->expiring() > 0;
   const auto* stream = find_in<collection::Stream>(content);
-  return stream != nullptr && stream->groups.size() > 0;
+  return stream != nullptr && !stream->groups.empty();
 }
 
 void shift_inner_times(const EntryHandle& entry, TimeShift shift) {
