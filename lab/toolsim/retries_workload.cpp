@@ -43,7 +43,7 @@ class RetryingWriter {
  private:
   // Sends the next write in one of several forms. A read before it keeps it in the node's input.
   void append() {
-    constexpr Duration kTimeout = std::chrono::seconds(1);
+    constexpr Duration kGivesUpAfter = std::chrono::seconds(1);
     const std::size_t number = ++last_number_;
     const client::Words write{"APPEND", key_, fmt::format("{} ", number)};
     const std::vector<Talk::Commands> forms{
@@ -53,9 +53,9 @@ class RetryingWriter {
         {{"EVAL", "return redis.call('APPEND', KEYS[1], ARGV[1])", "1", key_, write.back()}}};
     World& world = promise_.world();
     const Instant sent_at = world.now();
-    const resp::Value reply = client_.ask_all(client_.rng().pick(forms), kTimeout).back();
+    const resp::Value reply = client_.ask_all(client_.rng().pick(forms), kGivesUpAfter).back();
     if (!reply.is_error()) acknowledged_.insert(number);
-    if (client_.is_open() || world.now() - sent_at < kTimeout) return;
+    if (client_.is_open() || world.now() - sent_at < kGivesUpAfter) return;
     // The promise does not cover a write that is on its way just when its client gives up.
     abandoned_.insert(number);
     world.counters().add("promises: a client has given up a write");
