@@ -66,7 +66,8 @@ void ConflictCheck::add_batch(const Place& place, Args args) {
   ++batches_;
   for (std::size_t at = kFirstRestoredKey; at < args.size(); at += kWordsOfRestoredKey) {
     Place own = place;
-    own.count = place.count / keys + (at == kFirstRestoredKey ? place.count % keys : 0);
+    const std::size_t rest = at == kFirstRestoredKey ? place.count % keys : 0;
+    own.count = static_cast<std::uint32_t>(place.count / keys + rest);
     Key key{.name = std::string(args[at]), .bytes = args[at + 2].size(), .batch = batches_};
     key.commands.emplace_back(own, restoring_one_key(args, at));
     enqueue(std::move(key));
