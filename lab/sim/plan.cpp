@@ -236,10 +236,12 @@ void draw_shards(Plan& plan, Rng rng) {
 // These copies are old enough that the other nodes have evidence of them.
 void draw_put_backs(Plan& plan, Rng rng) {
   if (plan.nodes < 2 || plan.faults.empty() || !rng.chance(0.85)) return;
+  constexpr Duration kEarliest = milliseconds(700);
+  const Duration longest = std::min<Duration>(seconds(3), plan.duration - kEarliest);
   for (std::uint64_t left = rng.between(1, 3); left > 0; --left) {
-    const Duration lasts = rng.between(std::chrono::milliseconds(1200), seconds(3));
+    const Duration lasts = rng.between(milliseconds(1200), longest);
     plan.faults.push_back({.kind = FaultKind::kVolumeSnapshot,
-                           .at = rng.between(std::chrono::milliseconds(700), plan.duration - lasts),
+                           .at = rng.between(kEarliest, plan.duration - lasts),
                            .lasts = lasts,
                            .draw = rng.seed(),
                            .shard = ShardId(rng.between(1, plan.shards))});

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "base/check.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
 
@@ -23,6 +24,7 @@ class Rng {
   std::uint64_t below(std::uint64_t bound) { return prng_.below(bound); }
   std::uint64_t between(std::uint64_t low, std::uint64_t high) { return prng_.between(low, high); }
   Duration between(Duration low, Duration high) {
+    CHECK(low <= high);
     const auto span = static_cast<std::uint64_t>((high - low).count());
     return low + Duration(static_cast<std::int64_t>(prng_.below(span + 1)));
   }
