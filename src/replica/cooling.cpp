@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/core/common_replies.hpp"
+
 namespace holdfast::replica {
 namespace {
 
@@ -81,6 +83,7 @@ void Cooling::step(Instant now, const Situation& situation) {
   const kv::ColdTotals totals = machine_.cold_totals();
   has_cold_values_ = loaded_ != nullptr && totals.keys > 0;
   if (!is_active()) return;
+  if (!can_cool()) failure_matters_until_ = now + config_.request_timeout;
   limit_loaded_values(totals.coolable_memory);
   counts_at_step_ = loaded_->counts();
   const bool has_coolable = totals.coolable_memory > maxmemory_ / 32;
@@ -191,6 +194,14 @@ void Cooling::on(Instant now, result::ColdValuesWritten& written) {
   if (written.job.empties_files || !std::exchange(failure_, *written.failure).empty()) return;
   output_.errors.push_back("values can't be moved to the disk (" + failure_ +
                            "), so writes get OOM when the memory is full. Check the disk");
+}
+
+// The replicas can't name this cause, because only the node that took the write knows it.
+void Cooling::explain_oom(Instant now, kv::Reply& reply) const {
+  if (now >= failure_matters_until_) return;
+  auto* error = std::get_if<kv::Reply::Error>(&reply.value);
+  if (error == nullptr || !error->text.contains(kv::kOutOfMemoryCause)) return;
+  error->text += " (values can't be moved to the disk of a node; its log says why)";
 }
 
 // A snapshot is worth its cost if it frees more than it writes.

@@ -59,6 +59,8 @@ class Cooling {
   bool has_cold_values() const { return has_cold_values_; }
   std::uint64_t ahead_bytes() const;
   bool can_cool() const { return failure_.empty(); }
+  // Adds the cause to an OOM error if the memory may be full because cooling has failed.
+  void explain_oom(Instant now, kv::Reply& reply) const;
   // Returns true, once, if a new snapshot would allow cold files to be deleted.
   bool take_wish_for_snapshot() { return std::exchange(wishes_snapshot_, false); }
   // The memory of loaded copies and of batches, which can be freed at any time.
@@ -108,6 +110,8 @@ class Cooling {
   result::ColdFilesTidied tidied_;
   Instant tidy_at_;      // Instant::max() while that job is under way
   std::string failure_;  // of the last batch that was to free memory
+  // Writes that got their memory budget during that failure may be under way until then.
+  Instant failure_matters_until_;
   bool has_cold_values_ = false;
   bool holds_entries_ = false;
   bool wishes_snapshot_ = false;

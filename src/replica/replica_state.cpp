@@ -235,6 +235,9 @@ void Replica::State::gather_completions() {
     for (Notice& notice : output.notices)
       notice.completions_before -= notice.completions_before > at ? 1 : 0;
   }
+  if (cooling.is_active()) {
+    for (Completion& write : written) cooling.explain_oom(now, write.reply);
+  }
   for (Notice& notice : output.notices) notice.completions_before += output.completions.size();
   gather(std::move(written));
   gather(reads.take_completions());

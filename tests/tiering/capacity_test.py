@@ -103,6 +103,15 @@ class TestOneNode:
         covered = sum(number % 3 == 1 and str(number).startswith("12") for number in KEYS)
         wait_until("the index is built", lambda: client.do("FT.SEARCH", "few", "*", "LIMIT", 0, 0) == [covered])
 
+    def test_ColdFilesCannotBeWritten_OomNamesTheDisk(self, one):
+        one[1].connect().must("SET", "first", "value")
+        (one[1].data / "cold").touch()  # the folder can't be made now
+        refused, error = fill(one[1])
+        assert error.startswith("OOM") and "can't be moved to the disk" in error
+        (one[1].data / "cold").unlink()
+        wait_until("writes are accepted", lambda: not isinstance(one[1].ask(*write_of(refused)), Error))
+        assert wrong_among(one[1], range(refused + 1)) == {}
+
     def test_CacheOfColdValues_KeepsItsBudget(self, one):
         one[1].connect().must("CONFIG", "SET", "caches", "db=0 budget=40mb")
         load(one[1], KEYS)
