@@ -14,7 +14,7 @@ namespace holdfast::replica {
 
 namespace {
 
-// Of the older checkpoints, only those that are in dispute are kept.
+// Beyond this number, the oldest checkpoint is dropped, unless nodes disagree about it.
 constexpr std::size_t kCheckpointsKept = 8;
 constexpr Duration kTimeForVotes = std::chrono::seconds(1);
 

@@ -95,7 +95,8 @@ struct Target {
   bool takes_insert = true;  // the same for IMPORT INSERT
 };
 
-// What an import does with a key of a snapshot, an export or a server that the target has too.
+// What happens if the target already has a key that is imported from a snapshot, an export or a
+// server.
 enum class ExistingKeys : std::uint8_t {
   kCompared,  // it stays, and another value is a conflict
   kSkipped,   // --only-missing

@@ -32,7 +32,7 @@ inline Words restoring_one_key(Args args, std::size_t at) {
   return words;
 }
 
-// What a command does for the keys of an export.
+// An export builds each key by one or more commands. This describes the role of one such command.
 struct KeyPart {
   enum class Kind : std::uint8_t {
     kNoKey,    // SELECT, or a command for functions, scripts or search indexes
