@@ -3,9 +3,12 @@
 import contextlib
 import json
 import shutil
+import struct
 
 from harness import HOST, Error, repeating, wait_until
 from harness.marks import not_in
+
+WAITS = "so the cluster waits for node"
 
 needs_others = not_in("single", reason="it needs the other members")
 
@@ -81,6 +84,17 @@ def copy_disk(node):
 def put_disk_back(node):
     node.wipe()
     node.data.with_name("copy").rename(node.data)
+
+
+def counts_for(folder, peer):
+    """Returns the folder's own count for the peer, and the count that it has heard from the peer."""
+    file = (folder / "counts").read_bytes() if (folder / "counts").exists() else b""
+    found = [(0, 0)]
+    for slot in range(0, len(file), 4096):
+        (size,) = struct.unpack_from("<I", file, slot + 8)
+        rows = struct.iter_unpack("<4Q", file[slot + 44:slot + 12 + size])
+        found += [(own, heard) for id, own, _, heard in rows if id == peer.id]
+    return min(found[1:] or found)  # the older slot is certainly durable
 
 
 @contextlib.contextmanager

@@ -4,28 +4,14 @@ import json
 import re
 import shlex
 import shutil
-import struct
 
 import pytest
 
-from admin.chores import await_equal_replicas, await_value, expect, needs_others, put_disk_back
+from admin.chores import WAITS, await_equal_replicas, await_value, counts_for, expect, needs_others, put_disk_back
 from harness import wait_until
 from harness.marks import not_in, started_with
 
 pytestmark = [needs_others, not_in("moving", reason="the write must stay in the shard whose disk is put back")]
-
-WAITS = "so the cluster waits for node"
-
-
-def counts_for(folder, peer):
-    """Returns the folder's own count for the peer, and the count that it has heard from the peer."""
-    file = (folder / "counts").read_bytes() if (folder / "counts").exists() else b""
-    found = [(0, 0)]
-    for slot in range(0, len(file), 4096):
-        (size,) = struct.unpack_from("<I", file, slot + 8)
-        rows = struct.iter_unpack("<4Q", file[slot + 44:slot + 12 + size])
-        found += [(own, heard) for id, own, _, heard in rows if id == peer.id]
-    return min(found[1:] or found)  # the older slot is certainly durable
 
 
 def snapshot_disk(node, witness):

@@ -13,13 +13,14 @@ class Proxy:
 
     def __init__(self, port: int, word: bytes = b"", action: Callable[[], Any] = lambda: None) -> None:
         self.port = free_port()
+        self.far_port = port  # a test may change it, for the connections that come later
         self.address = f"{HOST}:{self.port}"
         self.url = f"redis://{self.address}"
         self.has_come = threading.Event()
         self.has_passed = threading.Event()
         self.requests: list[bytearray] = []  # the bytes that each client has sent
         self.sockets = [socket.create_server((HOST, self.port))]
-        threading.Thread(target=self.serve, args=(port, word, action), daemon=True).start()
+        threading.Thread(target=self.serve, args=(word, action), daemon=True).start()
 
     def __enter__(self) -> "Proxy":
         return self
@@ -34,7 +35,7 @@ class Proxy:
         with contextlib.suppress(OSError):
             end.shutdown(socket.SHUT_RDWR)
 
-    def serve(self, port: int, word: bytes, action: Callable[[], Any]) -> None:
+    def serve(self, word: bytes, action: Callable[[], Any]) -> None:
         def pump(origin: socket.socket, goal: socket.socket, is_watched: bool) -> None:
             seen = bytearray()
             if is_watched:
@@ -56,7 +57,7 @@ class Proxy:
                 near = self.sockets[0].accept()[0]
                 self.sockets.append(near)
                 try:
-                    far = socket.create_connection((HOST, port))
+                    far = socket.create_connection((HOST, self.far_port))
                 except OSError:
                     self.hang_up(near)
                     continue
