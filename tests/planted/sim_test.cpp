@@ -111,6 +111,7 @@ constexpr auto kHunts = std::to_array<Hunt>({
     {Bug::kLateEvictionApplied, 300},   {Bug::kLastRestartDecides, 100},
     {Bug::kRemovedLineIgnored, 100},    {Bug::kBuffersEvictKeys, 500},
     {Bug::kFeedEntriesUncounted, 500},  {Bug::kCommitIndexForgotten, 50},
+    {Bug::kHellosNotAwaited, 500},      {Bug::kFastClockLasts, 20},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),
@@ -152,6 +153,8 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug::kClosedWritesLiveOn, 20, "timeouts"},
     {Bug::kClosedInputIgnored, 40, "timeouts"},
     {Bug::kCloseEndsDoubt, 400, "timeouts"},
+    {Bug::kAbandonedWriteSent, 40, "retries"},
+    {Bug::kLateBatchTaken, 200, "retries"},
     {Bug::kShardRaisesRulesAlone, 200, kNoWorkload, 2},
     {Bug::kOldForwardedWrite, 100, "unknown"},
     {Bug::kJobOvertakesData, 40, "jobs"},
