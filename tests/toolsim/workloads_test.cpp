@@ -99,6 +99,11 @@ TEST(SeedsWithTools, ThoseThatFoundBugsInBuckets_BreakNothing) {
     EXPECT_EQ(run(plan_of_seed(seed, "bucket")).violation, std::nullopt) << "seed " << seed;
 }
 
+// A node with damaged data set its log aside, although a suspect needed its vote.
+TEST(SeedsWithTools, DamagedNodeBesideASuspect_TheClusterRecovers) {
+  EXPECT_EQ(run(plan_of_seed(201, "unknown")).violation, std::nullopt);
+}
+
 TEST(SeedsWithTools, WithoutShards_BreakNothing) {
   for (const std::string tool : {"member", "watch", "backup", "archive", "import", "cluster"}) {
     const Counters counters =

@@ -207,8 +207,9 @@ void Identity::end_as_outdated() {
   node_.end(Exit::kFailed);
 }
 
-// A node with damaged data still has an intact log, and its vote counts. If another node is down,
-// the cluster may need both, so the damaged one stays until the healthy nodes are a majority.
+// A node with damaged data still has an intact log, and its vote counts. If another node is down or
+// a suspect, the cluster may need both, so the damaged one stays until the healthy nodes are a
+// quorum.
 //
 // No acknowledged write is lost then. To the cluster, a node that sets its data aside is one that
 // has crashed, until the others have committed its removal. That takes a majority without this
@@ -218,9 +219,12 @@ bool Identity::can_replace_damaged_data() const {
   const raft::Core& core = node_.raft();
   // Perhaps no other node has the newest membership yet. By an older one, this node may be needed.
   const bool is_committed = core.membership_index() <= core.commit_index();
-  return is_committed && !healthy.empty() && core.membership().has_quorum([&](NodeId node) {
-    return healthy.contains(node) && node_.environment.is_connected(node);
-  });
+  // Only a node's report shows whether it is a suspect.
+  const auto helps = [&](NodeId node) {
+    return healthy.contains(node) && node_.environment.is_connected(node) &&
+           node_.serving_state_of(node) != nullptr;
+  };
+  return is_committed && !healthy.empty() && core.membership().has_quorum(helps, node_.suspects());
 }
 
 void Identity::end_as_damaged() {
