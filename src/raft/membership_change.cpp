@@ -94,7 +94,9 @@ std::expected<Index, Refusal> Core::change_membership(Instant now, const Members
     return is_alive(node) || (answers(now, node) && membership().is_voter(node));
   };
   if (!next.after_change().has_quorum(may_be_alive)) return std::unexpected(Refusal::kLosesQuorum);
-  if (!next.after_change().has_quorum(is_alive)) return std::unexpected(Refusal::kNotYet);
+  // Suspects are cleared by a commit, so the new voters must not depend on that.
+  if (!next.after_change().has_quorum(is_alive, suspects()))
+    return std::unexpected(Refusal::kNotYet);
   return append_membership(now, next);
 }
 
