@@ -292,11 +292,25 @@ TEST(PlantedLogsMerged, IsFoundByTransfersBesideAnIsolatedLeader) {
   });
 }
 
-// Nodes restart while another one can't reach the leader.
+// Without clients, a node that is cut off keeps a log with which it can be elected.
+void stay_idle(Plan& plan) {
+  plan.has_clients = false;
+  plan.workloads = {{"idle", [](World& world) { world.run_for(world.plan().duration); }}};
+  plan.duration = 120s;
+}
+
+// A node restarts beside an isolated leader, while another one has long been without that leader.
+// The lease must outlast the restarted node's wait for the hellos of the members.
 bool restart_behind_a_bridge(Plan& plan, Rng& rng) {
-  plan.faults = {{FaultKind::kBridge, 1s, plan.duration, rng.seed()}};
-  repeat_faults(plan, rng, 100ms, {{FaultKind::kKill, {}, 1ms}});
-  return true;
+  plan.replica.raft.election_timeout_min = 4s;
+  plan.replica.raft.election_timeout_max = 5s;
+  stay_idle(plan);
+  plan.faults.clear();
+  repeat_faults(plan, rng, 19s,
+                {{FaultKind::kBridge, 7s, 11s},
+                 {FaultKind::kIsolation, 13s, 5s},
+                 {FaultKind::kKill, 13s, 1ms}});
+  return plan.nodes == 3;
 }
 
 bool use_only_local_reads(Plan& plan) {
@@ -306,13 +320,13 @@ bool use_only_local_reads(Plan& plan) {
   return plan.nodes >= 3 && plan.nodes <= 5;
 }
 
-TEST(PlantedLeaseForgotten, IsFoundByQuickRestartsBehindABridge) {
+TEST(PlantedLeaseForgotten, IsFoundByRestartsBehindABridge) {
   expect_found_with(Bug::kLeaseForgotten, [](Plan& plan, Rng& rng) {
     return plan.replica.raft.lease_reads && restart_behind_a_bridge(plan, rng);
   });
 }
 
-TEST(PlantedPromiseNeedsSetting, IsFoundByQuickRestartsBehindABridge) {
+TEST(PlantedPromiseNeedsSetting, IsFoundByRestartsBehindABridge) {
   expect_found_with(Bug::kPromiseNeedsSetting, [](Plan& plan, Rng& rng) {
     return use_only_local_reads(plan) && restart_behind_a_bridge(plan, rng);
   });
@@ -376,9 +390,7 @@ TEST(PlantedLeaseOutlivesMembers, IsFoundByRemovalsBesideAnIsolatedNode) {
 TEST(PlantedGrantorVotesEarly, IsFoundByPausesOfAnIdleLeaderAtABridge) {
   expect_found_with(Bug::kGrantorVotesEarly, [](Plan& plan, Rng& rng) {
     if (!use_only_local_reads(plan) || plan.nodes != 3) return false;
-    plan.has_clients = false;
-    plan.workloads = {{"idle", [](World& world) { world.run_for(world.plan().duration); }}};
-    plan.duration = 120s;
+    stay_idle(plan);
     plan.conditions = {.hold = 0.1};
     const Duration pause = plan.replica.raft.election_timeout_min * 4 / 3;
     repeat_faults(plan, rng, 10s,
