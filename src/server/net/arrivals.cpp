@@ -1,8 +1,16 @@
 #include "server/net/arrivals.hpp"
 
+#include <cerrno>
+#include <system_error>
 #include <utility>
 
 namespace holdfast::server {
+
+Arrivals::Arrivals(EventLoop& loop)
+    : loop_(loop), closes_in_loop_(loop.poller(), closes_.fd(), *this) {
+  if (!closes_in_loop_.set(Poller::Interest::kInput))
+    throw std::system_error(errno, std::generic_category(), "epoll_ctl");
+}
 
 // A failure to register the socket with epoll is ignored. The node then still notices a close, but
 // only when it reads the socket.

@@ -16,8 +16,10 @@ namespace holdfast::server {
 // 2. The kernel is polled for closed connections, which are reported.
 // 3. The buffered bytes are delivered.
 //
+// A close also wakes the event loop by itself, because the node may not be reading that socket.
+//
 // REQUIRES: all calls come from the node's event loop.
-class Arrivals {
+class Arrivals final : private Poller::Events {
  public:
   // Calls `report` when the peer closes a connection, or when a listening socket has a new
   // connection. Listeners are watched because a client may connect and close before it is accepted.
@@ -39,7 +41,7 @@ class Arrivals {
     virtual void take_input(std::string_view bytes) = 0;
   };
 
-  explicit Arrivals(const EventLoop& loop) : loop_(loop) {}
+  explicit Arrivals(EventLoop& loop);
 
   // Polls the kernel, and calls `report` of each Watch that has a closed or new connection.
   void report_closes() { closes_.report_new(); }
@@ -57,10 +59,12 @@ class Arrivals {
     std::size_t size = 0;
   };
 
+  void ready(bool /*is_broken*/) override { report_closes(); }
   void hand_over(Input& input);
 
   const EventLoop& loop_;
   Poller closes_;
+  Poller::Registration closes_in_loop_;
   std::vector<Input> inputs_;
   std::string bytes_;
 };

@@ -61,6 +61,8 @@ class Poller {
 
   Poller();
 
+  // Another Poller can watch this descriptor, which has input while a socket is ready.
+  int fd() const { return epoll_.get(); }
   // Waits until a socket is ready, at most until `deadline`, and reports sockets for a few
   // milliseconds. Returns how many were ready.
   std::size_t report(Instant deadline);
