@@ -268,6 +268,8 @@ void Cluster::restored(Process& process, const raft::Restored& restored) {
 }
 
 void Cluster::started(Process& process, const std::vector<std::string>& notes) {
+  // A node may have stored its suspicion although that write has reported an error.
+  if (process.program()->core().is_suspect()) must_notice_.erase(process.id());
   await_witness(process.id());
   for (const std::string& note : notes) counters_.add_line("start: " + note);
 }

@@ -580,8 +580,10 @@ void Faults::end_all() {
 void Faults::restart_forever() {
   cluster_.events().after(kRestartPause, kFault, [this] {
     for (const NodeId node : cluster_.nodes()) cluster_.start(node);
-    // A member that stays down would keep the upgrade of a store from ending.
-    if (plan_.shards > 1 && plan_.begins_old) members_.join_abandoned_members();
+    // A member that stays down would keep an upgrade from ending. Moves of slots and the correction
+    // of the time need the new rules.
+    const bool needs_new_rules = plan_.shards > 1 || plan_.has_clock_jumps;
+    if (needs_new_rules && plan_.begins_old) members_.join_abandoned_members();
     restart_forever();
   });
 }
