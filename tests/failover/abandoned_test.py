@@ -99,6 +99,26 @@ def test_BatchWaitsAtAHungLeader_IsNotExecuted(holdfast):
         assert value_after_old_writes(follower) == "new"
 
 
+@pytest.mark.parametrize("commands, threads", [
+    ([("GET", "stock"), ("SET", "order", "paid")], 0),
+    ([("GET", "stock"), ("SET", "order", "paid")], 2),
+    ([("FLUSHALL",)], 0)], ids=["behind-a-read", "behind-a-read-with-threads", "flush"])
+def test_WriteWaitsForAShardThatIsDown_DoesNotReturnAtAnotherShard(holdfast, commands, threads):
+    with Store(holdfast, (1, 1, 1), [*OPTIONS, f"--io-threads={threads}"], **QUICK) as store:
+        store.join("--no-rebalance")
+        entry, other = store[2][1], store[1][1]
+        store.move(entry.ask("CLUSTER", "KEYSLOT", "stock"), 3)
+        write(entry, "order", "new")
+        write(entry, "stock", 1)
+        store[3].kill()
+        give_up(entry.connect(), commands)
+        write(other, "order", "shipped")
+        store[3].start()
+        time.sleep(CLIENT_TIMEOUT_S)  # the node must notice the close without input from another client
+        entry.await_answer("GET", "stock")
+        assert value_after_old_writes(entry) == "shipped"
+
+
 @pytest.mark.parametrize("hanging", ["entry", "host"])
 def test_NodeOfAnotherShardHangs_OldWriteDoesNotReturn(holdfast, hanging):
     with Store(holdfast, (1, 1, 3), OPTIONS, **QUICK) as store:

@@ -82,9 +82,10 @@ INSTANTIATE_TEST_SUITE_P(Of, EachWorkload, testing::ValuesIn(names_of_workloads(
 // - An archiver logged in at a foreign cluster.
 // - An archiver stopped without a base backup after a gap.
 // - An archiver gave up on a store that was silent for seconds.
+// - An abandoned write behind a read was executed after its slot had left a shard in outage.
 TEST(SeedsWithTools, ThoseThatFoundBugs_BreakNothing) {
   for (const std::uint64_t seed :
-       {257, 782, 954, 1012, 1442, 1716, 2552, 2662, 4522, 4538, 5864, 5904, 7664})
+       {257, 782, 954, 1012, 1396, 1442, 1716, 2552, 2662, 4522, 4538, 5864, 5904, 7664})
     EXPECT_EQ(run(plan_of_seed(seed)).violation, std::nullopt) << "seed " << seed;
 }
 

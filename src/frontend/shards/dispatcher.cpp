@@ -181,13 +181,16 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
   return true;
 }
 
-// The client of a closed connection may have repeated this write at another node during an outage
-// of the shard.
+// While this request waited for a shard in outage, the client of a closed connection may have
+// repeated its writes at another node. A read counts too, because writes may wait behind it.
 void Dispatcher::withdraw_after_outage(const Dispatch& dispatch) {
   const ClientState& client = c_.client;
-  if (!client.has_hung_up || !dispatch.how.may_write) return;
-  if (!is_own(dispatch.shard) && router().had_outage_since(dispatch.shard, client.waits_since))
-    c_.withdraw_writes();
+  if (!client.has_hung_up) return;
+  for (const ShardId shard : c_.services.machine.shards().groups | std::views::keys) {
+    const bool is_needed = shard == dispatch.shard || dispatch.needs[shard.value()];
+    if (is_needed && !is_own(shard) && router().had_outage_since(shard, client.waits_since))
+      return c_.withdraw_writes();
+  }
 }
 
 // Returns a shard that the request needs, but that is not ready. Returns zero if all are ready.
@@ -282,6 +285,7 @@ bool Dispatcher::receive(replica::Completion& completion) {
   Dispatch& dispatch = found->second;
   kv::Reply& reply = completion.reply;
   note_back(dispatch);
+  withdraw_after_outage(dispatch);
   if (is_own(dispatch.shard)) {
     if (auto refusal = refuse_for_slots(c_.services.machine.shards(), dispatch.how.slots))
       reply = std::move(*refusal);
