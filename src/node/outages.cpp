@@ -109,6 +109,7 @@ void Outages::before_sending(Instant now) {
     return time - leadership_.in_touch_at > config::outage_time(node_.options);
   };
   if (is_out()) set_out_of_touch(now, true);
+  if (node_.is_asking_shards) return;  // the ShardGate holds all writes
   if (node_.raft().is_leader()) {
     note_progress_of_leader(time);
   } else if (leadership_.leader && !node_.replica.has_writes_in_doubt()) {

@@ -100,6 +100,12 @@ TEST(SeedsWithTools, ThoseThatFoundBugsInBuckets_BreakNothing) {
     EXPECT_EQ(run(plan_of_seed(seed, "bucket")).violation, std::nullopt) << "seed " << seed;
 }
 
+// In these seeds, an abandoned write waited for a move, and for a shard that was starting.
+TEST(SeedsWithTools, ThoseThatFoundOldWrites_BreakNothing) {
+  for (const std::uint64_t seed : {236, 382})
+    EXPECT_EQ(run(plan_of_seed(seed, "retries")).violation, std::nullopt) << "seed " << seed;
+}
+
 // A node with damaged data set its log aside, although a suspect needed its vote.
 TEST(SeedsWithTools, DamagedNodeBesideASuspect_TheClusterRecovers) {
   EXPECT_EQ(run(plan_of_seed(201, "unknown")).violation, std::nullopt);

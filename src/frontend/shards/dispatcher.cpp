@@ -146,6 +146,9 @@ bool Dispatcher::try_send(Dispatch& dispatch) {
   count_bytes(dispatch, dispatch.command.size() + replica::kRequestOverheadBytes);
   const bool is_local = is_own(dispatch.shard);
   withdraw_after_outage(dispatch);
+  // A request is still unsent after so long only if a shard has had an outage, such as in a move.
+  if (c_.client.has_hung_up && c_.now - dispatch.since > config::far_outage_time(c_.settings))
+    c_.withdraw_writes();
 
   if (dispatch.how.may_write && c_.client.has_hung_up && c_.client.are_writes_withdrawn) {
     give_up(id.request, "the client has closed its connection, and a node has stalled or is down");
@@ -332,10 +335,6 @@ void Dispatcher::note_refusal(Dispatch& dispatch, replica::Completion& completio
   const auto moved = kv::moved_slot(completion.reply);
   if (moved && dispatch.route.slot.value_or(kHomeSlot) == kHomeSlot)
     dispatch.route.slot = moved->owner == kHomeShard ? kHomeSlot : moved->slot;
-  // A move holds a request for so long only if one of its shards has had an outage.
-  if (moved && c_.client.has_hung_up &&
-      c_.now - dispatch.since > config::far_outage_time(c_.settings))
-    c_.withdraw_writes();
   unsent_.insert(dispatch.id);
   // Back off after repeated refusals. Only the oldest request's refusals count, because a shard may
   // refuse later requests merely to keep them in order.
