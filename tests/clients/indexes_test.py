@@ -197,14 +197,14 @@ class Pages:
         wait_until("some time has passed", lambda: client.do("EXISTS", "clock") == 0)
         assert other.do("FT.CURSOR", "READ", "i", idle).startswith("Cursor not found")
 
-    @started_with("--memory-limit=128mb")
+    @started_with("--memory-limit=256mb")
     def test_LatePageAndCursor_NeedNoRoomForEarlierDocuments(self, shape):
         client = shape.connect()
         client.must_all([CREATE])
         for first in range(0, 1500, 100):
-            client.must_all([("HSET", f"d:{n}", "n", n, "pad", "x" * 6000) for n in range(first, first + 100)])
+            client.must_all([("HSET", f"d:{n}", "n", n, "pad", "x" * 12_000) for n in range(first, first + 100)])
         assert "too large" in client.do(*"FT.SEARCH i * LIMIT 0 1500".split())
-        last = ["n", "1499", "pad", "x" * 6000]
+        last = ["n", "1499", "pad", "x" * 12_000]
         assert client.do_all(["FT.SEARCH i * SORTBY n LIMIT 1499 9", "PING",
                               "FT.AGGREGATE i * LOAD * SORTBY 1 @n LIMIT 1499 9"]) == [
             [1500, "d:1499", last], "PONG", [1500, last]]
