@@ -190,7 +190,10 @@ def test_back_up_and_restore_with_tls(release, holdfast):
 @in_namespaces
 def test_manifest_applies_over_that_of_0_3_0(release):
     earlier = run("git", "-c", "safe.directory=*", "-C", ROOT, "show", "8544489:packaging/kubernetes.yaml")
-    release.kubectl("apply", "--filename=-", stdin=earlier)
+    # The pods run the present program, which admits other machines only by a secret.
+    password = "- name: HOLDFAST_PASSWORD"
+    secret = "- {name: HOLDFAST_CLUSTER_SECRET, valueFrom: {secretKeyRef: {name: holdfast, key: cluster-secret}}}"
+    release.kubectl("apply", "--filename=-", stdin=earlier.replace(password, f"{secret}\n{' ' * 12}{password}"))
     release.fill()
     release.kubelet.fewest_nodes = 3
     release.kubectl("apply", "--filename", MANIFEST)

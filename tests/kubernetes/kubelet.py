@@ -196,7 +196,7 @@ class Kubelet:
             name = variable["name"]
             ((kind, source),) = variable.get("valueFrom", {"value": None}).items()
             if kind == "value":
-                variables[name] = pod.localize(expand(variable["value"], variables))
+                variables[name] = pod.localize(expand(variable.get("value", ""), variables))
             elif kind == "fieldRef":
                 variables[name] = pod.description["metadata"][source["fieldPath"].removeprefix("metadata.")]
             elif kind == "configMapKeyRef":
