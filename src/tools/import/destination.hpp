@@ -95,8 +95,8 @@ struct Target {
   bool takes_insert = true;  // the same for IMPORT INSERT
 };
 
-// What happens if the target already has a key that is imported from a snapshot, an export or a
-// server.
+// The import follows this policy when a key already exists in the target. The policy applies to
+// keys from a snapshot, an export or a server.
 enum class ExistingKeys : std::uint8_t {
   kCompared,  // it stays, and another value is a conflict
   kSkipped,   // --only-missing
