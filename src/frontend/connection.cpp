@@ -112,6 +112,7 @@ bool Connection::is_at_rest() const {
 
 void Connection::receive(Instant now, std::string_view bytes) {
   c_.services.shared.statistics.received(now, bytes.size());
+  c_.client.totals.bytes_in += bytes.size();
   c_.now = c_.client.last_received_at = now;
   if (c_.client.closing) return;
   if (c_.out.replies.empty() && !c_.is_held()) note_progress();
@@ -318,7 +319,9 @@ void Connection::end_turn(Instant now) {
 
 SplicedText Connection::take_output() {
   SplicedText output = departure_.with_probe(c_.out.take());
-  c_.services.shared.statistics.sent(c_.now, output.size());
+  const std::size_t bytes = output.size();
+  c_.services.shared.statistics.sent(c_.now, bytes);
+  c_.client.totals.bytes_out += bytes;
   return output;
 }
 

@@ -45,7 +45,9 @@ Reply do_client_setinfo(LocalCall& call) {
 }
 
 Reply do_client_info(LocalCall& call) {
-  return Reply::verbatim(describe(call.client, call.load, call.now) + "\n");
+  if (call.client.library() == Library::kGoRedis)
+    return Reply::verbatim(describe(call.client, call.load, call.now) + "\n");
+  return Reply::verbatim(describe_with_totals(call.client, call.load, call.now) + "\n");
 }
 
 // CLIENT CAPA capability …. Only the filters of CLIENT LIST and CLIENT KILL look at the result.

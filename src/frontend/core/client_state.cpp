@@ -1,5 +1,7 @@
 #include "frontend/core/client_state.hpp"
 
+#include <fmt/format.h>
+
 #include "base/address.hpp"
 
 namespace holdfast::frontend {
@@ -72,6 +74,13 @@ std::string describe(const ClientState& client, const ConnectionLoad& load, Inst
   add("lib-name", client.lib_name);
   add("lib-ver", client.lib_version);
   return line;
+}
+
+std::string describe_with_totals(const ClientState& client, const ConnectionLoad& load,
+                                 Instant now) {
+  const ConnectionTotals& totals = client.totals;
+  return fmt::format("{} tot-net-in={} tot-net-out={} tot-cmds={}", describe(client, load, now),
+                     totals.bytes_in, totals.bytes_out, totals.commands);
 }
 
 }  // namespace holdfast::frontend

@@ -22,6 +22,13 @@
 
 namespace holdfast::frontend {
 
+// The load that one connection has caused since it was opened.
+struct ConnectionTotals {
+  std::uint64_t commands = 0;  // that were executed, also those within a transaction
+  std::uint64_t bytes_in = 0;
+  std::uint64_t bytes_out = 0;
+};
+
 // The state of one client connection, except for its pending requests.
 struct ClientState {
   std::uint64_t id = 0;
@@ -35,6 +42,7 @@ struct ClientState {
   bool has_echoed_guid = false;  // see is_stack_exchange_echo()
   std::string last_command;      // as in the command tables, for example "client|info"
   Instant connected_at, last_received_at;
+  ConnectionTotals totals;
 
   resp::Protocol protocol = resp::Protocol::kResp2;
   std::uint32_t database = 0;  // the selected one
@@ -116,9 +124,13 @@ struct ConnectionLoad {
 
 // Returns the letters of the field `flags` of CLIENT LIST.
 std::string flags_of(const ClientState& client, const ConnectionLoad& load);
-// Returns the client's line for CLIENT LIST, without a line break. It has only fields that Redis
-// has too, because go-redis rejects a line with any other field.
+// Returns the client's line for CLIENT INFO and ACL LOG, without a line break. It has only fields
+// of Redis 7, because most versions of go-redis reject a line with any other field.
 std::string describe(const ClientState& client, const ConnectionLoad& load, Instant now);
+// Returns the client's line for CLIENT LIST, which also has the ConnectionTotals. go-redis does not
+// parse that reply.
+std::string describe_with_totals(const ClientState& client, const ConnectionLoad& load,
+                                 Instant now);
 
 // Selects clients for CLIENT LIST and CLIENT KILL. A client matches if it meets all conditions.
 struct ClientFilter {

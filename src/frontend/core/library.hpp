@@ -8,12 +8,13 @@ namespace holdfast::frontend {
 
 // The client libraries that need special care, because they adapt to what a node says about itself:
 // for example, whether it is part of a Redis Cluster.
-enum class Library : std::uint8_t { kOther, kStackExchange, kRueidis };
+enum class Library : std::uint8_t { kOther, kStackExchange, kRueidis, kGoRedis };
 
 // Some versions of StackExchange.Redis send no CLIENT SETINFO, so the client name is checked too.
 constexpr Library library_of(std::string_view lib_name, std::string_view client_name) {
   if (lib_name.starts_with("SE.Redis") || client_name.contains("(SE.Redis-v"))
     return Library::kStackExchange;
+  if (lib_name.starts_with("go-redis")) return Library::kGoRedis;
   return lib_name.starts_with("rueidis") ? Library::kRueidis : Library::kOther;
 }
 

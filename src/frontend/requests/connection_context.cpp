@@ -100,7 +100,7 @@ kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args
   const TimeSpent spent{.total = took, .execution = took};
   apply_limits();
   if (command.changes_tracking) executor->listening_changed(command, {});
-  services.shared.statistics.answered(now, command.spec, spent.total, reply);
+  count_executed(command.spec, spent.total, reply);
   services.shared.statistics.counts.execution_sum += spent.execution;
   note_time(*this, &command.spec, args, spent);
   return reply;
@@ -114,7 +114,7 @@ void ConnectionContext::submit_local(const LocalCommand& command, kv::Args args)
   const auto request = expect(Path::kLog, next_form(), command.spec, args);
   if (auto reply = command.submit(call, request)) {
     reply->is_error() ? services.shared.statistics.rejected(command.spec.name, *reply)
-                      : services.shared.statistics.answered(now, command.spec, {}, *reply);
+                      : count_executed(command.spec, {}, *reply);
     out.replies.complete(request, std::move(*reply));
   }
 }

@@ -25,6 +25,11 @@ struct ConnectionContext {
   ClientCall parsed_call() { return resolve_at(services, parser.args()); }
   // Queues the reply of a command that has already finished.
   void add_reply(kv::Reply reply) { out.replies.put(std::move(reply), next_form()); }
+  // Counts the command as executed, for the node and for the client.
+  void count_executed(const kv::Command& row, Duration took, const kv::Reply& reply) {
+    ++client.totals.commands;
+    services.shared.statistics.answered(now, row, took, reply);
+  }
   // Counts the command as rejected and appends the reply.
   void reject(std::string_view name, kv::Reply reply);
   // Replies with this error, and closes the connection.

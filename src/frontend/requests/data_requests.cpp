@@ -70,7 +70,7 @@ bool DataRequests::try_answer_at_once(kv::Call& call) {
   std::optional<kv::Reply> reply = c_.services.replica.read_at_once(call);
   if (!reply) return false;
   c_.note_command(*call.row);
-  c_.services.shared.statistics.answered(c_.now, *call.row, {}, *reply);
+  c_.count_executed(*call.row, {}, *reply);
   note_time(c_, call.row, call.words, {});
   if (c_.client.wants_resp2_shapes()) choose_resp2_shapes(*reply);
   c_.add_reply(std::move(*reply));

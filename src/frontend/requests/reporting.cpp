@@ -42,7 +42,7 @@ bool is_notable(const Settings& bounds, Duration took) {
 
 // Counts the commands inside a transaction. Each of them was answered together with the whole. The
 // commands that this node has answered by itself were counted when they ran.
-void count_transaction(const ConnectionContext& c, const kv::Call& call, const kv::Reply& reply,
+void count_transaction(ConnectionContext& c, const kv::Call& call, const kv::Reply& reply,
                        Duration took) {
   const auto transaction = kv::parse_transaction(call.args);
   const auto* replies = std::get_if<kv::Reply::Array>(&reply.value);
@@ -50,18 +50,18 @@ void count_transaction(const ConnectionContext& c, const kv::Call& call, const k
   for (std::size_t i = 0; i < std::min(replies->size(), transaction->commands.size()); ++i) {
     const kv::Command* row = kv::parse_logged_call(transaction->commands[i]).row;
     if (row == nullptr || row->is_internal()) continue;
-    c.services.shared.statistics.answered(c.now, *row, took, (*replies)[i]);
+    c.count_executed(*row, took, (*replies)[i]);
   }
 }
 
 }  // namespace
 
-void count_request(const ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
+void count_request(ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
                    const replica::Timings& timings) {
   Statistics& statistics = c.services.shared.statistics;
   const bool is_measured = timings.asked > Instant();
   const TimeSpent spent = is_measured ? spent_on(timings, c.now) : TimeSpent();
-  statistics.answered(c.now, row, spent.total, reply);
+  c.count_executed(row, spent.total, reply);
   statistics.counts.execution_sum += spent.execution;
   if (is_measured && row.is_write() && timings.committed > Instant()) {
     const Duration commit = spent.disk + spent.quorum;

@@ -8,7 +8,7 @@ namespace holdfast::frontend {
 // log.
 
 // Records a submitted request in the statistics when its reply arrives.
-void count_request(const ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
+void count_request(ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
                    const replica::Timings& timings);
 // Tells the slow log and LATENCY how long a request took. Both ignore fast requests.
 void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,

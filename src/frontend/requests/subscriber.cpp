@@ -37,7 +37,7 @@ void Subscriber::run(const LocalCommand& command, kv::Args args) {
   if (!begins(command) || c_.services.is_sentinel()) {
     c_.next_form();
     c_.send(change_subscriptions(command, args));
-    return c_.services.shared.statistics.answered(c_.now, command.spec, Duration(), Reply::ok());
+    return c_.count_executed(command.spec, Duration(), Reply::ok());
   }
   ReplyQueue::Form form = c_.next_form();
   form.silent = true;  // finish() answers by messages
@@ -88,7 +88,7 @@ void Subscriber::finish(const ReplyQueue::Exec& exec, Reply reply) {
         const LocalCommand& command = *deferred->second.local;
         if (command.kind == LocalCommand::Kind::kSubscribe) {
           out += change_subscriptions(command, args, position);
-          c_.services.shared.statistics.answered(c_.now, command.spec, Duration(), Reply::ok());
+          c_.count_executed(command.spec, Duration(), Reply::ok());
           continue;
         }
         item = c_.execute_local(command, args);

@@ -535,7 +535,7 @@ std::string Clients::list(Instant now, const frontend::ClientFilter& filter) con
   std::string text;
   for (const std::uint64_t id : ids) {
     const frontend::Connection& connection = clients_.at(id)->connection_;
-    text += frontend::describe(connection.state(), connection.load(), now) + "\n";
+    text += frontend::describe_with_totals(connection.state(), connection.load(), now) + "\n";
   }
   return text;
 }
