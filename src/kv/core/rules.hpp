@@ -145,6 +145,8 @@ inline constexpr Feature kHiddenScriptWork{10};   // a script pays for the searc
 inline constexpr Feature kScratchMemory{10};      // a command's arguments and temporary memory are limited
 inline constexpr Feature kKeptLogins{10};         // a restore leaves the store's users as they are
 inline constexpr Feature kImportInsert{10};       // IMPORT INSERT
+inline constexpr Feature kWorkerReserve{10};      // the writes that workers need may exceed maxmemory
+inline constexpr Feature kPassingValues{10};      // with tiering, a script may read many values one by one
 }  // namespace feature
 // clang-format on
 
