@@ -179,13 +179,18 @@ def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: flo
     return found
 
 
-@contextlib.contextmanager
-def bullmq(system: System) -> Iterator[Work]:
+def install_bullmq() -> pathlib.Path:
+    """Returns the folder for NODE_PATH."""
     folder = HERE.parents[1] / "build" / BULLMQ_PACKAGE
     install = ["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--silent", f"--prefix={folder}"]
     if not (folder / "node_modules/.package-lock.json").exists() and subprocess.call([*install, BULLMQ_PACKAGE]):
         raise Failed(f"npm could not install {BULLMQ_PACKAGE}")
-    with Process(["env", f"NODE_PATH={folder}/node_modules", "node", HERE / "jobs.cjs", system.servers[0].port],
+    return folder / "node_modules"
+
+
+@contextlib.contextmanager
+def bullmq(system: System) -> Iterator[Work]:
+    with Process(["env", f"NODE_PATH={install_bullmq()}", "node", HERE / "jobs.cjs", system.servers[0].port],
                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None, bufsize=0) as process:
         def work(seconds: float) -> Figures:
             assert process.popen.stdin and process.popen.stdout
