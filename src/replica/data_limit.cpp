@@ -66,7 +66,23 @@ kv::MemberRoom DataLimit::room(std::uint64_t disk_bytes, std::uint64_t snapshot_
           disk_bytes == UINT64_MAX ? 0 : for_cold / 3 * 2 + 1};
 }
 
+// Producers fill the memory while the heap is at its lowest. Buffers or a snapshot then take it
+// above the limit, and would use up the reserves of the workers (see kv::Bookkeeping). So in a full
+// store, the limit stays at the footprint at which it became full, and falls only with the data.
+// That leaves no room for other writes, and it ends when the heap is far above the limit.
 kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
+  constexpr std::uint64_t kToleranceDivisor = 4;
+  kv::MemoryBudget budget = current_budget(heap_bytes);
+  if (budget.maxmemory < kv::kRealMaxmemoryMin ||
+      !kv::has(machine_.rules(), kv::feature::kWorkerReserve))
+    return budget;
+  full_at_ = std::max(budget.footprint_max, std::min(full_at_, machine_.footprint()));
+  budget.footprint_max +=
+      std::min(full_at_ - budget.footprint_max, budget.maxmemory / kToleranceDivisor);
+  return budget;
+}
+
+kv::MemoryBudget DataLimit::current_budget(std::uint64_t heap_bytes) const {
   if (machine_.tiering().is_on) return tiered_budget(heap_bytes);
   // The data must still fit after a node loads it from a snapshot. It may need more heap then,
   // because copies of a key no longer share their memory. So count at least machine_.memory(),

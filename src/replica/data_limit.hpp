@@ -55,12 +55,15 @@ class DataLimit {
 
   std::uint64_t pinned_part_of(std::uint64_t bytes) const;
   std::uint64_t kept_free_bytes() const;
+  kv::MemoryBudget current_budget(std::uint64_t heap_bytes) const;
   kv::MemoryBudget tiered_budget(std::uint64_t heap_bytes) const;
 
   const kv::StateMachine& machine_;
   const raft::Core& core_;
   MemoryLimits limits_;
   bool can_cool_ = true;
+  // The footprint from which the reserves of a full store are measured; see budget_for_writes().
+  std::uint64_t full_at_ = UINT64_MAX;
   std::map<NodeId, MemberLimit> peers_;
 };
 

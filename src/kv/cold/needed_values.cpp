@@ -45,7 +45,7 @@ void load_each_needed(const Command& command, const Databases& databases, const 
   if (command.has(flag::kRunsScript)) return;  // its commands are treated one by one
   bool has_trimmed = false;
   for_each_needed(command, keyspace, feeds, args, [&](const Entry& entry, Use use) {
-    LoadLimit::count(keyspace, entry);
+    LoadLimit::count(keyspace, entry, command.is_write());
     databases.count_lookup();
     if (!entry.is_cold()) return;
     LoadedValues& values = entry.cold().place.file()->loaded_values();

@@ -4,13 +4,6 @@
 #include <utility>
 
 namespace holdfast::kv {
-namespace {
-
-// Requests that begin by removing an element may exceed the memory limit by `maxmemory` divided by
-// this number; see is_too_much().
-constexpr std::uint64_t kTakingDivisor = 8;
-
-}  // namespace
 
 std::uint64_t MemoryGrowth::end_of_reserves(const MemoryBudget& budget) {
   const std::uint64_t reserves = budget.maxmemory / kTakingDivisor + budget.request_bytes_max;
@@ -27,7 +20,8 @@ bool MemoryGrowth::may_add_data(const Command& spec) {
 
 void MemoryGrowth::note_write(const Command& spec, const Write& write) {
   now_ = write.footprint;
-  if (budget_.request_bytes_max != 0) held_ = write.held_bytes;
+  if (budget_.request_bytes_max != 0)
+    held_ = write.held_bytes - std::min(write.held_bytes, removed_coolable_);
   has_added_lasting_key_ |= write.has_added_lasting_key;
   has_growing_command_ |= grows(spec, budget_);
   if (exhausted_at_ != UINT64_MAX) may_have_added_ |= may_add_data(spec);
@@ -50,22 +44,28 @@ bool MemoryGrowth::has_grown_beyond_limit() const {
   return has_growing_command_ && !may_exceed_ && now_ > std::max(first_, budget_.footprint_max);
 }
 
-// In a full store, the workers of a job queue must still be able to write a lock or an event for
-// each job, or the queue would never drain. So two kinds of requests may exceed the limit:
-//  - Bookkeeping may exceed it by maxmemory / 32. A request counts as bookkeeping if it adds few
-//    bytes, and all its new keys have an expiry.
-//  - A request that begins by removing an element, such as a job, may exceed it by maxmemory / 8.
-//    Producers don't begin that way, so they can't use up this larger reserve.
+// As in Redis, the command that crosses the limit is allowed. So is one that removes an element,
+// such as LMOVE, because it adds at most a key for that element.
+bool MemoryGrowth::is_too_much_for_one(const Command& spec) const {
+  if (has_grown_beyond_reserves()) return true;
+  if (!has_grown_beyond_limit() || has_taken_first_) return false;
+  return pins(spec, budget_) || (was_full() && (!bookkeeping_ || is_too_much()));
+}
+
+// In a full store, the workers of a job queue must still be able to write, or the queue would never
+// drain. A request that begins by removing an element, such as a job, has the largest reserve.
+// Producers don't begin that way, so they can't use it up. Bookkeeping has the smaller reserves.
 bool MemoryGrowth::is_too_much() const {
-  constexpr std::uint64_t kBookkeepingBytes = 1024;
-  constexpr std::uint64_t kBookkeepingDivisor = 32;
   if (has_grown_beyond_reserves()) return true;
   if (!has_grown_beyond_limit()) return false;
   const std::uint64_t excess = now_ - budget_.footprint_max;
+  const std::uint64_t growth = now_ - first_;
   if (has_taken_first_ && budget_.maxmemory < kRealMaxmemoryMin) return false;
   if (has_taken_first_) return excess > budget_.maxmemory / kTakingDivisor;
-  const bool is_bookkeeping = !has_added_lasting_key_ && now_ - first_ <= kBookkeepingBytes;
-  return !is_bookkeeping || excess > budget_.maxmemory / kBookkeepingDivisor;
+  if (bookkeeping_) return excess > bookkeeping_->reserve(growth, budget_.maxmemory);
+  // Older rules have only this reserve, and only for transactions and scripts.
+  const bool is_small = !has_added_lasting_key_ && growth <= Bookkeeping::kSmallBytes;
+  return !is_small || excess > Bookkeeping::small_reserve(budget_.maxmemory);
 }
 
 }  // namespace holdfast::kv

@@ -3,6 +3,7 @@
 #include "kv/request/request.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include "kv/core/scratch_limit.hpp"
 #include "kv/request/executor.hpp"
 #include "kv/request/script_replies.hpp"
+#include "kv/request/write_effect.hpp"
 #include "kv/store/feed_writer.hpp"
 #include "kv/store/load_limit.hpp"
 #include "resp/errors.hpp"
@@ -83,7 +85,10 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
   const Databases& databases = execution.databases;
   const std::uint64_t revision = databases.revision();
   const std::size_t lasting = databases.lasting();
+  std::optional<WriteEffect> effect;
+  if (growth.needs_effect(command)) effect.emplace(databases);
   Reply reply = execute(command, execution, args);
+  if (effect) effect->report(command, execution, args, growth);
   std::uint64_t footprint = fill_of(execution);
   if (FeedWriter* feeds = counted_feeds(execution)) {
     const std::uint64_t room = std::max(growth.ceiling(), footprint) - footprint;
@@ -118,11 +123,7 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
     execution.journal.undo();
     return Reply::error(std::move(*misuse));
   }
-  // A full store refuses growth, except by a command that first removes an element
-  // (has_taken_first()). Such a command, LMOVE for example, adds at most a key for that element.
-  const bool adds_to_full = (growth.was_full() || MemoryGrowth::pins(command, execution.memory)) &&
-                            growth.has_grown_beyond_limit() && !growth.has_taken_first();
-  if (adds_to_full || growth.has_grown_beyond_reserves() ||
+  if (growth.is_too_much_for_one(command) ||
       (feeds != nullptr && feeds->waiting_bytes() > 0 && growth.is_running_away())) {
     reply = out_of_room(execution);
     execution.journal.undo();
@@ -226,6 +227,14 @@ Reply stop_at_cold_failure(RequestBudget& budget, const Run& run) {
     budget.stop(Limit::kLoad);
   }
   return Reply::null();
+}
+
+// Calls `load`, which loads the cold values for a command of a transaction or script.
+template <class Load>
+void load_for_part(std::uint32_t rules, RequestBudget& budget, const Load& load) {
+  if (has(rules, feature::kPassingValues)) LoadLimit::begin_part();
+  load();
+  budget.spend(LoadLimit::take_work());
 }
 
 Reply execute_tiered_request(const Command& command, Execution& execution, Args args) {
@@ -409,8 +418,11 @@ Reply execute_part(const Command& command, Execution& execution, Args args) {
   const bool writes = command.is_write() && !is_script(command);
   Keyspace& keyspace = execution.keyspace();
   return stop_at_cold_failure(*execution.budget, [&] {
-    if (keyspace.is_tiered())
-      warm_needed_values(command, execution.databases, keyspace, execution.feeds, args);
+    if (keyspace.is_tiered()) {
+      load_for_part(execution.rules, *execution.budget, [&] {
+        warm_needed_values(command, execution.databases, keyspace, execution.feeds, args);
+      });
+    }
     return count_part(command, keyspace, execution.rules, args, *execution.budget, [&] {
       return writes ? execute_write_part(command, execution, args)
                     : execute(command, execution, args);
@@ -422,7 +434,10 @@ Reply execute_part(const Command& command, Reading& reading, Args args) {
   reading.context.seed = Prng(reading.context.seed).next();
   const Keyspace& keyspace = reading.databases[reading.database];
   return stop_at_cold_failure(*reading.budget, [&] {
-    if (keyspace.is_tiered()) load_needed_values(command, reading.databases, keyspace, args);
+    if (keyspace.is_tiered()) {
+      load_for_part(reading.rules, *reading.budget,
+                    [&] { load_needed_values(command, reading.databases, keyspace, args); });
+    }
     return count_part(command, keyspace, reading.rules, args, *reading.budget,
                       [&] { return execute(command, reading, args); });
   });

@@ -137,7 +137,7 @@ TEST_F(Maxmemory, WhenFull_WhatDoesNotGrowIsExecuted) {
   const Words copies_first =
       transaction_of({{"SETRANGE", "copy", "500000", "x"}, {"DEL", "copy"}, {"SET", "key", "NEW"}});
   EXPECT_FALSE(machine.run(copies_first).is_error());
-  expect_refused({"SET", "key", "longer"});
+  expect_refused({"SET", "key", std::string(2000, 'x')});
   expect_refused(transaction_of({{"DEL", "missing"}, {"HSET", "missing", "field", "value"}}));
   EXPECT_EQ(machine.run({"EVAL", "#!lua flags=allow-oom\nreturn redis.call('incr', 'n')", "0"}),
             n(1));

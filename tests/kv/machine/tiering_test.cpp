@@ -248,6 +248,28 @@ TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
   }
 }
 
+// BullMQ's drain() and clean() read a field of each job, delete the job, and then add an event.
+TEST(Tiering, ScriptReadsAndDeletesMoreThanTheLimit_WorksInAFullStore) {
+  const std::string read_all = "for i = 1, 100 do redis.call('hget', i, 'parent') end ";
+  const std::string clean =
+      "for i = 1, 100 do redis.call('del', i) end redis.call('xadd', 'events', '*', 'a', 'b') ";
+  TieredMachine cold, hot;
+  for (TieredMachine* machine : {&cold, &hot}) {
+    for (int job = 1; job <= 100; ++job)
+      machine->run({"HSET", std::to_string(job), "data", std::string(10'000, 'x')});
+    if (machine == &cold) machine->cool();
+    machine->memory = MemoryBudget::of(1 << 30, 1 << 30, machine->state().footprint());
+    machine->memory->request_bytes_max = 100'000;
+    limit(*machine, kWorkSetting, 5);
+    EXPECT_THAT(error_of(machine->run({"EVAL", read_all, "0"})), HasSubstr("ms of work"));
+    limit(*machine, kWorkSetting, 50);
+    const Words reading{"EVAL_RO", read_all, "0"};
+    EXPECT_EQ(machine->read(reading, {.memory = *machine->memory}), kNull);
+    EXPECT_EQ(machine->run({"EVAL", read_all + clean, "0"}), kNull);
+    EXPECT_EQ(machine->state().key_count(), 1U);
+  }
+}
+
 TEST(Tiering, RequestNamesKeysRepeatedly_EachColdValueCountsOnceForTheLimit) {
   TieredMachine machine;
   for (const char* key : {"a", "b", "c"}) machine.run({"SET", key, std::string(1000, 'x')});
