@@ -1,6 +1,6 @@
 """Tests Holdfast with real Redis clients: Pub/Sub, blocking commands, permissions and limits.
 
-Needs redis-tools, libnginx-mod-nchan, nodejs and npm.
+Needs redis-tools, libnginx-mod-nchan, nodejs, npm, ruby-sidekiq, python3-celery and python3-rq.
 """
 
 import pytest
