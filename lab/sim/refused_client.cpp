@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/core/common_replies.hpp"
 #include "sim/queue_client.hpp"
 #include "sim/recorder.hpp"
 
@@ -186,7 +187,28 @@ void RefusedClient::act_as_deleted_user() {
 void RefusedClient::fill_memory() {
   full_node_ = world_.any_node(rng_);
   full_node_->cluster->process(full_node_->node).set_allocated_bytes(2 * kMaxmemory);
-  pause();
+  const auto has_reserve = [](const kv::StateMachine* state) {
+    return state != nullptr && kv::has(state->rules(), kv::feature::kWorkerReserve);
+  };
+  const bool all_have_reserve = has_reserve(full_node_->cluster->state_of(full_node_->node)) &&
+                                std::ranges::all_of(world_.shards(), [&](ShardId shard) {
+                                  return has_reserve(world_.newest_state(shard));
+                                });
+  if (!all_have_reserve) return pause();
+  start_worker();
+}
+
+// Sends the writes with which the worker of a job queue starts, to the node whose memory is full.
+void RefusedClient::start_worker() {
+  first_ = std::make_unique<Conversation>(*full_node_, client_);
+  first_->ask({{"SET", "{worker}lock", "token", "NX", "PX", "1000"},
+               {"SADD", "{worker}names", "first"},
+               {"DEL", "{worker}lock", "{worker}names"}},
+              [this](const auto& /*reply*/) {
+                if (first_->error().contains(kv::kOutOfMemoryCause))
+                  throw Monitor::Violation("a worker can't start in a full store");
+                pause();
+              });
 }
 
 void RefusedClient::free_memory() {

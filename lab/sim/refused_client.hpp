@@ -20,7 +20,7 @@ namespace holdfast::sim {
 //    later end the throttling.
 //  - It logs in as a new user, deletes that user at another node, and then writes as this user.
 //  - It fills the memory of a node for a moment, so that the writes of all its clients hit
-//    `maxmemory`.
+//    `maxmemory`. The writes with which a queue's worker starts must still be accepted there.
 class RefusedClient final : public Client {
  public:
   // The `maxmemory` with which the nodes must be started for this client.
@@ -46,6 +46,7 @@ class RefusedClient final : public Client {
   Commands draw_damage();
   void act_as_deleted_user();
   void fill_memory();
+  void start_worker();
   void free_memory();
   std::unique_ptr<Conversation> connect();
   // Calls `then` if the last reply is not an error. Otherwise abandons the current action and
