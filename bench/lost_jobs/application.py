@@ -78,6 +78,7 @@ class Application(contextlib.ExitStack):
         trace.write_text("")
         self._writer = self.enter_context(trace.open("a", buffering=1))
         self._reader = self.enter_context(trace.open())
+        self._partial_line = ""  # A write may become visible in two parts.
         self._environment = {
             **os.environ, "TRACE": str(trace), "JOB_MS_MAX": str(JOB_MS_MAX), "PUSHERS": str(PUSHERS),
             "CONCURRENCY": str(library.concurrency), "RESENDS": str(int(resends)), "NODE_PATH": str(install_bullmq()),
@@ -134,9 +135,8 @@ class Application(contextlib.ExitStack):
         wait_until("an empty queue", is_drained)
 
     def _step(self) -> None:
-        for line in self._reader.readlines():
-            if not line.endswith("\n"):  # A long line may become visible in two parts.
-                line += wait_until("the rest of a line", self._reader.readline)
+        *lines, self._partial_line = (self._partial_line + self._reader.read()).split("\n")
+        for line in lines:
             self._progress.add(Event.parse(line))
         orders = self._processes[0].popen.stdin
         assert orders

@@ -14,11 +14,12 @@ from .machines import CLIENT_PORT, PEER_PORT, SENTINEL_PORT, Machine
 SYNC_US = 5000
 POLL_S = 0.3
 MASTER = "mymaster"
-# A master that has lost its replicas stops taking writes, as Sentinel's manual advises against partitions.
+# A master without replicas refuses writes. Otherwise, an old master that has restarted would take pushes and lose them.
 VALKEY_SETTINGS = (*SYNCING, "--save", "", "--repl-diskless-sync-delay", "0", "--min-replicas-to-write", "1",
                    "--min-replicas-max-lag", "2", "--protected-mode", "no")
-SENTINEL_SETTINGS = ("protected-mode no", f"sentinel down-after-milliseconds {MASTER} 1000",
-                     f"sentinel failover-timeout {MASTER} 3000")
+# With one second, the sentinels often suspect the master that they have just promoted, and fail over again.
+SENTINEL_SETTINGS = ("protected-mode no", f"sentinel down-after-milliseconds {MASTER} 2000",
+                     f"sentinel failover-timeout {MASTER} 5000")
 
 
 def reply_of(machine: Machine, port: int, *words: object) -> Any:

@@ -23,8 +23,18 @@ function complain(error) {
   console.error(error.message);
 }
 
+// ioredis closes for good if it hears of a failover while it reconnects. The delay lets BullMQ reconnect first, if it
+// has closed the connection itself.
+function keepOpen(client) {
+  client.on("end", async () => {
+    await sleep(500);
+    if (client.status === "end") client.connect().catch(complain);
+  });
+}
+
 async function produce() {
   const queue = new Queue("jobs", { connection }).on("error", complain);
+  keepOpen(await queue.client);
   for await (const line of createInterface({ input: process.stdin })) {
     const job = `job-${line}`;
     note("pushed", job);
@@ -35,7 +45,7 @@ async function produce() {
   }
 }
 
-function work() {
+async function work() {
   const stalls = new Map();
   async function perform(job) {
     if (job.stalledCounter > (stalls.get(job.id) ?? 0)) {
@@ -46,9 +56,11 @@ function work() {
     note("ran", job.id);
     await sleep(Math.random() * Number(process.env.JOB_MS_MAX));
   }
-  new Worker("jobs", perform, { connection, concurrency: Number(process.env.CONCURRENCY), ...STALLED })
+  const worker = new Worker("jobs", perform, { connection, concurrency: Number(process.env.CONCURRENCY), ...STALLED })
     .on("error", complain)
     .on("completed", (job) => note("finished", job.id));
+  keepOpen(await worker.client);
+  keepOpen(await worker.waitUntilReady()); // This is the connection on which it waits for jobs.
 }
 
 // The worker itself requeues the active jobs whose locks have expired.
