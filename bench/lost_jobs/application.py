@@ -34,6 +34,8 @@ class Library:
     concurrency: int  # the jobs that each process runs at a time
     fetchers: int  # the threads or processes that take jobs from the queue
     backlog: int  # the jobs that wait while the workers are busy
+    # A fault comes at a random time in this range after all workers are busy.
+    lead_s: tuple[float, float] = (0.2, 0.4)
 
 
 LIBRARIES = {
@@ -41,8 +43,9 @@ LIBRARIES = {
                        processes=1, concurrency=25, fetchers=25, backlog=150),
     "celery": Library("Celery", (sys.executable, "-B", APPS / "celery_app.py"),
                       processes=4, concurrency=4, fetchers=4, backlog=120),
+    # RQ makes many requests for a job, so its workers need longer to get out of step.
     "rq": Library("RQ", (sys.executable, "-B", APPS / "rq_app.py"),
-                  processes=8, concurrency=1, fetchers=8, backlog=30),
+                  processes=8, concurrency=1, fetchers=8, backlog=30, lead_s=(0.8, 1.6)),
     "bullmq": Library("BullMQ", ("node", APPS / "bullmq_app.cjs"),
                       processes=1, concurrency=25, fetchers=1, backlog=100),
 }
@@ -94,8 +97,8 @@ class Application(contextlib.ExitStack):
                 stderr=self._log, bufsize=0)))
         self.enter_context(repeating(self._step, 0.02))
 
-    def note(self, kind: str, number: int, detail: str = "") -> None:
-        self._writer.write(f"{Event(time.monotonic(), 'bench', kind, number, detail)}\n")
+    def note(self, kind: str, number: int, detail: str = "", seconds: float | None = None) -> None:
+        self._writer.write(f"{Event(seconds or time.monotonic(), 'bench', kind, number, detail)}\n")
 
     def await_busy(self) -> None:
         """Builds up the backlog, and waits until all workers take jobs from it."""

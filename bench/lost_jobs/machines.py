@@ -9,6 +9,7 @@ import pathlib
 import socket
 import struct
 import subprocess
+import time
 import uuid
 from collections.abc import Iterator
 
@@ -19,7 +20,7 @@ NOBODY = 200  # Frames to this number's hardware address vanish.
 RUN = pathlib.Path("/run")
 WITH_BOOT_ID = 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"'
 # Python does not name these constants of Linux.
-ETH_P_ALL, SO_RCVBUFFORCE, SIOCBRADDIF, SIOCBRDELIF = 3, 33, 0x89a2, 0x89a3
+ETH_P_ALL, SO_TIMESTAMP, SO_RCVBUFFORCE, SIOCBRADDIF, SIOCBRDELIF = 3, 29, 33, 0x89a2, 0x89a3
 
 
 def host_of(number: int) -> str:
@@ -80,19 +81,27 @@ class Machine:
         ip(*(neighbor(other.number, "eth0", is_reachable) for other in others), prefix=self._enter)
 
     @contextlib.contextmanager
-    def recording_replies(self) -> Iterator[list[bytes]]:
-        """Yields a list that, after the block, has the packets which left the client port, also dropped ones."""
-        replies: list[bytes] = []
+    def recording_replies(self) -> Iterator[list[tuple[float, bytes]]]:
+        """Yields a list that, after the block, has the packets which left the client port, also dropped ones.
+
+        Each comes with its time on the monotonic clock.
+        """
+        replies: list[tuple[float, bytes]] = []
         ends = socket.inet_aton(self.host) + socket.inet_aton(host_of(CLIENTS)) + struct.pack("!H", CLIENT_PORT)
-        with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as tap:
-            tap.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 64 << 20)
-            tap.bind((self.name, ETH_P_ALL))
+        with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_ALL)) as tap:
+            tap.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 256 << 20)
+            tap.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
             yield replies
+            end, epoch = time.time(), time.time() - time.monotonic()
             with contextlib.suppress(BlockingIOError):
-                while packet := tap.recv(1 << 16, socket.MSG_DONTWAIT):
+                while True:
+                    packet, [(_, _, stamp)], _, (device, *_) = tap.recvmsg(1 << 16, 64, socket.MSG_DONTWAIT)
+                    seconds, microseconds = struct.unpack("ll", stamp)
+                    if seconds > end:
+                        break
                     # An IPv4 header ends with both addresses, and a TCP header begins with the source port.
-                    if packet[12:22] == ends:
-                        replies.append(packet)
+                    if packet[12:22] == ends and device != "switch":
+                        replies.append((seconds + microseconds / 1e6 - epoch, packet))
 
     def _boot(self) -> None:
         (self.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")

@@ -6,7 +6,7 @@ All processes append lines of the form `SECONDS WHO KIND JOB [DETAIL]` to one fi
   acknowledged  that call has returned
   failed        that call has raised an error, so the job may or may not exist
   resent        the library sends the push once more
-  sent          a reply with the job has left the failing machine; the time is that of the fault's end
+  sent          a reply with the job has left the failing machine
   received      a worker's library has read a reply that delivers the job
   unread        a worker's library closes a connection whose socket has such a reply
   ran           the job's code begins

@@ -25,7 +25,6 @@ from .trace import Trace
 UNSHARE = ("setpriv", "--pdeathsig=KILL", "unshare", "--net", "--pid", "--mount-proc", "--kill-child")
 SILENCE_S = 5  # longer than the clients' timeouts
 LOAD_S = 1  # The producer keeps up the backlog for this long after a fault has begun.
-LEAD_S = (0.2, 0.4)  # A fault comes at a random time in this range after all workers are busy.
 
 
 @contextlib.contextmanager
@@ -119,20 +118,22 @@ class Trial:
             turn.enter_context(self._turn())
             application.await_busy()
             victim = store.await_whole()
-            with contextlib.ExitStack() as failure, victim.recording_replies() as replies:
-                time.sleep(random.uniform(*LEAD_S))
+            with victim.recording_replies() as replies:
+                time.sleep(random.uniform(*application.library.lead_s))
                 application.note("fault", number, f"{fault.__name__}, {victim.name}")
-                failure.enter_context(fault(store, victim))
-                time.sleep(LOAD_S)
-                application.slow_down()
-                turn.close()
-                time.sleep(0 if fault is killed else SILENCE_S - LOAD_S)
-                store.await_successor(victim)
-        for job in set(re.findall(rb"job-(\d+)", b" ".join(replies))):
-            application.note("sent", int(job))
-        store.await_whole()
-        application.rest()
+                with fault(store, victim):
+                    time.sleep(LOAD_S)
+                    application.slow_down()
+                    turn.close()
+                    time.sleep(0 if fault is killed else SILENCE_S - LOAD_S)
+                    store.await_successor(victim)
+                store.await_whole()
+                application.rest()
         application.note("over", number)
+        # The first packet with a job counts, because the later ones are mostly retransmissions.
+        sent = {int(job): seconds for seconds, packet in reversed(replies) for job in re.findall(rb"job-(\d+)", packet)}
+        for job, seconds in sent.items():
+            application.note("sent", job, seconds=seconds)
 
     @contextlib.contextmanager
     def _turn(self) -> Iterator[None]:
