@@ -67,6 +67,12 @@ def test_RowIsMissing_TheReportDoesNotPass(tmp_path):
     assert done.returncode == 1 and "lacks rows" in done.stderr and "not measured" in done.stdout
 
 
+def test_PublishedRows_MeetTheLimitsAndMatchThePage():
+    published = report.Report(report.PUBLISHED)
+    assert published.is_complete() and list(published.misses()) == []
+    assert report.BEGIN + published.text() + report.END in report.PAGE.read_text()
+
+
 @pytest.mark.parametrize("words, error", [
     ("--systems old", "--old must name"), ("--binary=/missing", "--binary must name"), ("--times=0", "positive"),
     ("--faults flood", "invalid choice"), ("--report --out=/missing", "there are no rows")])
