@@ -194,6 +194,23 @@ enum class Bug : std::uint8_t {
   kColdChecksumSkipped,
   kCooledBeforeUpgrade,
   kBackupReplacedEarly,
+  kPopNotHeld,
+  kUnknownPopStands,
+  kClosedWorkerServed,
+  kReplyBeforeNote,
+  kVotersNotTold,
+  kWaitingReplyNoted,
+  kNoteOfOldBoot,
+  kAbsentWitness,
+  kTestimonyNotLogged,
+  kRemovedNodeHolds,
+  kReturnUndoesDelete,
+  kReturnWithoutScore,
+  kSnapshotWithoutHolds,
+  kMoveWithoutHolds,
+  kReturnForgottenInMove,
+  kSilentPopReturns,
+  kUnreadPopReturns,
 };
 
 struct PlantedBug {

@@ -456,6 +456,10 @@ void Replica::turn_took(Instant begin, Instant end) {
   if (end - begin >= (has_more ? kLongWorkInSeries : kLongWork)) state_->extend_deadlines(end);
 }
 
+const kv::Removals& Replica::removals() const {
+  return state_->removals;
+}
+
 Duration Replica::work_patience() const {
   return state_->work_patience();
 }

@@ -190,6 +190,7 @@ class Replica {
   Duration work_patience() const;
 
   Status status() const;
+  const kv::Removals& removals() const;  // the same as in status(), but faster
   // The state as of the last applied entry. The reference stays valid when a snapshot is loaded. If
   // Config::rules is lower than its rules(), this node applies no further entry and must be
   // stopped.

@@ -75,8 +75,12 @@ struct Execution {
   bool copies_catalog = false;  // another shard decides which indexes there are
   ScriptObserver* script_observer = nullptr;
   AuditedCalls audited_calls = {};  // of the current request
+  TakenElements* taken = nullptr;   // is set while the request is a pop whose elements are held
+  Testimonies* testimonies = nullptr;
+  PopCounts* pop_counts = nullptr;
 
   Keyspace& keyspace() const { return databases[database]; }
+  Holds& holds() const { return databases.holds(); }
   // A command tells here of the work that work_of() can't know in advance.
   void note_work(std::uint64_t work) { noted_work += std::min(work, kWorkMax - noted_work); }
   // A seed for random choices. Each command gets another one, but it is equal on all replicas.

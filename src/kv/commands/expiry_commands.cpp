@@ -45,12 +45,22 @@ bool allows(const Conditions& conditions, std::uint64_t old_ms, std::int64_t new
          !(conditions.gt && !is_later) && !(conditions.lt && !is_earlier);
 }
 
+// A key whose last elements are held is missing, but it gets this expiry if they return.
+void set_expiry_of_holds(Execution& execution, std::string_view key, std::uint64_t expires_ms) {
+  execution.holds().set_expiry(execution.database, key, expires_ms,
+                               execution.keyspace().expired_until_ms());
+}
+
 Reply expire(Execution& execution, Args args, ExpiryForm form, std::string_view command) {
   Conditions conditions;
   if (auto error = parse_conditions(args.subspan(3), conditions)) return std::move(*error);
   const auto ms = parse_expiry(args[2], form, command);
   if (!ms) return ms.error();
   const Entry* entry = execution.keyspace().find(args[1]);
+  if (entry == nullptr && allows(conditions, 0, *ms)) {
+    set_expiry_of_holds(execution, args[1],
+                        static_cast<std::uint64_t>(std::max<std::int64_t>(*ms, 1)));
+  }
   if (entry == nullptr || !allows(conditions, entry->expires_ms(), *ms)) return Reply::integer(0);
   if (*ms <= static_cast<std::int64_t>(execution.keyspace().expired_until_ms())) {
     delete_key(execution.keyspace(), args[1]);
@@ -102,6 +112,7 @@ Reply do_pexpireat(Execution& execution, Args args) {
 
 Reply do_persist(Execution& execution, Args args) {
   const Entry* entry = execution.keyspace().find(args[1]);
+  if (entry == nullptr) set_expiry_of_holds(execution, args[1], 0);
   const bool expires = entry != nullptr && entry->expires_ms() != 0;
   if (!expires) return Reply::integer(0);
   execution.keyspace().set_expiry(args[1], 0);

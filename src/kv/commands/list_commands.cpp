@@ -7,6 +7,7 @@
 #include "base/integer.hpp"
 #include "kv/commands/pop_options.hpp"
 #include "kv/commands/rows.hpp"
+#include "kv/commands/taking.hpp"
 #include "kv/core/range.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/scratch_limit.hpp"
@@ -231,7 +232,9 @@ void erase(Keyspace& keyspace, std::string_view key, End end, std::uint64_t coun
 Reply pop_one(Execution& execution, std::string_view key, const List& list, End end) {
   Reply element = peek(execution, list, end);
   Keyspace& keyspace = execution.keyspace();
-  if (!element.is_error()) erase(keyspace, key, end, 1, inverse_of_pop(keyspace, list, end));
+  if (element.is_error()) return element;
+  note_taken(execution, key, end, {&element, 1});
+  erase(keyspace, key, end, 1, inverse_of_pop(keyspace, list, end));
   return element;
 }
 
@@ -243,7 +246,9 @@ Reply pop_many(Execution& execution, std::string_view key, const List& list, End
   list.visit(index_of(end, list), count,
              end == End::kFirst ? Direction::kForward : Direction::kBackward,
              [&](std::string_view element) { return elements.add(element); });
-  if (!elements.is_too_long()) erase(execution.keyspace(), key, end, count);
+  if (elements.is_too_long()) return elements.error();
+  note_taken(execution, key, end, elements.items());
+  erase(execution.keyspace(), key, end, count);
   return elements.take(Reply::array);
 }
 
@@ -317,6 +322,14 @@ Reply do_lrem(Execution& execution, Args args) {
     if (erased > 0) report(execution.keyspace(), "lrem", args[1]);
     return erased > 0;
   });
+  if (std::uint64_t left = all_if_zero(*number) - erased; left > 0) {
+    execution.holds().drop_if(execution.database, args[1], Type::kList,
+                              [&](const HeldElement& held) {
+                                const bool is_meant = left > 0 && held.value == args[3];
+                                left -= is_meant ? 1 : 0;
+                                return is_meant;
+                              });
+  }
   return size_reply(erased);
 }
 
@@ -336,12 +349,25 @@ Reply do_lset(Execution& execution, Args args) {
   return Reply::ok();
 }
 
+// Drops the held elements of each end at which the range would not keep one further element.
+void trim_holds(Execution& execution, std::string_view key, std::uint64_t count, std::int64_t first,
+                std::int64_t last) {
+  const Range kept = resolve_indexes(first, last, count + 1).value_or(Range());
+  const bool keeps_first = kept.count > 0 && kept.first == 0;
+  const bool keeps_last = kept.first + kept.count > count;
+  if (keeps_first && keeps_last) return;
+  execution.holds().drop_if(execution.database, key, Type::kList, [&](const HeldElement& held) {
+    return held.end == End::kFirst ? !keeps_first : !keeps_last;
+  });
+}
+
 Reply do_ltrim(Execution& execution, Args args) {
   const auto first = parse_integer(args[2]);
   const auto last = parse_integer(args[3]);
   if (!first || !last) return not_an_integer();
   const auto list = find_typed<List>(execution.keyspace(), args[1]);
   if (!list) return list.error();
+  trim_holds(execution, args[1], *list == nullptr ? 0 : (*list)->count(), *first, *last);
   if (*list == nullptr) return Reply::ok();
   collection::Garbage& garbage = execution.keyspace().garbage();
   edit_typed<List>(execution.keyspace(), args[1], [&](List& changed) {
@@ -428,11 +454,11 @@ constexpr Command kListCommands[] = {
      .syntax = "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
      .summary = "Moves an element from an end of one list to an end of another."},
     {.name = "lmpop", .arity = -4, .flags = kFrees, .keys = counted_keys(Use::kTake, 1),
-     .run = do_lmpop, .since = "7.0.0",
+     .is_pop = true, .run = do_lmpop, .since = "7.0.0",
      .syntax = "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
      .summary = "Takes elements from the first of the lists that has any."},
     {.name = "lpop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
-     .run = do_lpop, .since = "1.0.0", .syntax = "key [count]",
+     .is_pop = true, .run = do_lpop, .since = "1.0.0", .syntax = "key [count]",
      .summary = "Takes elements from the head of a list."},
     {.name = "lpos", .arity = -3, .keys = one_key(Use::kRead), .run = do_lpos,
      .work = {work_to_compare_all}, .since = "6.0.6",
@@ -457,7 +483,7 @@ constexpr Command kListCommands[] = {
      .since = "1.0.0", .syntax = "key start stop",
      .summary = "Keeps only the elements between two positions."},
     {.name = "rpop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
-     .run = do_rpop, .since = "1.0.0", .syntax = "key [count]",
+     .is_pop = true, .run = do_rpop, .since = "1.0.0", .syntax = "key [count]",
      .summary = "Takes elements from the tail of a list."},
     {.name = "rpoplpush", .arity = 3, .flags = kGrows, .keys = two_keys(Use::kTake, Use::kInsert),
      .run = do_rpoplpush, .since = "1.2.0", .syntax = "source destination",

@@ -6,12 +6,10 @@
 #include <string_view>
 
 #include "kv/core/batch.hpp"
+#include "kv/core/pops.hpp"
 #include "kv/core/reply.hpp"
 
 namespace holdfast::kv {
-
-// The end of a list, or of a sorted set, at which elements are popped: LEFT or RIGHT, MIN or MAX.
-enum class End : bool { kFirst, kLast };
 
 // The words for the two ends, in lower case.
 struct EndWords {

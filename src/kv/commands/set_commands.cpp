@@ -2,6 +2,7 @@
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/scan_page.hpp"
+#include "kv/commands/taking.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/store/typed.hpp"
 
@@ -99,6 +100,7 @@ std::int64_t erase(Keyspace& keyspace, std::string_view key, Args members, std::
 Reply do_srem(Execution& execution, Args args) {
   const auto set = find_typed<Set>(execution.keyspace(), args[1]);
   if (!set) return set.error();
+  execution.holds().drop_members(execution.database, args[1], Type::kSet, args.subspan(2));
   return Reply::integer(erase(execution.keyspace(), args[1], args.subspan(2), "srem"));
 }
 
@@ -111,6 +113,7 @@ Reply do_smove(Execution& execution, Args args) {
   if (const auto target = find_typed<Set>(keyspace, args[2]); !target) return target.error();
   if (!(*source)->contains(args[3])) return Reply::integer(0);
   if (args[1] == args[2]) return Reply::integer(1);
+  execution.holds().drop_members(execution.database, args[1], Type::kSet, args.subspan(3));
   erase(keyspace, args[1], args.subspan(3), "srem");
   do_sadd(execution, args.subspan(1));  // the words that follow are `destination member`
   return Reply::integer(1);
@@ -119,9 +122,11 @@ Reply do_smove(Execution& execution, Args args) {
 Reply pop_one(Execution& execution, std::string_view key, const Set& set) {
   std::string member = draw_member(set, execution.next_seed());
   if (!may_reply_with(member, execution)) return transaction_replies_too_long();
-  const std::string_view view = member;
+  Reply reply = Reply::bulk(std::move(member));
+  note_taken(execution, key, End::kFirst, {&reply, 1});
+  const std::string_view view = std::get<Reply::Bulk>(reply.value).bytes.view();
   erase(execution.keyspace(), key, {&view, 1}, "spop");
-  return Reply::bulk(std::move(member));
+  return reply;
 }
 
 Reply pop_many(Execution& execution, std::string_view key, const Set& set, std::int64_t count) {
@@ -129,8 +134,9 @@ Reply pop_many(Execution& execution, std::string_view key, const Set& set, std::
   ReplyItems members(execution.replied_bytes_max);
   pick_random(execution.next_seed(), set.count(), count,
               [&](std::uint64_t index) { return members.add(set.at(index).view()); });
+  if (members.is_too_long()) return members.error();
+  note_taken(execution, key, End::kFirst, members.items());
   Reply reply = members.take(Reply::set);
-  if (reply.is_error()) return reply;
   collection::Garbage& garbage = execution.keyspace().garbage();
   edit_typed<Set>(execution.keyspace(), key, [&](Set& changed) {
     const std::vector<Reply>& popped = std::get<Reply::Set>(reply.value).items;
@@ -179,8 +185,8 @@ constexpr Command kSetCommands[] = {
      .run = do_smove, .since = "1.0.0", .syntax = "source destination member",
      .summary = "Takes a member out of one set and puts it into another."},
     {.name = "spop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
-     .run = do_spop, .work = kOnRandomPicks, .since = "1.0.0", .syntax = "key [count]",
-     .summary = "Takes members out of a set by chance."},
+     .is_pop = true, .run = do_spop, .work = kOnRandomPicks, .since = "1.0.0",
+     .syntax = "key [count]", .summary = "Takes members out of a set by chance."},
     {.name = "srandmember", .arity = -2, .keys = one_key(Use::kRead), .run = do_srandmember,
      .work = kOnRandomPicks, .since = "1.0.0", .syntax = "key [count]",
      .summary = "Picks members by chance, and leaves them in the set."},

@@ -13,6 +13,7 @@ constexpr std::string_view kForShard = "|shard";
 constexpr std::string_view kAtAddress = "|at";
 constexpr std::string_view kAs = "|as";
 constexpr std::string_view kRoute = "|route";
+constexpr std::string_view kPop = "|pop";
 constexpr std::string_view kInResp3 = "|resp3";
 constexpr std::string_view kAsPart = "|part";
 constexpr std::string_view kPaging = "|paging";
@@ -52,6 +53,10 @@ Call read_markers(Args logged) {
   if (words.empty() || !words[0].starts_with('|')) return call;
   if (words.size() > 2 && words[0] == kRoute && !words[1].empty()) {
     call.routing = words[1];
+    words = words.subspan(2);
+  }
+  if (words.size() > 2 && words[0] == kPop && !words[1].empty()) {
+    call.pop = words[1];
     words = words.subspan(2);
   }
   if (words.size() > 3 && words[0] == kAs) {
@@ -101,6 +106,11 @@ LoggedWords::LoggedWords(const Call& call) : words_(call.words) {
     marked_.reserve(2 + call.words.size());
     marked_.push_back(kRoute);
     marked_.push_back(call.routing);
+  }
+  if (!call.pop.empty()) {
+    marked_.reserve(marked_.size() + 2 + call.words.size());
+    marked_.push_back(kPop);
+    marked_.push_back(call.pop);
   }
   if (call.sender) {
     created_at_ = std::to_string(call.sender->created_at.value());

@@ -70,6 +70,7 @@ struct Call {
   ScriptLimits limits = {};
   bool is_no_touch = false;       // see ReadContext; the log does not have it
   std::string_view routing = {};  // an encoded Routing, or empty
+  std::string_view pop = {};      // an encoded Pop, or empty if the elements need not be held
   SearchForm search_form = {};
   // The read may use an index that has the keys of this Indexer::turn(), or of a later one. By
   // default, the index must have the present keys.
@@ -109,6 +110,7 @@ struct Call {
 // each only if it differs from the default, in this order:
 //
 //   |route BYTES       see Routing; from feature::kForwarding on
+//   |pop BYTES         see Pop; from feature::kHolds on
 //   |as NAME CREATED   the sender; from feature::kRightsAtExecution on
 //   |full              ScriptLimits::memory_is_full
 //   |user NAME         ScriptLimits::user
@@ -138,6 +140,7 @@ Call read_markers(Args logged);
 // Whether these rules have the markers that the call needs.
 inline bool has_markers_for(const Call& call, std::uint32_t rules) {
   if (!call.routing.empty() && !has(rules, feature::kForwarding)) return false;
+  if (!call.pop.empty() && !has(rules, feature::kHolds)) return false;
   if (call.limits.is_for_shard && !has(rules, feature::kStoreScope)) return false;
   if (!call.limits.address.empty() && !has(rules, feature::kScriptAddress)) return false;
   if (call.sender && !has(rules, feature::kRightsAtExecution)) return false;

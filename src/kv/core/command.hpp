@@ -168,6 +168,7 @@ struct Command {
   Reach reach = Reach::kKeys;
   Keys keys = {};
   Channels channels = Channels::kNone;
+  bool is_pop = false;  // it removes elements that only its reply has; see Holds
   std::variant<std::monostate, ReadHandler, ContextReadHandler, RulesReadHandler, WriteHandler,
                ScriptHandler>
       run = {};

@@ -37,6 +37,7 @@ class ReplyItems {
     return !is_too_long();
   }
 
+  const std::vector<Reply>& items() const { return items_; }
   bool is_empty() const { return items_.empty(); }
   bool is_too_long() const { return bytes_ > bytes_max_; }
   Reply error() const {

@@ -147,6 +147,7 @@ inline constexpr Feature kKeptLogins{10};         // a restore leaves the store'
 inline constexpr Feature kImportInsert{10};       // IMPORT INSERT
 inline constexpr Feature kWorkerReserve{10};      // the writes that workers need may exceed maxmemory
 inline constexpr Feature kPassingValues{10};      // with tiering, a script may read many values one by one
+inline constexpr Feature kHolds{10};              // a popped element is held until its reply is sent
 }  // namespace feature
 // clang-format on
 

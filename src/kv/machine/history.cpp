@@ -63,6 +63,7 @@ std::uint64_t State::digest_with(std::uint64_t keys) const {
   bytes += declarations.encoded();  // empty until feature::kDeclaredSettings is in force
   bytes += shards.encoded();
   bytes += databases.tiering().encoded();
+  bytes += encoded_pops();
   if (const std::uint64_t offset_ms = databases[0].clock_offset_ms()) out.put(offset_ms);
   if (!databases.indexes().empty()) out.put(databases.indexes().digest());
   if (has(rules, feature::kWatchOfMissingKeys)) out.put(databases.digest_of_removed_keys());

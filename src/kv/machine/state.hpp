@@ -46,6 +46,8 @@ struct State {
   void apply(const SetClockOffset& batch, ApplyEvents& events);
   Reply execute(const CommandBatch& batch, const Call& call, Execution& execution);
   Reply execute(const Call& call, Execution& execution);
+  // Executes a pop, and holds the elements that it takes.
+  Reply execute_pop(const Call& call, Execution& execution);
   // Executes the request and reports its reply. Returns false, and sets `halt`, if the request
   // needs a value that this node can't read.
   bool try_execute(const CommandBatch& batch, const Call& call, Execution& execution,
@@ -65,6 +67,8 @@ struct State {
   // A digest of the state in which `keys` stands for the databases.
   std::uint64_t digest_with(std::uint64_t keys) const;
   std::uint64_t digest_of_next_keys();
+  // Encodes the testimonies and the holds. The result is empty if there are none.
+  std::string encoded_pops() const;
   std::uint32_t database_after(std::uint32_t number) const;
 
   Notifier notifier;
@@ -79,6 +83,7 @@ struct State {
   Declarations declarations;
   ShardState shards;
   ImportState import;
+  Testimonies testimonies;
   Feeds feeds;
   FeedWriter feed_writer{feeds, databases};
   Eviction eviction{databases, feeds};
@@ -122,7 +127,9 @@ struct State {
   std::uint64_t work_done = 0;         // by the last entry; see kv/core/work.hpp
   std::uint64_t changes = 0;           // see StateMachine::change_count()
   std::uint64_t client_requests = 0;   // see StateMachine::client_requests()
+  PopCounts pop_counts;                // see StateMachine::removals()
   std::vector<std::string_view> args;  // reused, so that parsing does not allocate
+  TakenElements taken;                 // by the current pop; reused for the same reason
 };
 
 }  // namespace holdfast::kv

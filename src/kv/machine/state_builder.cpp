@@ -62,6 +62,10 @@ bool StateBuilder::load(StateHeader header) {
   if (!tiering.restore(header.tiering)) return false;
   state_->databases.set_tiering(std::move(tiering));
   hide_moving_slots(state_->shards, state_->databases[0]);
+  if (Reader in(header.pops); !in.at_end()) {
+    state_->testimonies = Testimonies::decode(in);
+    if (!in.ok() || !state_->databases.holds().adopt(in.raw(in.remaining()))) return false;
+  }
   state_->import = header.import;
   state_->databases.declare(header.caches);
   state_->databases.hold_expiry(header.import.is_active());

@@ -1,5 +1,7 @@
 #include "kv/machine/state_machine.hpp"
 
+#include <absl/cleanup/cleanup.h>
+
 #include <algorithm>
 #include <array>
 #include <set>
@@ -110,8 +112,22 @@ bool State::try_execute(const CommandBatch& batch, const Call& call, Execution& 
 
 Reply State::execute(const Call& call, Execution& execution) {
   if (import.is_restoring() && is_refused_by_restore(call)) return restore_refusal();
-  return call.once ? execute_once(call, execution)
-                   : execute_request(*call.row, execution, call.args);
+  if (call.once) return execute_once(call, execution);
+  if (!call.pop.empty()) return execute_pop(call, execution);
+  return execute_request(*call.row, execution, call.args);
+}
+
+Reply State::execute_pop(const Call& call, Execution& execution) {
+  const auto pop = Pop::decode(call.pop);
+  if (!pop || !call.row->is_pop) return syntax_error();
+  taken.elements.clear();
+  execution.taken = &taken;
+  const absl::Cleanup stop_taking = [&] { execution.taken = nullptr; };
+  Reply reply = execute_request(*call.row, execution, call.args);
+  // An error means that the pop was undone.
+  if (!taken.elements.empty() && !reply.is_error())
+    databases.holds().add(*pop, taken, databases[0].expired_until_ms());
+  return reply;
 }
 
 void State::update_feeds() {
@@ -154,7 +170,9 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .keys_read = events.keys_read,
                       .draws = from.draws,
                       .feed_writer = &feed_writer,
-                      .script_observer = &indexer};
+                      .script_observer = &indexer,
+                      .testimonies = &testimonies,
+                      .pop_counts = &pop_counts};
   events.batch_begins(batch.source);
   Reader in(batch.commands.substr(from.command_offset));
   for (std::uint32_t i = from.command; i < batch.count; ++i) {
@@ -425,6 +443,14 @@ const Users& StateMachine::users() const {
   return state_->users;
 }
 
+const Holds& StateMachine::holds() const {
+  return state_->databases.holds();
+}
+
+const Testimonies& StateMachine::testimonies() const {
+  return state_->testimonies;
+}
+
 const Declarations& StateMachine::declarations() const {
   return state_->declarations;
 }
@@ -470,6 +496,7 @@ std::uint64_t StateMachine::digest_of_data() {
   out.put(state_->libraries.digest());
   out.put_bytes(state_->feeds.encoded());
   if (!index_definitions().empty()) out.put(index_definitions().digest());
+  out.put_raw(holds().encoded());
   out.put(footprint());
   out.put(next_expiry_ms().value_or(0));
   out.put(key_events().bits());
@@ -506,7 +533,9 @@ Removals StateMachine::removals() const {
   return {.keys_expired = state_->databases.expired(),
           .fields_expired = state_->databases.expired_fields(),
           .keys_evicted = eviction().evicted(),
-          .scripts_evicted = state_->scripts.evicted()};
+          .scripts_evicted = state_->scripts.evicted(),
+          .pops_returned = state_->pop_counts.returned,
+          .pops_in_doubt = state_->pop_counts.in_doubt};
 }
 std::uint64_t StateMachine::change_count() const {
   return state_->changes;

@@ -30,11 +30,13 @@ class Activity;
 class Cooler;
 class Declarations;
 class Eviction;
+class Holds;
 class IndexDefinitions;
 class Indexer;
 class Keyspace;
 class ScriptGuard;
 class Scripts;
+class Testimonies;
 class Throttle;
 struct State;
 
@@ -164,8 +166,9 @@ class StateMachine {
   // For tools only: a change outside the log would make a replica differ from the others.
   Keyspace& keyspace_to_change(std::uint32_t database);
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
-  // An estimate of the memory of the keys, indexes, scripts and recorded replies. It is closer than
-  // the footprint, but differs between replicas. A cold value counts only with its stub.
+  // An estimate of the memory of the keys, holds, indexes, scripts and recorded replies. It is
+  // closer than the footprint, but differs between replicas. A cold value counts only with its
+  // stub.
   std::uint64_t memory() const;
   const Tiering& tiering() const;
   ColdTotals cold_totals() const;
@@ -184,6 +187,8 @@ class StateMachine {
   bool has_right_account() const;
   const Users& users() const;
   const Subscribers& subscribers() const;
+  const Holds& holds() const;
+  const Testimonies& testimonies() const;
   const Declarations& declarations() const;
   const ShardState& shards() const;
   std::string catalog(std::uint32_t reader_rules = kRules) const;  // see Catalog::encoded()
@@ -209,8 +214,8 @@ class StateMachine {
   std::optional<std::uint64_t> history() const;
   std::size_t key_count() const;                  // in all databases
   std::vector<DatabaseCounts> databases() const;  // those that have keys
-  // Counts what has expired or has been evicted. This is not part of the state: the counts begin at
-  // zero in a state that is built from a snapshot.
+  // These counts are not part of the state: they begin at zero in a state that is built from a
+  // snapshot.
   Removals removals() const;
   // Commands that this object has executed and that have changed a key. This is not part of the
   // state either.

@@ -17,7 +17,7 @@ std::uint64_t StateMachine::memory() const {
           ? state.scripts.memory() + state.libraries.memory() + state.users.memory()
           : state.scripts.bytes() + state.libraries.bytes();
   return state.databases.memory() - state.databases.cold().saved_memory + definitions +
-         state.sessions.reply_bytes() + state.indexer.bytes();
+         state.sessions.reply_bytes() + state.indexer.bytes() + holds().bytes();
 }
 
 const Tiering& StateMachine::tiering() const {

@@ -11,6 +11,7 @@
 #include "kv/compat/executors.hpp"
 #include "kv/index/index_reads.hpp"
 #include "kv/machine/state.hpp"
+#include "kv/request/pop_commands.hpp"
 #include "kv/request/slot_guard.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/shard_commands/restore_commands.hpp"
@@ -111,11 +112,15 @@ void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max
     for_each_needed_cold(*one.row, keyspace(one.database), state_->feeds, one.args,
                          visit_within_limit);
   };
-  if (call.is_valid() && call.row->for_each_staged_key != nullptr) {
-    call.row->for_each_staged_key(call.args, [&](std::uint32_t database, std::string_view key) {
-      const Entry* entry = keyspace(database).tables().find(key);
-      if (entry != nullptr && entry->is_cold()) visit_within_limit(*entry);
-    });
+  const auto visit_key = [&](std::uint32_t database, std::string_view key) {
+    const Entry* entry = keyspace(database).tables().find(key);
+    if (entry != nullptr && entry->is_cold()) visit_within_limit(*entry);
+  };
+  if (call.is_valid() && call.row->for_each_staged_key != nullptr)
+    call.row->for_each_staged_key(call.args, visit_key);
+  if (call.is_valid() && call.row->name == Settlement::kName) {
+    for_each_returning_key(Settlement::parse(call.args).value_or(Settlement()), state_->databases,
+                           visit_key);
   }
   if (!call.has(flag::kTransaction)) return visit_command(call);
   const Transaction transaction = parse_transaction(call.args).value_or(Transaction());

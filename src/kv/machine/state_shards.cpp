@@ -7,6 +7,7 @@
 #include "kv/request/slot_guard.hpp"
 #include "kv/shard_commands/move_commands.hpp"
 #include "kv/shards/catalog.hpp"
+#include "kv/shards/move_metadata.hpp"
 
 namespace holdfast::kv {
 
@@ -75,11 +76,13 @@ std::string StateMachine::catalog(std::uint32_t reader_rules) const {
 }
 
 std::string StateMachine::metadata_of(SlotSpan span) const {
-  std::string bytes;
-  Writer out(bytes);
-  out.put_bytes(state_->feeds.encoded_of(span));
-  for (const Session& session : state_->sessions.part_for(span)) put_session(session, out);
-  return bytes;
+  const auto is_moving = [&](std::uint32_t database, std::string_view key) {
+    return database == 0 && span.contains(key_slot(key));
+  };
+  return MoveMetadata{.feeds = state_->feeds.encoded_of(span),
+                      .sessions = state_->sessions.part_for(span),
+                      .holds = holds().encoded(is_moving, keyspace(0).to_unix())}
+      .encoded();
 }
 
 }  // namespace holdfast::kv

@@ -60,6 +60,15 @@ void put_scripts(const std::vector<ScriptSource>& scripts, std::deque<std::strin
 
 }  // namespace
 
+std::string State::encoded_pops() const {
+  std::string bytes;
+  if (testimonies.empty() && databases.holds().empty()) return bytes;
+  Writer out(bytes);
+  testimonies.encode(out);
+  out.put_raw(databases.holds().encoded());
+  return bytes;
+}
+
 void StateMachine::begin_snapshot() {
   State& state = *state_;
   CHECK(!is_inside_entry());
@@ -97,7 +106,8 @@ void StateMachine::begin_snapshot() {
               .runaways = state.script_guard.encoded(state.rules),
               .indexes = state.databases.indexes().encoded(),
               .tiering = state.databases.tiering().encoded(),
-              .clock_offset_ms = state.databases[0].clock_offset_ms()},
+              .clock_offset_ms = state.databases[0].clock_offset_ms(),
+              .pops = state.encoded_pops()},
              out);
   put_scripts(scripts, state.first_chunks);
 }
@@ -160,7 +170,7 @@ void StateMachine::abandon_snapshot() {
 
 std::size_t StateMachine::state_bytes() const {
   return state_->databases.bytes() + state_->sessions.bytes() + state_->scripts.bytes() +
-         state_->libraries.bytes();
+         state_->libraries.bytes() + holds().bytes();
 }
 
 }  // namespace holdfast::kv

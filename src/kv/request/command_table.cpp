@@ -13,11 +13,11 @@ namespace holdfast::kv {
 extern const Rows kAdminRows, kBitRows, kBitfieldRows, kBloomRows, kJsonEditRows, kJsonReadRows,
     kJsonWriteRows, kDumpRows, kExpiryRows, kFeedRows, kFunctionRows, kGeoRows, kHashExpiryRows,
     kHashRows, kHyperLogLogRows, kImportRows, kImportValueRows, kIndexReadRows, kIndexRows,
-    kKeyRows, kLcsRows, kListRows, kMessageRows, kMoveRows, kNumberRows, kObjectRows, kRestoreRows,
-    kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kShardRows, kRecoveryRows,
-    kSortRows, kSortedSetCombineRows, kSortedSetRangeRows, kSortedSetRows, kStreamDeletionRows,
-    kStreamGroupRows, kStreamInfoRows, kStreamPendingRows, kStreamReadRows, kStreamRows,
-    kStringRows, kTransactionRows, kWaitingRows;
+    kKeyRows, kLcsRows, kListRows, kMessageRows, kMoveRows, kNumberRows, kObjectRows, kPopRows,
+    kRestoreRows, kScanRows, kScriptRows, kSessionRows, kSetOperationsRows, kSetRows, kShardRows,
+    kRecoveryRows, kSortRows, kSortedSetCombineRows, kSortedSetRangeRows, kSortedSetRows,
+    kStreamDeletionRows, kStreamGroupRows, kStreamInfoRows, kStreamPendingRows, kStreamReadRows,
+    kStreamRows, kStringRows, kTransactionRows, kWaitingRows;
 
 namespace {
 
@@ -89,6 +89,7 @@ struct CommandTable {
                              &kMoveRows,
                              &kNumberRows,
                              &kObjectRows,
+                             &kPopRows,
                              &kRestoreRows,
                              &kScanRows,
                              &kScriptRows,

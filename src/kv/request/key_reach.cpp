@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/overload.hpp"
+#include "kv/core/pops.hpp"
 #include "kv/request/transaction.hpp"
 
 namespace holdfast::kv {
@@ -29,6 +30,8 @@ bool visit_keys_written_by(const Call& call, const KeyVisitor& visit) {
              return visit_keys_written_by(parse_logged_call(words), visit);
            });
   }
+  if (row.is_internal() && row.name == Settlement::kName)
+    return !Settlement::parse(call.args).value_or(Settlement()).may_return();
   const bool changes_no_key = !row.is_write() || row.group == &group::kPubsub ||
                               row.group == &group::kSessions || row.name == kSetSubscribers;
   if (changes_no_key) return true;

@@ -6,6 +6,7 @@
 #include "kv/core/number_floor.hpp"
 #include "kv/request/state_limits.hpp"
 #include "kv/shards/collection_sender.hpp"
+#include "kv/shards/move_metadata.hpp"
 #include "kv/shards/string_sender.hpp"
 #include "kv/state/scripts.hpp"
 #include "kv/state/sessions.hpp"
@@ -76,6 +77,12 @@ Reply apply_move(Execution& execution, const FreezeMove& freeze) {
   return Reply::ok();
 }
 
+void forget_holds(Execution& execution, const SlotSet& slots) {
+  execution.holds().drop_keys_if([&](std::uint32_t database, std::string_view key) {
+    return database == 0 && slots.contains(key_slot(key));
+  });
+}
+
 // Hands the frozen slots over to the target. FLUSHALL and the removal of a feed can delete keys
 // even in frozen slots, which makes the target's copy stale. So the handover fails if the slots'
 // checksum (mark_of_slots()) has changed since the freeze.
@@ -95,6 +102,7 @@ Reply apply_move(Execution& execution, const ReleaseMove& release) {
   shards.slots.give(step->span.first, step->span.last, shards.own, step->to,
                     {keyspace.revision(), keyspace.unix_ms()});
   execution.feeds.forget(step->span);
+  forget_holds(execution, SlotSet(step->span));
   return Reply::ok();
 }
 
@@ -242,12 +250,11 @@ Reply apply_move(Execution& execution, const StageMove& stage) {
 }
 
 void activate(Execution& execution, const Incoming& step) {
-  Reader in(step.metadata);
-  execution.feeds.adopt(in.bytes(), execution.session_time_ms);
-  std::vector<Session> sessions;
-  while (!in.at_end()) sessions.push_back(get_session(in));
-  if (!in.ok()) sessions.clear();
-  execution.sessions.adopt(step.span, std::move(sessions), execution.session_time_ms);
+  MoveMetadata metadata = MoveMetadata::decode(step.metadata).value_or(MoveMetadata());
+  execution.feeds.adopt(metadata.feeds, execution.session_time_ms);
+  execution.sessions.adopt(step.span, std::move(metadata.sessions), execution.session_time_ms);
+  if (!step.is_flushed && has(execution.rules, feature::kHolds))
+    execution.holds().adopt(metadata.holds, execution.databases[0].from_unix());
   note_arrival(execution.databases[0], step.span);
   if (!step.is_flushed) return;
   execution.notifier.feed_writer = execution.feed_writer;
@@ -371,6 +378,7 @@ Reply learn_slots(Execution& execution, const SlotMap& other) {
   foreign.remove(merged.slots_of(shards.own));
   moves.lost.remove(foreign);
   for (const SlotSpan span : foreign.spans()) execution.feeds.forget(span);
+  forget_holds(execution, foreign);
   hide_moving_slots(shards, databases[0]);
   return Reply::ok();
 }

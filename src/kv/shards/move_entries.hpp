@@ -104,7 +104,7 @@ struct SealMove {
   ChunkId id = {};
   MovedRevisions revisions;
   std::uint64_t keys = 0;
-  std::string_view metadata;  // the encoded feeds and sessions of the moving slots
+  std::string_view metadata;  // the encoded MoveMetadata of the moving slots
   auto fields() { return std::tie(id, revisions, keys, metadata); }
 };
 

@@ -54,7 +54,7 @@ struct Incoming {
   std::uint64_t chunks = 0;    // the number of the last chunk received
   std::uint64_t heard_ms = 0;  // cluster time of the last chunk
   bool is_sealed = false;
-  std::string metadata = {};  // the feeds and sessions from SealMove
+  std::string metadata = {};  // the encoded MoveMetadata from SealMove
   bool is_flushed = false;    // FLUSHDB or FLUSHALL has removed the keys received so far
 };
 

@@ -85,6 +85,7 @@ Keyspace& Databases::find_or_add(std::uint32_t number) {
     keyspace.hold_expiry(keyspaces_.front().holds_expiry());
     keyspace.numbering().set_floor(revision_floor_);
     keyspace.report_to(notifier_, count() - 1);
+    keyspace.keep_up(*holds_);
     keyspace.follow_caches(caches_, feeds_);
     keyspace.stored().tables().set_cold_rule(cold_rule_of(count() - 1));
     resting_.add(keyspace, 1);
@@ -192,6 +193,7 @@ void Databases::exchange(std::uint32_t first, std::uint32_t second) {
   Keyspace& one = (*this)[first];
   Keyspace& other = (*this)[second];
   std::swap(one, other);
+  holds_->swap(first, second);
   one.dirty_keys().note_all();
   other.dirty_keys().note_all();
   one.report_to(notifier_, first);
@@ -214,6 +216,7 @@ void Databases::swap(std::uint32_t first, std::uint32_t second) {
 }
 
 void Databases::clear(StagedKeys staged) {
+  holds_->drop_keys_if([](std::uint32_t /*database*/, std::string_view /*key*/) { return true; });
   for (std::uint32_t number = 0; number < count(); ++number) {
     if (keyspaces_[number].size() > 0) (*this)[number].clear(staged);
   }
@@ -222,6 +225,7 @@ void Databases::clear(StagedKeys staged) {
 void Databases::begin_step() {
   is_used_in_step_.reset();
   is_in_step_ = true;
+  holds_->begin_step();
   for (const std::uint32_t number : active_) keyspaces_[number].begin_step();
 }
 
@@ -229,6 +233,7 @@ void Databases::commit_step() {
   is_in_step_ = false;
   swaps_.clear();
   indexes_before_.reset();
+  holds_->commit_step();
   for (const std::uint32_t number : active_) keyspaces_[number].commit_step();
 }
 
@@ -237,6 +242,7 @@ void Databases::undo_step() {
   is_in_step_ = false;
   for (const auto& [first, second] : swaps_ | std::views::reverse) exchange(first, second);
   swaps_ = {};
+  holds_->undo_step();
   if (indexes_before_) {
     indexes_ = *std::exchange(indexes_before_, {});
     follow_cold_rules();

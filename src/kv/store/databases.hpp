@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -24,7 +25,7 @@ namespace holdfast::kv {
 // The sums of those at rest are kept, and a request pays only for the active ones.
 class Databases {
  public:
-  Databases() : keyspaces_(1), active_{0}, is_active_(1) {}
+  Databases() : keyspaces_(1), active_{0}, is_active_(1) { keyspaces_[0].keep_up(*holds_); }
 
   // Changes of keys in all databases are reported to `notifier` from now on. It must outlive them.
   void report_to(const Notifier& notifier);
@@ -67,6 +68,8 @@ class Databases {
   // The definitions stay with their database's number, also after swap() and clear().
   const IndexDefinitions& indexes() const { return indexes_; }
   void set_indexes(IndexDefinitions indexes);
+  Holds& holds() { return *holds_; }
+  const Holds& holds() const { return *holds_; }
   const Tiering& tiering() const { return tiering_; }
   // Visits all keys if that turns tiering on or off. With tiering, set_indexes() and swap() also
   // visit those of a database whose indexed prefixes change.
@@ -170,7 +173,8 @@ class Databases {
   const Feeds* feeds_ = nullptr;
   std::uint64_t revision_floor_ = 0;
   CacheSettings cache_settings_;
-  std::vector<Cache> caches_;  // the keyspaces point to them
+  std::vector<Cache> caches_;                                 // the keyspaces point to them
+  std::unique_ptr<Holds> holds_ = std::make_unique<Holds>();  // the keyspaces point to it
   IndexDefinitions indexes_;
   std::optional<IndexDefinitions> indexes_before_;  // their first change in the current step
   Tiering tiering_;

@@ -110,6 +110,7 @@ const EntryHandle& Keyspace::insert(const Location& location, EntryHandle entry)
 }
 
 void Keyspace::set(std::string_view key, std::string_view value, std::uint64_t expires_ms) {
+  if (has_holds()) holds_->drop(database_, key);
   const Location location = locate_unexpired(key);
   if (!location.entry) {
     insert(location, EntryHandle(key, value, expires_ms));
@@ -124,6 +125,7 @@ void Keyspace::set(std::string_view key, std::string_view value, std::uint64_t e
 }
 
 void Keyspace::put(EntryHandle entry) {
+  if (has_holds()) holds_->drop(database_, entry->key());
   const Location location = locate_unexpired(entry->key());
   if (!location.entry) {
     insert(location, std::move(entry));
@@ -204,6 +206,7 @@ std::span<char> Keyspace::edit(std::string_view key, std::size_t size, std::size
 }
 
 bool Keyspace::set_expiry(std::string_view key, std::uint64_t expires_ms) {
+  if (has_holds()) holds_->set_expiry(database_, key, expires_ms, expired_until_ms());
   const Location location = locate_unexpired(key);
   if (!location.entry) return false;
   const EntryHandle& entry = **location.entry;
@@ -213,6 +216,7 @@ bool Keyspace::set_expiry(std::string_view key, std::uint64_t expires_ms) {
 }
 
 bool Keyspace::erase(std::string_view key) {
+  if (has_holds()) holds_->drop(database_, key);
   const Location location = locate_unexpired(key);
   if (location.entry) erase_at(location);
   return location.entry.has_value();
@@ -263,6 +267,10 @@ void Keyspace::note_removal_of_all() {
 }
 
 void Keyspace::clear(StagedKeys staged) {
+  if (has_holds()) {
+    holds_->drop_keys_if(
+        [this](std::uint32_t database, std::string_view /*key*/) { return database == database_; });
+  }
   if (size() == 0) return;
   report_change(std::nullopt);
   note_removal_of_all();

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/time_shift.hpp"
+#include "kv/store/holds.hpp"
 #include "kv/store/key_journal.hpp"
 #include "kv/store/key_revisions.hpp"
 #include "kv/store/notifier.hpp"
@@ -140,6 +141,9 @@ class Keyspace {
     database_ = database;
   }
   std::uint32_t database() const { return database_; }
+  // From now on, a key's holds follow its expiry, and are dropped when it is erased or replaced,
+  // even if the key is missing.
+  void keep_up(Holds& holds) { holds_ = &holds; }
   // Reports an event of a key by its name in Redis. Commands call this, because only they know it.
   void report(EventClass kind, std::string_view name, std::string_view key) const {
     if (notifier_ != nullptr) notifier_->happened(kind, name, database_, key);
@@ -261,6 +265,7 @@ class Keyspace {
     if (watcher_) watcher_(key, bytes);
     if (notifier_ != nullptr) notifier_->changed(database_, key, change);
   }
+  bool has_holds() const { return holds_ != nullptr && !holds_->empty(); }
   void note_removal(std::uint16_t slot, std::uint64_t revision);
   void note_removal_of_all();
   void note_cached_use(const Command& command, Args args, bool is_own) const;
@@ -273,6 +278,7 @@ class Keyspace {
   std::uint64_t expired_fields_ = 0;
   const Notifier* notifier_ = nullptr;  // see report_to()
   std::uint32_t database_ = 0;
+  Holds* holds_ = nullptr;  // see keep_up()
   mutable std::optional<std::uint64_t> noted_work_;
   KeyRevisions revisions_;
   StoredKeys stored_;

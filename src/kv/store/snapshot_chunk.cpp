@@ -144,10 +144,12 @@ void put_header(const StateHeader& header, Writer& out) {
   if (has(header.rules, feature::kIndexes)) out.put_bytes(header.indexes);
   // Further fields need `shards` before them even if it is empty, because older backup tools read
   // up to there. See "Newer clusters" in docs/internals/snapshot-format.md.
-  const bool needs_tiering = !header.tiering.empty() || header.clock_offset_ms != 0;
+  const bool needs_offset = header.clock_offset_ms != 0 || !header.pops.empty();
+  const bool needs_tiering = !header.tiering.empty() || needs_offset;
   if (!header.shards.empty() || needs_tiering) out.put_bytes(header.shards);
   if (needs_tiering) out.put_bytes(header.tiering);
-  if (header.clock_offset_ms != 0) out.put(header.clock_offset_ms);
+  if (needs_offset) out.put(header.clock_offset_ms);
+  if (!header.pops.empty()) out.put_bytes(header.pops);
 }
 
 StateHeader get_header(Reader& in) {
@@ -218,6 +220,7 @@ StateHeader get_header(Reader& in) {
   if (!in.at_end() && knows_rest) header.tiering = in.bytes();
   if (!in.at_end() && knows_rest && has(header.rules, feature::kClockOffset))
     header.clock_offset_ms = in.u64();
+  if (!in.at_end() && knows_rest && has(header.rules, feature::kHolds)) header.pops = in.bytes();
   return header;
 }
 

@@ -81,11 +81,17 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               From version 7 on: bytes search indexes, empty if there are none: u32 their number,
 //                 and for each: u32 database, bytes arguments of FT.CREATE (see put_command). Then
 //                 for each alias: u32 database, bytes name, bytes name of its index
-//               The last three fields are left out as long as they are empty or zero, from the end:
+//               The last four fields are left out as long as they are empty or zero, from the end:
 //               bytes ShardState
 //               bytes Tiering: u32 number of members, and for each: u64 node,
 //                 u8 whether it has told its room, u64 room in memory, u64 room on disk
 //               u64 offset of the cluster time from Unix time
+//               bytes pops: u32 number of Testimonies, and for each: u64 process, u64 serial,
+//                 u32 number of runs of unsent pops, and for each run: u64 first, u64 last.
+//                 Then the Holds until the end, for each process and key: u64 process, u64 node,
+//                 u32 database, bytes key, u8 type, u64 cluster time of the expiry,
+//                 u32 number of elements, and for each: bytes value, u64 bits of the score,
+//                   u8 end (0: left or min, 1: right or max), u64 number and u64 note of its Pop
 //   sessions  until the end of the chunk, the session that has been idle longest first:
 //               u64 id, u64 session time of the last use, u64 lowest awaited request,
 //               u32 number of replies, and for each, by ascending request:
@@ -156,6 +162,7 @@ struct StateHeader {
   std::string indexes = {};           // see IndexDefinitions::encoded()
   std::string tiering = {};           // see Tiering::encoded()
   std::uint64_t clock_offset_ms = 0;  // see Keyspace::clock_offset_ms()
+  std::string pops = {};              // see State::encoded_pops()
 
   std::uint64_t unix_ms() const { return TimeShift(clock_offset_ms, 0)(cluster_time_ms); }
 };

@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "base/checksum.hpp"
+#include "kv/shards/move_metadata.hpp"
 #include "kv/store/shifted_times.hpp"
+#include "tools/backup/returned_pops.hpp"
 
 namespace holdfast::tools {
 namespace {
@@ -36,6 +38,20 @@ SlotSet settled_slots_of(const StoreBackup::Part& part) {
   return slots;
 }
 
+// Adds the part's holds to `holds`, with those of the slots that are arriving.
+kv::Testimonies read_pops(const StoreBackup::Part& part, kv::Holds& holds) {
+  const kv::StateHeader& state = part.head.state;
+  Reader in(state.pops);
+  kv::Testimonies testimonies = in.at_end() ? kv::Testimonies() : kv::Testimonies::decode(in);
+  bool is_valid = in.ok() && holds.adopt(in.raw(in.remaining()));
+  if (part.has_arrival) {
+    const auto metadata = kv::MoveMetadata::decode(part.shards.moves.incoming.value().metadata);
+    is_valid &= metadata && holds.adopt(metadata->holds, {state.unix_ms(), state.cluster_time_ms});
+  }
+  if (!is_valid) throw Damage(part.stored.name + " has malformed popped elements");
+  return testimonies;
+}
+
 }  // namespace
 
 SlotSet slots_except(const SlotSet& slots) {
@@ -61,6 +77,7 @@ StoreBackup::StoreBackup(storage::File& file, std::string name, NewerState newer
     parts_.push_back({std::move(stored), std::move(head), std::move(shards)});
   }
   choose_slots();
+  choose_returns();
 }
 
 StoreBackup::StoreBackup(const std::vector<BackupSummary>& heads, std::string name)
@@ -80,6 +97,31 @@ void StoreBackup::choose_slots() {
     missing_[std::max(part.shards.own, kHomeShard)].remove(part.slots);
   }
   std::erase_if(missing_, [](const auto& shard) { return shard.second.empty(); });
+}
+
+// A testimony is in the shard of the client's node, and the holds are in that of their keys.
+void StoreBackup::choose_returns() {
+  std::vector<kv::Testimonies> testimonies;
+  std::vector<kv::Holds> holds(parts_.size());
+  for (std::size_t at = 0; at < parts_.size(); ++at)
+    testimonies.push_back(read_pops(parts_[at], holds[at]));
+  for (std::size_t at = 0; at < parts_.size(); ++at) {
+    Part& part = parts_[at];
+    for (const auto& [process, node] : holds[at].holders()) {
+      kv::Settlement heard;
+      for (const kv::Testimonies& of_shard : testimonies)
+        heard.note =
+            std::ranges::max(heard.note, of_shard.note_of(process), {}, &kv::PopNote::serial);
+      holds[at].for_each_key(process, [&](kv::TakenElements taken) {
+        std::erase_if(taken.elements, [&](const kv::HeldElement& element) {
+          return heard.fate_of(element.number, element.note) != kv::Settlement::Fate::kReturned;
+        });
+        if (!taken.elements.empty() && !taken.has_expired(part.head.state.cluster_time_ms) &&
+            part.slots.contains(taken.database == 0 ? key_slot(taken.key) : kHomeSlot))
+          part.returning.push_back(std::move(taken));
+      });
+    }
+  }
 }
 
 const StoreBackup::Part& StoreBackup::with_catalog() const {
@@ -150,6 +192,8 @@ BackupSummary StoreBackup::read(const Part& part, BackupVisitor visitor, std::ui
       take_pair(database, kv::shifted_pair(pair, shift, buffer));
     };
   }
+  ReturnedPops returns(part.returning, state, visitor.pair);
+  if (take_pair) visitor.pair = std::bind_front(&ReturnedPops::add, &returns);
   const auto take_session = visitor.session;
   SlotSet excluded = slots_except(settled_slots_of(part));
   visitor.slots = part.slots;
@@ -160,13 +204,13 @@ BackupSummary StoreBackup::read(const Part& part, BackupVisitor visitor, std::ui
     };
   }
   BackupSummary summary = or_throw(visit_backup(*part.stored.file, part.stored.name, visitor));
+  if (take_pair) summary.state.keys += returns.finish();
   if (!part.has_arrival || !take_session) return summary;
   const kv::Incoming& step = part.shards.moves.incoming.value();
   excluded = slots_except(SlotSet(step.span));
-  Reader in(step.metadata);
-  for (in.bytes(); !in.at_end();) {
-    kv::Session session = kv::get_session(in);
-    if (!in.ok()) throw Damage(part.stored.name + " has a malformed session");
+  auto metadata = kv::MoveMetadata::decode(step.metadata);
+  if (!metadata) throw Damage(part.stored.name + " has a malformed session");
+  for (kv::Session& session : metadata->sessions) {
     session.used_ms = summary.state.session_time_ms;
     visitor.session(session);
   }

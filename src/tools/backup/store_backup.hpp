@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "kv/store/feeds.hpp"
+#include "kv/store/holds.hpp"
 #include "kv/store/index_definitions.hpp"
 #include "tools/backup/backup_parts.hpp"
 
@@ -24,6 +25,8 @@ class StoreBackup {
     // Whether some of `slots` were still moving to this shard at the time of the backup. The shard
     // had received all their keys, but did not own those slots yet.
     bool has_arrival = false;
+    // The held elements in `slots` whose replies were never sent, as a member has testified.
+    std::vector<kv::TakenElements> returning = {};
   };
 
   // Reads only the beginning of each part. REQUIRES: `file` outlives this object.
@@ -58,6 +61,7 @@ class StoreBackup {
 
  private:
   void choose_slots();
+  void choose_returns();
 
   std::string name_;
   std::vector<Part> parts_;

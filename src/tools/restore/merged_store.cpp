@@ -91,6 +91,7 @@ MergedStore::MergedStore(Environment& environment, const StoreBackup& backup,
   }
   header_.feeds = backup.feeds().encoded();
   header_.shards.clear();
+  header_.pops.clear();  // the keys have the elements that return
   // Drop the records of runaway scripts, whose format may differ between the shards' versions.
   header_.runaways.clear();
   // Forget an import from Redis that was running during the backup. The merged cluster can't resume

@@ -10,6 +10,7 @@
 #include "kv/commands/random_picks.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/scan_page.hpp"
+#include "kv/commands/taking.hpp"
 #include "kv/core/floats.hpp"
 #include "kv/core/reply_items.hpp"
 #include "kv/core/text.hpp"
@@ -214,6 +215,7 @@ Reply do_zincrby(Execution& execution, Args args) {
 Reply do_zrem(Execution& execution, Args args) {
   Keyspace& keyspace = execution.keyspace();
   if (const auto set = find_typed<SortedSet>(keyspace, args[1]); !set) return set.error();
+  execution.holds().drop_members(execution.database, args[1], Type::kSortedSet, args.subspan(2));
   std::int64_t erased = 0;
   edit_typed<SortedSet>(keyspace, args[1], [&](SortedSet& set) {
     for (const std::string_view member : args.subspan(2)) erased += set.erase(member) ? 1 : 0;
@@ -246,6 +248,7 @@ Reply pop_members(Execution& execution, std::string_view key, const SortedSet& s
               return items.add(member.name.view()) && items.add(member.score);
             });
   if (count > 0 && !items.is_too_long()) {
+    note_taken(execution, key, end, items.items());
     edit_typed<SortedSet>(keyspace, key, [&](SortedSet& changed) {
       const std::uint64_t begin = is_min ? 0 : size - count;
       changed.erase(begin, begin + count, keyspace.garbage());
@@ -311,16 +314,17 @@ constexpr Command kSortedSetCommands[] = {
      .run = do_zincrby, .since = "1.2.0", .syntax = "key increment member",
      .summary = "Adds to a member's score, which starts at 0."},
     {.name = "zmpop", .arity = -4, .flags = kFrees, .keys = counted_keys(Use::kTake, 1),
-     .run = do_zmpop, .since = "7.0.0", .syntax = "numkeys key [key ...] <MIN | MAX> [COUNT count]",
+     .is_pop = true, .run = do_zmpop, .since = "7.0.0",
+     .syntax = "numkeys key [key ...] <MIN | MAX> [COUNT count]",
      .summary = "Takes members from the first sorted set that has any."},
     {.name = "zmscore", .arity = -3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_zmscore,
      .since = "6.2.0", .syntax = "key member [member ...]",
      .summary = "Like ZSCORE, for several members."},
     {.name = "zpopmax", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
-     .run = do_zpopmax, .since = "5.0.0", .syntax = "key [count]",
+     .is_pop = true, .run = do_zpopmax, .since = "5.0.0", .syntax = "key [count]",
      .summary = "Takes the highest members out of a sorted set."},
     {.name = "zpopmin", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
-     .run = do_zpopmin, .since = "5.0.0", .syntax = "key [count]",
+     .is_pop = true, .run = do_zpopmin, .since = "5.0.0", .syntax = "key [count]",
      .summary = "Takes the lowest members out of a sorted set."},
     {.name = "zrandmember", .arity = -2, .keys = one_key(Use::kRead), .run = do_zrandmember,
      .work = kOnRandomPicks, .since = "6.2.0", .syntax = "key [count [WITHSCORES]]",

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <compare>
 #include <cstdlib>
 #include <string>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/integer.hpp"
 #include "base/work_meter.hpp"
 #include "kv/core/common_replies.hpp"
+#include "kv/core/range.hpp"
 
 namespace holdfast::kv {
 
@@ -93,6 +95,22 @@ std::uint64_t SortedSetRange::members_before(const SortedSet& set, const End& en
     return find_name(set, end.name, includes_equal);
   }
   return includes_equal ? set.count_up_to(end.name) : set.count_below(end.name);
+}
+
+bool SortedSetRange::covers(const HeldElement& held, std::uint64_t size) const {
+  if (by_ == RangeBy::kRank) {
+    const auto ranks = resolve_indexes(min_.rank, max_.rank, size + 1);
+    if (!ranks) return false;
+    return held.end == kv::End::kFirst ? ranks->first == 0 : ranks->first + ranks->count > size;
+  }
+  const auto compare = [&](const End& end) -> std::partial_ordering {
+    if (end.infinity != 0) return 0 <=> end.infinity;
+    if (by_ == RangeBy::kScore) return held.score <=> end.score;
+    return std::string_view(held.value) <=> end.name;
+  };
+  const bool is_above_min = min_.is_exclusive ? compare(min_) > 0 : compare(min_) >= 0;
+  const bool is_below_max = max_.is_exclusive ? compare(max_) < 0 : compare(max_) <= 0;
+  return is_above_min && is_below_max;
 }
 
 Ranks SortedSetRange::resolve(const SortedSet& set, bool is_reversed) const {

@@ -7,6 +7,7 @@
 #include "collection/sorted_set.hpp"
 #include "kv/core/batch.hpp"
 #include "kv/core/reply.hpp"
+#include "kv/store/holds.hpp"
 
 namespace holdfast::kv {
 
@@ -30,6 +31,8 @@ class SortedSetRange {
   // In a reversed set, rank 0 is the member with the highest score. The result counts from the
   // lowest one anyway.
   Ranks resolve(const collection::SortedSet& set, bool is_reversed = false) const;
+  // Whether the range would contain the held member, if that returned to a set of this size.
+  bool covers(const HeldElement& held, std::uint64_t size) const;
 
  private:
   // One end of the range. Only the fields for `by_` are set.
