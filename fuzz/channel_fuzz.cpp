@@ -4,6 +4,7 @@
 
 #include "node/channel_pair.hpp"
 #include "node/forwarding/messages.hpp"
+#include "node/pops/messages.hpp"
 
 namespace holdfast::node {
 namespace {
@@ -54,7 +55,8 @@ void feed_frames(std::string_view input) {
 void check_input(std::string_view input) {
   using namespace forwarded;
   check_messages<QuestionMessage, AnswerMessage, Attach, Detach, Dropped, Request, EndWait,
-                 SubscriptionChange, Prefixes, Barrier, Results, ResultsTaken, Interrupted>(input);
+                 SubscriptionChange, Prefixes, Barrier, Results, ResultsTaken, Interrupted,
+                 PopNoteMessage, PopInquiry, PopInquiryAnswer, PopReminder>(input);
   feed_frames(input);
   UnreliableChannel channel;
   for (Reader in(input); !in.at_end();) {

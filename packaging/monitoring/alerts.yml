@@ -237,7 +237,7 @@ groups:
       - alert: HoldfastNeedsDoctor
         expr: >
           max by (job, namespace, shard, check)
-          (holdfast_problems{check=~"lost_writes|lease_lost|old_shard|index_memory|index_backlog|broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
+          (holdfast_problems{check=~"lost_writes|jobs_waiting|lease_lost|old_shard|index_memory|index_backlog|broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
           or max by (job, namespace, check)
           (holdfast_problems{check=~"catalog_behind|shard_clock|move_stuck|shard_not_added|shared_machine|uneven"}) > 0
         for: 30m

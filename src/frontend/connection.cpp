@@ -14,6 +14,7 @@
 #include "frontend/requests/shard_checks.hpp"
 #include "frontend/shards/sharded_executor.hpp"
 #include "kv/request/transaction.hpp"
+#include "replica/write_queue.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -158,6 +159,7 @@ void Connection::answer(replica::Completion& completion) {
   kv::Reply& reply = completion.reply;
   ReplyQueue& replies = c_.out.replies;
   note_progress();
+  if (!c_.pops.admits(request, reply)) reply = replica::withdrawn_reply();
   order_.note_answer(completion);
   departure_.note_answer();
   c_.auditor.note_answer(request, reply);
@@ -255,6 +257,7 @@ void Connection::note_hang_up(std::optional<Instant> now) {
   const Duration hand_over = config::outage_time(c_.settings);
   if (!c_.settings.tls.certificate.empty() && c_.now - client.connected_at < hand_over)
     client.waits_since = client.connected_at - hand_over;
+  c_.pops.note_hang_up();
   maybe_withdraw_writes();
 }
 
@@ -279,6 +282,7 @@ void Connection::disconnect() {
 }
 
 void Connection::drop_input() {
+  c_.pops.note_dismissal();
   c_.client.closing = true;
   end_of_input();
 }
@@ -319,6 +323,7 @@ void Connection::end_turn(Instant now) {
 
 SplicedText Connection::take_output() {
   SplicedText output = departure_.with_probe(c_.out.take());
+  if (!output.empty() && !c_.out.overflowed) c_.pops.send();
   const std::size_t bytes = output.size();
   c_.services.shared.statistics.sent(c_.now, bytes);
   c_.client.totals.bytes_out += bytes;

@@ -90,7 +90,9 @@ class Connection {
   // Must be called when no further reply will be passed to complete(); see Auditor::give_up().
   void give_up_requests() { c_.auditor.give_up(); }
   // Whether the client has closed, and a write of it has not ended yet.
-  bool has_abandoned_writes() const { return order_.has_abandoned_writes(); }
+  bool has_abandoned_writes() const {
+    return order_.has_abandoned_writes() || c_.pops.awaits_result();
+  }
   // Whether a request of another client waits for a write in this closed connection's input.
   bool is_input_awaited() const { return order_.is_input_awaited(); }
   // Sets the reply to the request that was submitted to LocalReplica with this number.

@@ -119,6 +119,19 @@ struct CacheFacts {
   std::uint64_t evicted_keys = 0;  // since the node was started
 };
 
+// The popped elements that may go back, but wait for a node that is down.
+struct WaitingPops {
+  std::uint64_t elements = 0;
+  std::string nodes = {};  // for example "node 2 and node 1 of shard 3"
+};
+
+// The counts of elements begin at the node's start; see kv::PopCounts.
+struct PopFacts {
+  std::uint64_t returned = 0;
+  std::uint64_t in_doubt = 0;
+  WaitingPops waiting = {};
+};
+
 // Totals over all search indexes. `most_failures` names the index with the most failures, and
 // `without_memory` an index that was dropped for lack of memory. Each is empty if there is none.
 struct IndexFacts {
@@ -320,6 +333,7 @@ struct Facts {
   MoveFacts moves = {};
   IndexFacts indexes = {};
   TieringFacts tiering = {};
+  PopFacts pops = {};
 
   // The size of the data, including the cold values, which a snapshot does not contain.
   std::uint64_t whole_data_bytes() const { return load.data_bytes + tiering.cold_bytes; }
@@ -447,6 +461,10 @@ void for_each_field(AnyFacts& facts, const Visit& visit) {
   visit("wrong_data", facts.obstacles.wrong_data);
   visit("cluster_time_ahead_ms", facts.cluster_time_ahead_ms);
   visit("blocking_suspects", facts.raft.blocking_suspects);
+  visit("pops_returned", facts.pops.returned);
+  visit("pops_in_doubt", facts.pops.in_doubt);
+  visit("pops_waiting", facts.pops.waiting.elements);
+  visit("pops_waiting_for", facts.pops.waiting.nodes);
 }
 
 struct Member {

@@ -282,6 +282,18 @@ void write_tiering(Exposition& out, const TieringFacts& tiering, const ColdSampl
           cold.is_halted);
 }
 
+void write_pops(Exposition& out, const PopFacts& pops) {
+  out.one("pops_returned_total",
+          "Popped elements that went back, because their replies were never sent. All nodes count "
+          "the same.",
+          pops.returned);
+  out.one("pops_in_doubt_total",
+          "Popped elements that stayed popped, although their replies may never have been sent.",
+          pops.in_doubt);
+  out.one("pops_waiting", "Popped elements that may go back, but wait for a node that is down.",
+          pops.waiting.elements);
+}
+
 void write_caches(Exposition& out, const Sample& sample) {
   out.one("evicted_keys_total", "Evicted keys. All nodes count the same.",
           sample.view.own().caches.evicted_keys);
@@ -374,6 +386,7 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
   write_memory(out, *sample);
   write_tiering(out, sample->view.own().tiering, sample->cold);
   write_caches(out, *sample);
+  write_pops(out, sample->view.own().pops);
   write_indexes(out, *sample);
   write_scripts(out, *sample);
   write_traffic(out, sample->traffic, sample->view.own().load);

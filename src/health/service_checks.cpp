@@ -96,6 +96,26 @@ void check_old_shard(const View& view, Problems& found) {
   }
 }
 
+// A member that is behind or cut off is ignored, because it may see the wrong nodes as down.
+void check_waiting_pops(const View& view, Problems& found) {
+  const WaitingPops* most = nullptr;
+  for (const Member& member : view.members) {
+    const Facts* facts = member.current();
+    if (facts == nullptr || !facts->raft.is_caught_up || !facts->raft.has_majority) continue;
+    if (facts->pops.waiting.elements > (most == nullptr ? 0 : most->elements))
+      most = &facts->pops.waiting;
+  }
+  if (most == nullptr) return;
+  found.push_back({"jobs_waiting",
+                   Problem::Severity::kWarning,
+                   {},
+                   fmt::format("Jobs wait for {}, which went down during pops of its clients. The "
+                               "elements that may go back to their keys: {}.",
+                               most->nodes, most->elements),
+                   "Start that node again. If it is lost for good, replace it, or take it out with "
+                   "`holdfast member remove`."});
+}
+
 void check_pause(const Member& member, Problems& found) {
   const ObstacleFacts& obstacles = member.facts->obstacles;
   if (obstacles.paused_ms == 0) return;
@@ -206,6 +226,7 @@ std::vector<Problem> examine_service(const View& view) {
   check_shard_refusal(view, found);
   check_old_shard(view, found);
   check_import(view, found);
+  check_waiting_pops(view, found);
   for (const Member& member : view.members) {
     if (member.current() != nullptr) check_pause(member, found);
   }

@@ -16,6 +16,7 @@
 #include "kv/state/script_guard.hpp"
 #include "node/exchange/drift.hpp"
 #include "node/moves/move_facts.hpp"
+#include "node/pops/waiting_pops.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {
@@ -189,6 +190,9 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   facts.disk.read_refusal = node_.replica.read_refusal();
   facts.disk.write_refusal = node_.replica.write_refusal();
   facts.disk.refuses_deletes = !node_.replica.can_log_reads();
+  facts.pops = {.returned = status.removals.pops_returned,
+                .in_doubt = status.removals.pops_in_doubt,
+                .waiting = find_waiting_pops(node_, services_.cluster)};
   facts.caches.evicted_keys = status.removals.keys_evicted;
   for (const replica::CacheStatus& cache : status.caches) {
     facts.caches.bytes += cache.bytes;

@@ -32,7 +32,10 @@ Node::Node(Options& options, Start start, Environment& environment)
       node_(options, start, environment),
       channels_(node_, start.seed),
       shards_(node_, clients_, shared_, channels_, questions_, start),
-      services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, shards_, start),
+      pops_(node_, channels_, shared_.pops, {shards_.links(), shards_.calls(), shards_.router()},
+            start.seed),
+      services_(node_, clients_, delivery_, shutdown_, cross_node_, health_, shards_,
+                pops_.settler(), start),
       identity_(node_, shutdown_, start),
       put_back_(node_, start),
       founder_(node_, identity_, start),
@@ -101,6 +104,7 @@ void Node::reload_options(const config::Change& change) {
 
 void Node::close_clients() {
   clients_.close_all();
+  pops_.stop();
   if (sentinel_) sentinel_->clients().close_all();
   audit_.record_stop();
 }
@@ -189,6 +193,7 @@ void Node::process() {
     node_.replica.forget_client(client);
     shards_.forget_client(client);
   }
+  shared_.pops.end_turn(now);
   shards_.flush(now);
   node_.replica.hold_results(delivery_.is_behind() || clients_.is_congested() ||
                              shards_.is_congested());
@@ -221,6 +226,7 @@ void Node::follow_presence(Instant now) {
 void Node::tell_peers(Instant now) {
   if (node_.exit) return;
   cross_node_.subscribers.end_turn(now);
+  pops_.end_turn(now);
   if (node_.own_writes.end_turn(now)) {
     note_memory();
     distribute(node_.replica.take_urgent(node_.now()));
@@ -292,6 +298,7 @@ void Node::distribute(replica::Output output) {
   for (replica::LongRead& read : output.long_reads) node_.environment.run(std::move(read));
   if (!output.cold_reads.empty()) node_.environment.run(std::move(output.cold_reads));
   outages_.date(output.messages);
+  pops_.flush();
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
   node_.own_writes.completed(output.completions);
   shards_.take_output(output);
@@ -308,7 +315,7 @@ Instant Node::next_deadline() const {
                    cross_node_.subscribers.next_deadline(), defragmenter_.next_deadline(),
                    shards_.next_deadline(), channels_.next_deadline(), questions_.next_deadline(),
                    role_news_.next_deadline(), audit_.next_deadline(), put_back_.next_deadline(),
-                   sentinel_ ? sentinel_->next_deadline() : Instant::max()});
+                   pops_.next_deadline(), sentinel_ ? sentinel_->next_deadline() : Instant::max()});
 }
 
 void Node::set_wall_clock(Instant now) {

@@ -12,6 +12,7 @@
 #include "node/lifecycle/put_back_watch.hpp"
 #include "node/lifecycle/recovery.hpp"
 #include "node/outages.hpp"
+#include "node/pops/pops.hpp"
 #include "node/sentinel.hpp"
 #include "node/services.hpp"
 
@@ -147,6 +148,7 @@ class Node final : public PeerEvents {
   CrossNodeClients cross_node_{node_, questions_, shared_, settings_, for_clients_};
   HealthCollector health_{node_, shutdown_, settings_, for_clients_};
   Shards shards_;
+  Pops pops_;
   Services services_;
   frontend::NodeServices for_clients_{
       node_.replica.machine(), shared_, services_, services_, services_, clients_, audit_, nullptr,

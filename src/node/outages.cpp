@@ -151,7 +151,8 @@ void Outages::set_out_of_touch(Instant now, bool is_out) {
 }
 
 void Outages::tell_clients(Instant now) {
-  const bool has_outage = (has_stalled_ || is_out_of_touch_) && !is_alone();
+  abandoned_.set_alone(is_alone());
+  const bool has_outage = has_stalled_ || is_out_of_touch_;
   if (std::exchange(has_outage_, has_outage) == has_outage) return;
   abandoned_.note_outage(has_outage ? Instant::max() : now);
   if (has_outage) clients_.tell_all(now, &frontend::Connection::note_outage);
@@ -165,7 +166,7 @@ void Outages::end_turn(Instant now) {
   // The closes that have come during a stall in this turn are seen only in the next one.
   has_stalled_ = now > turn_due_;
   tell_clients(now);
-  turn_due_ = is_alone() ? Instant::max() : now + config::outage_time(node_.options);
+  turn_due_ = now + config::outage_time(node_.options);
   abandoned_.expect_turn_by(turn_due_);
 
   if (sent_.is_reported || now < sent_.report_due || !leadership_.leader) return;

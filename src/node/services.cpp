@@ -23,11 +23,13 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
       Overload{
           [&](const frontend::Write& write) {
             cross_node_.subscribers.submit_changes();
+            settler_.before_write();
             kv::Call call = write.call;
             call.sender = sender_in(call);
             if (!kv::has(node_.rules(), kv::feature::kForwarding)) call.routing = {};
             // The forwarding node's shard may have raised its rules before this shard.
             if (!kv::has(node_.rules(), kv::feature::kScriptAddress)) call.limits.address = {};
+            if (!call.pop.empty() && !kv::has(node_.rules(), kv::feature::kHolds)) call.pop = {};
             if (shards_.take_write(key, call)) return;
             node_.replica.submit_write(now(write.at), key, call);
             cross_node_.waiters.write_submitted(call);

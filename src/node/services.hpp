@@ -5,6 +5,7 @@
 #include "node/exchange/cross_node_clients.hpp"
 #include "node/health_collector.hpp"
 #include "node/lifecycle/shutdown.hpp"
+#include "node/pops/settler.hpp"
 #include "node/shards.hpp"
 
 namespace holdfast::node {
@@ -15,7 +16,7 @@ class Services final : public frontend::LocalReplica,
                        public frontend::Process {
  public:
   Services(Context& node, Clients& clients, Delivery& delivery, Shutdown& shutdown,
-           CrossNodeClients& cross_node, HealthCollector& health, Shards& shards,
+           CrossNodeClients& cross_node, HealthCollector& health, Shards& shards, Settler& settler,
            const Start& start)
       : node_(node),
         clients_(clients),
@@ -24,6 +25,7 @@ class Services final : public frontend::LocalReplica,
         cross_node_(cross_node),
         health_(health),
         shards_(shards),
+        settler_(settler),
         port_(start.client_address.port),
         log_changes_users_(start.initial.log_changes_users),
         run_id_(run_id_of(start.seed)) {
@@ -95,6 +97,7 @@ class Services final : public frontend::LocalReplica,
   CrossNodeClients& cross_node_;
   HealthCollector& health_;
   Shards& shards_;
+  Settler& settler_;
   const std::uint16_t port_;
   const bool log_changes_users_;  // the Raft log found at startup has changes to ACL users
   const std::string run_id_;

@@ -57,6 +57,7 @@ class Shards {
   ForwardingHost& host() { return host_; }
   StoreRules& rules() { return rules_; }
   ShardGate& gate() { return gate_; }
+  ShardCalls& calls() { return calls_; }
   const ShardLinks& links() const { return links_; }
 
  private:

@@ -141,6 +141,18 @@ void Machine::store_counts(const storage::Counts& counts) {
   });
 }
 
+node::BootMemory Machine::map_pop_notes(std::size_t size) {
+  const std::string path = options_.data + "/pops";
+  const MappedFile& file = pop_notes_.emplace(path, size);
+  if (file.bytes().empty()) {
+    spdlog::warn(
+        "can't map {}: {}. If this process crashes, only other members can tell which popped "
+        "elements it has not delivered",
+        path, file.error());
+  }
+  return {file.bytes(), boot_id()};
+}
+
 void Machine::run_turn() {
   Instant deadline = node_.next_deadline();
   if (io_threads_) {

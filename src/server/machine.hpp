@@ -12,6 +12,7 @@
 #include "server/cold_read_threads.hpp"
 #include "server/heap.hpp"
 #include "server/log_thread.hpp"
+#include "server/mapped_file.hpp"
 #include "server/net/client_sockets.hpp"
 #include "server/net/event_loop.hpp"
 #include "server/net/peer_network.hpp"
@@ -73,6 +74,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   void write_log(std::vector<raft::Persist> batches) override { log_.write(std::move(batches)); }
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void store_counts(const storage::Counts& counts) override;
+  node::BootMemory map_pop_notes(std::size_t size) override;
   void run(std::vector<replica::SnapshotJob> jobs) override { snapshots_.run(std::move(jobs)); }
   void run(replica::LongRead read) override;
   void run(std::vector<kv::ColdRead> reads) override;
@@ -129,6 +131,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   Sensors* sensors_;
   const health::AskBusy busy_;
   AuditThread* audit_;
+  std::optional<MappedFile> pop_notes_;
   node::Node node_;
   const storage::DataFolder folder_;  // holds the lock until all other parts are destroyed
   Arrivals arrivals_{loop_};

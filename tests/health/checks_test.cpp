@@ -215,6 +215,11 @@ std::vector<Fault> faults_of_one_node() {
          f.disk.audit = {7, "no space"};
        },
        "no space"},
+      {"jobs_waiting",
+       [](Member&, Facts& f) {
+         f.pops.waiting = {7, "node 2"};
+       },
+       "Jobs wait for node 2"},
       {"lost_files", [](Member&, Facts& f) { f.disk.lost_files = "/data/log"; }, "/data/log"},
       {"lost_writes", [](Member&, Facts& f) { f.disk.lost_writes = "/data/damaged-2"; },
        "Node 3 has set them aside in /data/damaged-2"},

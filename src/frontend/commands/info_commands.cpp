@@ -14,6 +14,7 @@
 #include "frontend/core/cluster_view.hpp"
 #include "kv/core/info_text.hpp"
 #include "kv/index/indexer.hpp"
+#include "kv/store/holds.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -273,6 +274,9 @@ void stats(const Facts& facts, Section& section) {
   section.add("expired_keys", removals.keys_expired);
   section.add("evicted_keys", removals.keys_evicted);
   section.add("evicted_scripts", removals.scripts_evicted);
+  section.add("pops_returned", removals.pops_returned);
+  section.add("pops_in_doubt", removals.pops_in_doubt);
+  section.add("pops_held_bytes", facts.call.services.machine.holds().bytes());
   section.add("sync_full", facts.cluster.status.snapshots_accepted);
   add_defragmentation(facts, section);
   section.add("keyspace_hits", statistics.keyspace_hits());

@@ -21,6 +21,7 @@
 #include "frontend/shared/cursors.hpp"
 #include "frontend/shared/index_pace.hpp"
 #include "frontend/shared/login_delays.hpp"
+#include "frontend/shared/pop_ledger.hpp"
 #include "frontend/shared/script_sources.hpp"
 #include "frontend/shared/statistics.hpp"
 #include "frontend/shared/subscriptions.hpp"
@@ -252,6 +253,7 @@ struct SharedState {
   Tracking tracking;
   Waiters waiters;
   AbandonedWrites abandoned_writes;
+  PopLedger pops;
   LoginDelays login_delays;
   ScriptSources script_sources;
   Cursors cursors;

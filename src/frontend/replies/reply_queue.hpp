@@ -81,6 +81,8 @@ class ReplyQueue {
   void put(kv::Reply reply, Form form);
   // The number that the next request will get.
   std::uint64_t next_number() const { return first_ + places_.size(); }
+  // The replies to all requests before this one have been written or discarded.
+  std::uint64_t first_unwritten() const { return first_; }
   // Returns null if the last request is pending. REQUIRES: the queue is not empty.
   const kv::Reply* last_reply() const {
     const std::optional<kv::Reply>& reply = places_.back().reply;

@@ -111,13 +111,20 @@ bool BlockedCommand::look(const std::optional<kv::Waiting>& how) {
   return true;
 }
 
+void BlockedCommand::submit_try(kv::Call call) {
+  c_.pops.mark(request(), call);
+  c_.services.replica.submit({c_.client.id, request()}, Write{call});
+}
+
 void BlockedCommand::forward(FarRequest::Kind kind) {
   wait_->is_far = wait_->is_trying = true;
   wait_->is_rejoining = kind == FarRequest::Kind::kWait;
   c_.services.shared.waiters.set_far(c_.client.id, true);
   const bool has_place = c_.services.shared.waiters.contains(c_.client.id);
-  c_.far_tries->forward_try(request(), wait_->call.with(views(wait_->words)), kind,
-                            has_place ? wait_->place : 0);
+  const auto words = views(wait_->words);
+  kv::Call call = wait_->call.with(words);
+  if (kind != FarRequest::Kind::kWait) c_.pops.mark(request(), call);
+  c_.far_tries->forward_try(request(), call, kind, has_place ? wait_->place : 0);
 }
 
 void BlockedCommand::note_far_wait(FarWait far) {
@@ -162,9 +169,11 @@ bool BlockedCommand::follow_slot(Reply& reply) {
   }
   const auto words = views(wait_->words);
   const kv::Call call = wait_->call.with(words);
-  const bool is_read = !call.row->is_write() && !call.once;
-  c_.services.replica.submit({c_.client.id, request()},
-                             is_read ? Request(Read{call}) : Request(Write{call}));
+  if (call.row->is_write() || call.once) {
+    submit_try(call);
+  } else {
+    c_.services.replica.submit({c_.client.id, request()}, Read{call});
+  }
   return true;
 }
 
@@ -174,15 +183,26 @@ void BlockedCommand::join_waiters(kv::Waiting waiting) {
   c_.services.shared.waiters.set_far(c_.client.id, wait_->is_far);
 }
 
+// Whether this node's trouble has delayed the answer well beyond the client's timeout. Libraries
+// close the connection then, but after a partition their close arrives only seconds later.
+bool BlockedCommand::is_overdue() {
+  constexpr Duration kDelayMax = std::chrono::milliseconds(500);
+  if (!c_.services.shared.abandoned_writes.had_trouble_since(wait_->since, c_.now)) return false;
+  const auto how = waiting();
+  return how && deadline_of(wait_->since, how->timeout_ms) < c_.now - kDelayMax;
+}
+
 bool BlockedCommand::keeps_waiting(replica::Completion& completion) {
   Waiters& waiters = c_.services.shared.waiters;
   Reply& reply = completion.reply;
+  const bool is_too_late = c_.pops.awaits_result() && !reply.is_error() && !reply.is_null() &&
+                           is_overdue() && c_.pops.give_back(request());
+  if (is_too_late || !c_.pops.admits(request(), reply)) reply = Reply::null_array();
   if (std::exchange(wait_->is_looking, false)) {
     completion.timings = {};  // they are about another command
     const bool may_write = !reply.is_error() && !c_.client.closing && !c_.services.shared.pause;
     if (may_write && !key_if_futile(waiting())) {
-      const auto words = views(wait_->words);
-      c_.services.replica.submit({c_.client.id, request()}, Write{wait_->call.with(words)});
+      submit_try(wait_->call.with(views(wait_->words)));
       return true;
     }
     if (!reply.is_error()) reply = Reply::null_array();
@@ -251,7 +271,7 @@ std::optional<Reply> BlockedCommand::try_again() {
     // was the newest one at some time since then, so XREAD is linearizable without the leader.
     c_.services.replica.submit(key, Read{call, Duration::max(), c_.long_read_encoder()});
   } else if (wait_->is_early || !look(waiting())) {
-    c_.services.replica.submit(key, Write{call});
+    submit_try(call);
   }
   return std::nullopt;
 }
@@ -284,6 +304,7 @@ void BlockedCommand::client_is_gone() {
 }
 
 void BlockedCommand::finish() {
+  c_.pops.give_back(request());
   if (wait_->is_far) c_.far_tries->withdraw(request());
   c_.services.shared.waiters.remove(c_.client.id);
   c_.is_blocked = false;

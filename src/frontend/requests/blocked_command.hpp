@@ -78,7 +78,9 @@ class BlockedCommand {
   std::optional<kv::Waiting> waiting();
   std::optional<std::string> key_if_futile(const std::optional<kv::Waiting>& how) const;
   bool look(const std::optional<kv::Waiting>& how);
+  void submit_try(kv::Call call);
   void forward(FarRequest::Kind kind);
+  bool is_overdue();
   bool follow_slot(kv::Reply& reply);
   void end_early_try(kv::Reply& reply);
   void join_waiters(kv::Waiting waiting);

@@ -9,6 +9,7 @@
 #include "frontend/core/log_work.hpp"
 #include "frontend/replies/output.hpp"
 #include "frontend/requests/auditor.hpp"
+#include "frontend/requests/client_pops.hpp"
 #include "frontend/requests/earlier_requests.hpp"
 #include "frontend/requests/executor.hpp"
 #include "resp/request_parser.hpp"
@@ -83,6 +84,7 @@ struct ConnectionContext {
   std::size_t backlog_bytes = 0;     // input not yet given to Connection::receive()
   LogWork log_work = {};
   Auditor auditor = Auditor(client, settings, services);
+  ClientPops pops = ClientPops(services.shared, client, out.replies, now);
   std::unique_ptr<Executor> executor = {};
   FarTries* far_tries = nullptr;      // is set while the store has several shards
   bool is_blocked = false;            // a blocking command such as BLPOP is under way

@@ -110,8 +110,15 @@ Verdict DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
   }
   // The executor may take over the command to route it to a shard, and `blocked_` may take over a
   // blocking command. Any other command is submitted here.
-  if (!c_.executor->take(request, call, writes) && !blocked_.begin(request, call))
-    submit(request, call, *path);
+  if (BlockedCommand::may_wait(call)) {
+    if (!c_.executor->take(request, call, writes) && !blocked_.begin(request, call)) {
+      c_.pops.mark(request, call);
+      submit(request, call, *path);
+    }
+  } else {
+    c_.pops.mark(request, call);
+    if (!c_.executor->take(request, call, writes)) submit(request, call, *path);
+  }
   return Verdict::done();
 }
 

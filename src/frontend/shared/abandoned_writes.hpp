@@ -49,8 +49,13 @@ class AbandonedWrites {
   void note_outage(Instant until) { outage_until_ = until; }
   // The node has stalled if its present turn has not ended by this time.
   void expect_turn_by(Instant time) { turn_due_ = time; }
-  bool had_outage_since(Instant since, Instant now) const {
+  bool had_trouble_since(Instant since, Instant now) const {
     return outage_until_ > since || now > turn_due_;
+  }
+  // The clients of a store's only node can't go elsewhere, so its trouble counts as no outage.
+  void set_alone(bool is_alone) { is_alone_ = is_alone; }
+  bool had_outage_since(Instant since, Instant now) const {
+    return !is_alone_ && had_trouble_since(since, now);
   }
 
   // Returns true if `client` must wait for an abandoned write that is in `stage` and uses one of
@@ -88,6 +93,7 @@ class AbandonedWrites {
   Instant progress_at_;
   Instant outage_until_;
   Instant turn_due_ = Instant::max();
+  bool is_alone_ = false;
 };
 
 }  // namespace holdfast::frontend

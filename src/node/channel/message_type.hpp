@@ -23,6 +23,12 @@ enum class MessageType : std::uint8_t {
   kResults = 24,
   kResultsTaken = 25,
   kInterrupted = 26,
+
+  // The structs for the following types are in node/pops/messages.hpp.
+  kPopNote = 32,
+  kPopInquiry = 33,
+  kPopInquiryAnswer = 34,
+  kPopReminder = 35,
 };
 
 }  // namespace holdfast::node

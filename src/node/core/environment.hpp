@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,12 @@ struct AuditStamp {
   std::uint64_t unix_ms = 0;
   NodeId node;
   std::uint64_t shard = 0;
+};
+
+// Memory whose contents outlive the process. After a power failure they may be older ones.
+struct BootMemory {
+  std::span<char> bytes = {};
+  std::uint64_t boot = 0;  // differs after each boot of the machine; zero only without `bytes`
 };
 
 // The connection to one client, provided by the environment. It reports events to the Client that
@@ -83,6 +90,9 @@ class Environment {
   // Writes the counts beside the log, which must not wait for them. Node::counts_stored() is called
   // when that is done. REQUIRES: the previous write is done.
   virtual void store_counts(const storage::Counts& /*counts*/) {}
+  // Returns this many bytes for node::NoteFile, or none if that fails. The node calls this once,
+  // from its constructor.
+  virtual BootMemory map_pop_notes(std::size_t /*size*/) { return {}; }
   // Runs the jobs in order. Node::snapshot_done() is called for each job that has a result.
   virtual void run(std::vector<replica::SnapshotJob> jobs) = 0;
   // Executes the read while the node continues. Node::read_done() is called with the result.

@@ -1,0 +1,43 @@
+#pragma once
+
+#include "node/pops/settler.hpp"
+
+namespace holdfast::node {
+
+// Holds all of a node's components that make a pop a delivery; see docs/internals/pops.md.
+class Pops final : private frontend::PopLedger::Notes {
+ public:
+  Pops(Context& node, Channels& channels, frontend::PopLedger& ledger, Settler::OtherShards shards,
+       std::uint64_t seed);
+
+  Settler& settler() { return settler_; }
+  // Sends the queued notes. Must be called before messages that may contain pops are sent.
+  void flush() override {
+    if (std::exchange(has_queued_note_, false))
+      node_.environment.send(std::exchange(node_.outbox, {}));
+  }
+  // Must be called before OwnWrites::end_turn().
+  void end_turn(Instant now);
+  Instant next_deadline() const {
+    return ledger_.is_on() ? settler_.next_deadline() : Instant::max();
+  }
+  // Must be called when all connections to clients are closed.
+  void stop();
+
+ private:
+  void keep(const kv::PopNote& note) override { file_.keep(note); }
+  void tell(const kv::PopNote& note) override;
+  void follow_rules();
+  void log_counts(Instant now);
+
+  Context& node_;
+  frontend::PopLedger& ledger_;
+  NoteFile file_;
+  Witness witness_;
+  Settler settler_;
+  bool has_queued_note_ = false;
+  kv::PopCounts logged_;
+  Instant log_at_;
+};
+
+}  // namespace holdfast::node
