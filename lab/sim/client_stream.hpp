@@ -23,7 +23,7 @@ class NodeStream final : public node::ClientStream {
   // nobody reads only after it has sent something.
   void closed_by_client() {
     read_arrived();
-    if (id_ % 2 == 0 || std::exchange(has_ended_, true)) return reset();
+    if (id_ % 2 == 0 || !unsent_.empty() || std::exchange(has_ended_, true)) return reset();
     if (client_ != nullptr) client_->ended();
   }
   bool is_open() const { return is_open_; }
@@ -31,9 +31,17 @@ class NodeStream final : public node::ClientStream {
   void deliver() {
     if (is_reading_) read_arrived();
     if (is_reset_due_) reset();
+    if (client_ == nullptr || unsent_.empty() || has_hung_up_ || streams_.is_full(id_)) return;
+    streams_.send_to_client(id_, std::exchange(unsent_, {}));
+    client_->sent(environment_.now());
   }
 
   bool send(std::string bytes) override {
+    if (!has_ended_) streams_.note_handed_over(bytes);
+    if (streams_.is_full(id_)) {
+      unsent_ = std::move(bytes);
+      return false;
+    }
     streams_.send_to_client(id_, bytes);
     is_reset_due_ = has_ended_;
     return true;
@@ -66,6 +74,7 @@ class NodeStream final : public node::ClientStream {
   bool has_ended_ = false;
   bool is_reset_due_ = false;
   std::string unread_;
+  std::string unsent_;  // while the socket is full
 };
 
 }  // namespace holdfast::sim

@@ -144,7 +144,8 @@ void Clients::check_data() {
   if (feed_client_ != nullptr) feed_client_->check_copy();
   for (const auto& [exactly_once, jobs] : jobs_) {
     if (jobs.put() == 0) continue;
-    jobs.check(texts_of(world_.insist({"LRANGE", QueueClient::key(exactly_once), "0", "-1"})));
+    jobs.check(texts_of(world_.insist({"LRANGE", QueueClient::key(exactly_once), "0", "-1"})),
+               !exactly_once && world_.has_lost_machine());
   }
   check_appends();
   check_expired();

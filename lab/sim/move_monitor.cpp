@@ -214,7 +214,7 @@ void MoveMonitor::follow_owners(ShardId shard, const kv::StateMachine& state, Se
 void MoveMonitor::aim_at(const std::string& entry, ShardId source, ShardId target, double chance) {
   constexpr std::uint64_t kAimedFault = std::uint64_t{52} << 56;  // event tag for Events::at()
   world_.counters().add("moves: " + entry);
-  if (!world_.has_faults() || !rng_.chance(chance)) return;
+  if (!world_.has_faults() || !world_.plan().aims_at_moves || !rng_.chance(chance)) return;
   world_.counters().add("moves: faults aimed at " + entry);
   const ShardId victim = rng_.chance(0.6) ? source : target;
   const Fault fault{

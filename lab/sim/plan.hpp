@@ -131,7 +131,8 @@ struct Plan {
   std::uint32_t old_rules = kv::feature::kShards.since;  // those of that version
 
   std::vector<Workload> workloads;
-  bool has_moves = true;  // with shards, an operator moves slots while the faults last
+  bool has_moves = true;      // with shards, an operator moves slots while the faults last
+  bool aims_at_moves = true;  // further faults strike at the log entries of moves
   // Instead of moving slots, that operator keeps removing the last shard and adding it back.
   bool regrows = false;
   bool has_clients = true;  // the following ones run; see Clients

@@ -93,6 +93,7 @@ VirtualDisk Process::replace_disk(VirtualDisk disk) {
   CHECK(!program_);
   disk.set_space(disk_size_);
   stored_counts_ = {};
+  pop_notes_.erase();
   return std::exchange(disk_, std::move(disk));
 }
 
@@ -128,6 +129,7 @@ void Process::crash(bool power_lost) {
         rng_.pick(std::vector{VirtualDisk::Unsynced::kLost, VirtualDisk::Unsynced::kRandom,
                               VirtualDisk::Unsynced::kRandom});
     disk_.power_on(kept, rng_.prng());
+    pop_notes_.lose_power();
   } else {
     disk_.kill_process();
   }
@@ -362,6 +364,7 @@ void Process::log(node::LogLevel level, const std::string& line) {
 }
 
 void Process::write_log(std::vector<raft::Persist> batches) {
+  pop_notes_.write_back();
   spend(cost_of_bytes(bytes_of(batches)));
   surroundings_.written(*this, batches);
   log_->write(std::move(batches));

@@ -9,6 +9,7 @@
 #include "sim/client_stream.hpp"
 #include "sim/clock.hpp"
 #include "sim/log_pipe.hpp"
+#include "sim/mapped_memory.hpp"
 #include "sim/observer.hpp"
 #include "sim/program.hpp"
 #include "sim/snapshot_pipe.hpp"
@@ -120,6 +121,8 @@ class Process final : private node::Environment,
   // Increases with each start and each end of the process, so that events of an earlier incarnation
   // can be recognized and ignored.
   std::uint64_t incarnation() const { return incarnation_; }
+  // Whether the machine has ever lost its power or its disk.
+  bool has_died() const { return pop_notes_.was_ever_lost(); }
   std::uint64_t pauses() const { return pauses_; }
   // The time without the errors of the machine's clock, and with the work of the running turn.
   Instant true_time() const { return events_.now() + spent_; }
@@ -147,6 +150,7 @@ class Process final : private node::Environment,
   void write_log(std::vector<raft::Persist> batches) override;
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void store_counts(const storage::Counts& counts) override;
+  node::BootMemory map_pop_notes(std::size_t size) override { return pop_notes_.map(size); }
   void run(std::vector<replica::SnapshotJob> jobs) override;
   void run(replica::LongRead read) override;
   void run(std::vector<kv::ColdRead> reads) override;
@@ -184,6 +188,7 @@ class Process final : private node::Environment,
   Surroundings& surroundings_;
   VirtualDisk disk_;
   DiskSpeed disk_speed_;
+  MappedMemory pop_notes_;
   storage::Counts stored_counts_;
   bool has_deleted_files_ = false;
   Instant durable_until_ = Instant::max();  // see delete_files()

@@ -16,13 +16,15 @@ constexpr const char* kPushScript = "return redis.call('rpush', KEYS[1], ARGV[1]
 }  // namespace
 
 void Jobs::took(const std::string& job) {
-  if (!taken_.insert(job).second) throw Monitor::Violation("two clients got the job " + job);
+  if (!taken_.insert(job).second) taken_twice_ = job;
 }
 
-void Jobs::check(const std::vector<std::string>& left) const {
+void Jobs::check(const std::vector<std::string>& left, bool may_be_doubled) const {
+  if (taken_twice_ && !may_be_doubled)
+    throw Monitor::Violation("two clients got the job " + *taken_twice_);
   std::set<std::string> found = taken_;
   for (const std::string& job : left) {
-    if (!found.insert(job).second) {
+    if (!found.insert(job).second && !may_be_doubled) {
       throw Monitor::Violation("the job " + job + " is in the queue again, or twice");
     }
   }

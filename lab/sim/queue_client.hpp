@@ -21,22 +21,22 @@ class Jobs {
   void put(const std::string& job) { put_.insert(job); }
   // The outcome of the push is unknown.
   void maybe_put(const std::string& job) { maybe_put_.insert(job); }
-  // Throws a Violation if a client has got the job before.
   void took(const std::string& job);
   // A client does not know whether it has taken a job.
   void maybe_took() { ++maybe_taken_; }
 
   std::size_t put() const { return put_.size(); }  // acknowledged pushes
   std::size_t taken() const { return taken_.size(); }
-  // Throws a Violation if a job was lost, or came from nowhere. `left` is what the queue has in the
-  // end.
-  void check(const std::vector<std::string>& left) const;
+  // Throws a Violation if a job was lost or doubled, or came from nowhere. `left` is what the queue
+  // has in the end.
+  void check(const std::vector<std::string>& left, bool may_be_doubled) const;
 
  private:
   std::set<std::string> put_;
   std::set<std::string> maybe_put_;
   std::set<std::string> taken_;
   std::size_t maybe_taken_ = 0;
+  std::optional<std::string> taken_twice_;
 };
 
 // A client that puts jobs into a queue, or a worker that waits for them in BLPOP. It asks another

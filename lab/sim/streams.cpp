@@ -144,6 +144,11 @@ void Streams::node_died(NodeId node, bool system_survives) {
   }
 }
 
+bool Streams::is_orphaned(StreamId id) const {
+  const auto found = streams_.find(id);
+  return found != streams_.end() && found->second.node_closed && now() > found->second.to_client;
+}
+
 bool Streams::is_answered(StreamId id) const {
   const auto found = streams_.find(id);
   if (found == streams_.end()) return false;

@@ -55,6 +55,9 @@ class Streams {
 
   using Log = std::function<void(NodeId, const std::string&)>;
   void set_log(Log log) { log_ = std::move(log); }  // gets all that is sent
+  // The watcher gets the bytes that a node hands to a socket that it believes to be open.
+  using Watcher = std::function<void(std::string_view bytes)>;
+  void watch(Watcher watcher) { watcher_ = std::move(watcher); }
   void set_conditions(const StreamConditions& conditions) { conditions_ = conditions; }
   const StreamConditions& conditions() const { return conditions_; }
 
@@ -63,7 +66,17 @@ class Streams {
   StreamId connect(StreamEnd& end, std::uint64_t client, NodeId node, bool is_shard_port = false);
   void send_to_node(StreamId id, std::string_view bytes);
   void close_by_client(StreamId id);
+  // The client reads nothing for this long, and its socket is full.
+  void stall(StreamId id, Duration time) { streams_.at(id).full_until = now() + time; }
+  // Whether the node's process is gone, and nothing further will arrive from it.
+  bool is_orphaned(StreamId id) const;
   // For the node.
+  bool is_full(StreamId id) const {
+    return streams_.contains(id) && now() < streams_.at(id).full_until;
+  }
+  void note_handed_over(std::string_view bytes) const {
+    if (watcher_) watcher_(bytes);
+  }
   bool is_at_shard_port(StreamId id) const { return streams_.at(id).is_shard_port; }
   void send_to_client(StreamId id, std::string_view bytes);
   void close_by_node(StreamId id);
@@ -90,6 +103,7 @@ class Streams {
     bool node_closed = false;    // the node has closed its side; bytes under way still arrive
     bool silent = false;         // bytes were lost in a cut; nothing arrives, even after heal()
     Instant to_node, to_client;  // when the last bytes in this direction arrive
+    Instant full_until;
   };
   using Map = std::map<StreamId, Stream>;
 
@@ -109,6 +123,7 @@ class Streams {
   NodeSide& node_side_;
   StreamConditions conditions_;
   Log log_;
+  Watcher watcher_;
   Map streams_;
   std::set<std::pair<std::uint64_t, NodeId>> cut_;
   StreamId last_id_ = 0;

@@ -31,8 +31,12 @@ class Talk final : private StreamEnd {
   // any reply is missing or is an error.
   std::optional<resp::Value> ask(const Commands& commands, Duration timeout = kTimeout);
   void close();
+  void stall(Duration time) {  // see Streams::stall()
+    if (is_open()) to_.streams().stall(stream_, time);
+  }
 
   bool is_open() const { return stream_ != 0; }
+  bool is_orphaned() const { return to_.streams().is_orphaned(stream_); }
   bool has_news() const { return !arrived_.empty() || !is_open(); }  // receive() would not wait
   const std::string& error() const { return error_; }  // the error that made ask() fail
   const Endpoint& endpoint() const { return to_; }

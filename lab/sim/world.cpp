@@ -209,6 +209,15 @@ void World::schedule_faults() {
   });
 }
 
+bool World::has_lost_machine() const {
+  return std::ranges::any_of(sites_, [](const auto& site) {
+    Cluster& cluster = site->cluster;
+    return std::ranges::any_of(cluster.nodes(), [&](NodeId node) {
+      return cluster.process(node).has_died() || cluster.was_to_be_removed(node);
+    });
+  });
+}
+
 void World::strike(ShardId shard, const Fault& fault) {
   if (has_faults() && store_.contains(shard) && cluster(shard).site() <= plan_.shards)
     site_of(shard).faults.strike(fault);

@@ -94,6 +94,10 @@ class World {
   // Whether nodes with wrong wall clocks have become a majority of any shard, through a membership
   // change. That shard's time may then be wrong, and its keys may expire early.
   bool keys_may_expire_early() const;
+  // Whether a machine has lost its power or its disk, or was removed. Its last message may have
+  // been lost then, which can double a job. The workload `queues` checks exactly when that is
+  // allowed.
+  bool has_lost_machine() const;
   // Changes the options of all nodes that start from now on.
   void configure(Configure change) { configure_.push_back(std::move(change)); }
 

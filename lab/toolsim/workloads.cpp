@@ -17,7 +17,7 @@ constexpr std::array kWorkloads{
     &kRoomWorkload,     &kBusyKeysWorkload, &kScopeWorkload,         &kRestoreWorkload,
     &kGrowthWorkload,   &kDisasterWorkload, &kSearchWorkload,        &kTimeoutsWorkload,
     &kFilesWorkload,    &kReadsWorkload,    &kSurvivorWorkload,      &kBucketWorkload,
-    &kRetriesWorkload,
+    &kRetriesWorkload,  &kQueuesWorkload,
 };
 
 std::size_t shards_of_seed(std::uint64_t seed) {
@@ -30,12 +30,14 @@ const Workload* workload_of_seed(std::uint64_t seed, std::size_t shards) {
   if (seed / 2 % 20 == 12) return &kReadsWorkload;
   if (seed / 2 % 25 == 22) return &kBucketWorkload;
   if (seed / 2 % 25 == 23) return &kRetriesWorkload;
+  if (seed / 2 % 25 == 20) return &kQueuesWorkload;
   if (seed / 2 % 5 != 1 && seed / 2 % 5 != 4) return nullptr;
   std::vector fitting(kWorkloads.begin(), kWorkloads.end());
   std::erase(fitting, &kSearchWorkload);
   std::erase(fitting, &kReadsWorkload);
   std::erase(fitting, &kBucketWorkload);
   std::erase(fitting, &kRetriesWorkload);
+  std::erase(fitting, &kQueuesWorkload);
   std::erase(fitting, &kFilesWorkload);  // ordinary runs already delete files (kFilesDeleted)
   std::erase_if(fitting, [&](const Workload* each) { return each->shards_min > shards; });
   return fitting[seed / 5 % fitting.size()];

@@ -18,7 +18,7 @@ extern const Workload kUnknownWorkload, kJobsWorkload, kHistoryWorkload, kEvents
     kTrackingWorkload, kEvalshaWorkload, kSplitWorkload, kWaitingWorkload, kTimeoutsWorkload;
 extern const Workload kRoomWorkload, kBusyKeysWorkload, kScopeWorkload, kRestoreWorkload,
     kGrowthWorkload, kDisasterWorkload, kSearchWorkload, kFilesWorkload, kReadsWorkload,
-    kSurvivorWorkload, kRetriesWorkload;
+    kSurvivorWorkload, kRetriesWorkload, kQueuesWorkload;
 
 std::span<const Workload* const> all_workloads();
 const Workload* find_workload(std::string_view name);  // may return null
