@@ -15,6 +15,7 @@ namespace {
 constexpr Duration kLookInterval = std::chrono::milliseconds(100);
 constexpr std::uint64_t kHeldGrowthMax = 64 << 10;
 constexpr Duration kDeferralMax = std::chrono::milliseconds(200);
+constexpr Duration kPatienceWithRemovedShard = std::chrono::minutes(1);
 
 NumberSet held_numbers(const kv::Holds& holds, std::uint64_t process) {
   std::vector<std::uint64_t> all;
@@ -79,6 +80,7 @@ void Settler::end_turn(Instant now) {
     look_at_ = now + kLookInterval;
     bytes_at_look_ = holds().bytes();
     if (!holds().empty() && node_.replica.is_current()) look_at_holds(now);
+    if (holds().empty() || !node_.raft().is_leader()) give_up_at_.clear();
   }
   if (now >= deferred_until_) submit_deferred();
 }
@@ -121,21 +123,22 @@ void Settler::look_at_holds(Instant now) {
     if (shard_of(holder) == own_shard()) {
       settle_if_decided(now, own_shard(), held);
     } else {
-      remind(held);
+      remind(now, held);
     }
   }
 }
 
 // If the holder is down, its leader is reminded, who knows whether it was removed.
-void Settler::remind(const PopReminder& held) {
+// A shard that has left the store serves until it is stopped, and then its pops stay in doubt.
+void Settler::remind(Instant now, const PopReminder& held) {
   const ShardId shard = shard_of(held.node);
   const NodeId receiver =
       shards_.links.report_of(held.node) != nullptr ? held.node : shards_.links.contact_of(shard);
-  const bool has_left = !node_.replica.machine().shards().groups.contains(shard);
-  if (has_left && receiver != held.node) {
-    if (lines_[own_shard()].under_way == 0) send(own_shard(), {.process = held.process});
-  } else if (receiver && channels_.reaches(receiver)) {
-    channels_.announce(receiver, held);
+  if (receiver && channels_.reaches(receiver)) channels_.announce(receiver, held);
+  if (receiver || node_.replica.machine().shards().groups.contains(shard)) {
+    give_up_at_.erase(shard);
+  } else if (now >= give_up_at_.try_emplace(shard, now + kPatienceWithRemovedShard).first->second) {
+    send(own_shard(), {.process = held.process});
   }
 }
 

@@ -54,7 +54,7 @@ class Settler {
   void take_returns();
   void send_returns(Instant now, ShardId shard);
   void look_at_holds(Instant now);
-  void remind(const PopReminder& held);
+  void remind(Instant now, const PopReminder& held);
   void settle_if_decided(Instant now, ShardId shard, const PopReminder& held);
   kv::Settlement own_settlement(ShardId shard) const;
   std::optional<kv::PopNote> last_note_of(Instant now, NodeId holder, std::uint64_t process);
@@ -69,6 +69,7 @@ class Settler {
   OwnWrites::TopicId topic_;
   Returns returns_;
   std::map<ShardId, Line> lines_;
+  std::map<ShardId, Instant> give_up_at_;  // for each removed shard that has holds, and is down
   // These settlements return nothing, so they wait for a client's write instead of causing a sync.
   std::map<std::uint64_t, kv::Settlement> deferred_;  // by process
   Instant deferred_until_;
