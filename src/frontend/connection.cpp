@@ -14,7 +14,6 @@
 #include "frontend/requests/shard_checks.hpp"
 #include "frontend/shards/sharded_executor.hpp"
 #include "kv/request/transaction.hpp"
-#include "replica/write_queue.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -23,6 +22,9 @@ namespace {
 using Event = resp::RequestParser::Event;
 using LocalKind = LocalCommand::Kind;
 using Path = ReplyQueue::Path;
+
+// A node that is cut off gives up a client that has sent nothing for this long.
+constexpr Duration kIdleTime = std::chrono::seconds(2);
 
 // A node executes its clients' writes in order. So once a write was executed, each earlier one was
 // executed as well, or never will be.
@@ -94,7 +96,6 @@ Instant Connection::idle_until() const {
 // client that accepts old data has chosen this node on purpose. A client that pipelines may have
 // further requests on their way, whose outcome it would not learn.
 bool Connection::should_leave(Instant now, bool has_failed) const {
-  constexpr Duration kIdleTime = std::chrono::seconds(2);
   const ClientState& client = c_.client;
   if (client.tracking.is_on || c_.services.shared.subscriptions.has_client(client.id)) {
     return has_failed || now - client.connected_at >= kIdleTime;
@@ -103,6 +104,14 @@ bool Connection::should_leave(Instant now, bool has_failed) const {
   const bool is_idle =
       c_.out.replies.empty() && !c_.is_held() && now - client.last_received_at >= kIdleTime;
   return (has_failed && !c_.has_pipelined) || (is_idle && client.max_stale == Duration());
+}
+
+// The client may have dropped the connection during the partition, so that its close never arrives.
+// An element that was sent to it afterwards would be lost.
+bool Connection::give_up_pops(Instant now) {
+  if (now - c_.client.last_received_at < kIdleTime) return false;
+  c_.pops.give_up_client();
+  return blocked_.is_open_pop();
 }
 
 bool Connection::is_at_rest() const {
@@ -159,7 +168,10 @@ void Connection::answer(replica::Completion& completion) {
   kv::Reply& reply = completion.reply;
   ReplyQueue& replies = c_.out.replies;
   note_progress();
-  if (!c_.pops.admits(request, reply)) reply = replica::withdrawn_reply();
+  if (!c_.pops.admits(request, reply)) {
+    reply = kv::Reply::error(resp::ErrorCode::kClusterDown,
+                             {"a node has stalled or lost its leader; the pop is undone"});
+  }
   order_.note_answer(completion);
   departure_.note_answer();
   c_.auditor.note_answer(request, reply);

@@ -166,6 +166,9 @@ class Connection {
   // Whether a node that is cut off should close this connection, so that the client goes elsewhere.
   // `has_failed`: a request of the client has just failed.
   bool should_leave(Instant now, bool has_failed) const;
+  // Must be called in each turn while the node is cut off. Returns true if the client waits in a
+  // pop that the caller must end.
+  bool give_up_pops(Instant now);
   // Whether the client has no request under way, no open transaction and no WATCH.
   bool is_at_rest() const;
   ConnectionMemory memory() const;

@@ -239,3 +239,21 @@ def test_JobsWaitForALostMachine_ARestoreHasThem(three, holdfast, tmp_path):
         client = restored[1].connect()
         assert client.do_all([READ["list"], "LRANGE long 0 -1", "ZRANGE sorted 0 -1"]) == [ALL, long, ["b"]]
         assert sorted(client.do("SMEMBERS", "set")) == long
+
+
+@shapeless("the test cuts a node off")
+def test_NodeIsCutOff_ItsSilentWorkersGetNoJobAfterwards(holdfast):
+    with Cluster(holdfast, 3, ["--enable-fault-injection", "--request-timeout=10m"], steady=False) as cluster:
+        await_holds(cluster)
+        node, *others = cluster.leader_first()
+        waiting, popping, operator = node.connect(), node.connect(), node.connect()
+        waiting.send("BLPOP", "empty", 0)
+        operator.must("RAFT", "STATUS")  # this keeps the connection open
+        wait_until("a waiting client", lambda: node.info("clients")["blocked_clients"] == "1")
+        wait_until("a set", lambda: node.ask(*FILL["set"]) in (0, 3))
+        popping.send_all([("RAFT", "CUT", *(other.id for other in others)), "SPOP q"])
+        assert popping.read() == "OK"
+        assert waiting.read().startswith("CLUSTERDOWN")
+        operator.must("RAFT", "HEAL")
+        assert popping.read().startswith("CLUSTERDOWN")
+        await_reply(node, READ["set"], ALL)

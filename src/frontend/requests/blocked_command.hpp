@@ -28,6 +28,11 @@ class BlockedCommand {
 
   bool exists() const { return wait_.has_value(); }
   bool has_found_nothing() const { return wait_ && !wait_->is_trying; }
+  // Whether the command is a pop outside a session, and end() has not been called.
+  bool is_open_pop() const {
+    return wait_ && wait_->local == nullptr && wait_->call.row->is_pop && !wait_->call.once &&
+           !wait_->end;
+  }
   std::uint64_t request() const { return wait_->request; }
   // Estimates the memory that the wait takes, in bytes, from the command's keys.
   std::size_t memory() const { return wait_ ? wait_->bytes : 0; }

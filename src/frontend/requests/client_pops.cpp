@@ -48,7 +48,7 @@ bool ClientPops::note_result(std::uint64_t request, const kv::Reply& reply) {
     shared_.pops.close(pop->number);
     pops_.erase(pop);
     --unanswered_;
-  } else if (client_.has_hung_up && !may_stand_unread(*pop)) {
+  } else if (request < first_trusted_ || (client_.has_hung_up && !may_stand_unread(*pop))) {
     give_back(request);
     return false;
   } else {

@@ -43,6 +43,8 @@ class ClientPops {
   void note_hang_up() {
     is_after_trouble_ = shared_.abandoned_writes.had_trouble_since(client_.waits_since, now_);
   }
+  // The client may be gone without a close, so its present requests must get no elements.
+  void give_up_client() { first_trusted_ = replies_.next_number(); }
   bool awaits_result() const { return unanswered_ > 0; }
 
  private:
@@ -65,6 +67,7 @@ class ClientPops {
   const Instant& now_;
   std::vector<Open> pops_;  // sorted by request
   std::size_t unanswered_ = 0;
+  std::uint64_t first_trusted_ = 0;  // a request's number; see give_up_client()
   kv::Pop::Bytes marker_{};
   bool is_dismissed_ = false;
   bool is_after_trouble_ = false;  // the client has hung up after a stall or an outage of the node

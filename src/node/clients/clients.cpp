@@ -232,12 +232,16 @@ void Clients::dismiss(Instant now) {
     if (client != nullptr && !client->is_draining_) invalidate(now, *client, {});
   }
   // A simulation must not depend on the order of the table.
-  std::vector<std::uint64_t> leaving;
+  std::vector<std::uint64_t> leaving, popping;
   for (const auto& [id, client] : clients_) {
+    if (client->connection_.give_up_pops(now)) popping.push_back(id);
     if (client->connection_.should_leave(now, false)) leaving.push_back(id);
   }
   std::ranges::sort(leaving);
   for (const std::uint64_t id : leaving) clients_.at(id)->drain();
+  std::ranges::sort(popping);
+  for (const std::uint64_t id : popping)
+    end_wait(now, id, kv::Reply::error(resp::ErrorCode::kClusterDown, {"this node is cut off"}));
 }
 
 bool Clients::drain_at_rest(std::uint64_t id) {
