@@ -334,8 +334,10 @@ void Connection::end_turn(Instant now) {
 }
 
 SplicedText Connection::take_output() {
-  SplicedText output = departure_.with_probe(c_.out.take());
-  if (!output.empty() && !c_.out.overflowed) c_.pops.send();
+  Output& out = c_.out;
+  const std::uint64_t end = out.held.empty() ? out.replies.first_unwritten() : out.held_end;
+  SplicedText output = departure_.with_probe(out.take());
+  if (!output.empty() && !out.overflowed) c_.pops.send_before(end);
   const std::size_t bytes = output.size();
   c_.services.shared.statistics.sent(c_.now, bytes);
   c_.client.totals.bytes_out += bytes;

@@ -33,7 +33,8 @@ struct Output {
   // go to `early`. The client gets `early` first, then `held`, then `bytes`.
   std::string early;
   SplicedText held;
-  bool is_holding = false;  // take() returns nothing while this is set
+  std::uint64_t held_end = 0;  // the number of the first request whose reply is not in `held`
+  bool is_holding = false;     // take() returns nothing while this is set
 
   std::size_t untaken() const { return early.size() + held.size() + bytes.size(); }
   std::size_t unread() const { return sending_bytes + untaken() + replies.reply_bytes(); }

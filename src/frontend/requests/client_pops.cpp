@@ -68,8 +68,8 @@ bool ClientPops::give_back(std::uint64_t request) {
   return true;
 }
 
-void ClientPops::send_written() {
-  const auto end = std::ranges::lower_bound(pops_, replies_.first_unwritten(), {}, &Open::request);
+void ClientPops::note_sending(std::uint64_t end_request) {
+  const auto end = std::ranges::lower_bound(pops_, end_request, {}, &Open::request);
   absl::InlinedVector<std::uint64_t, 16> numbers;
   for (auto pop = pops_.begin(); pop != end; ++pop) numbers.push_back(pop->number);
   pops_.erase(pops_.begin(), end);

@@ -33,9 +33,9 @@ class ClientPops {
   // Gives back whatever the request has taken or may still take. Returns false if it is no pop, or
   // has no try under way.
   bool give_back(std::uint64_t request);
-  // Must be called just before all replies that the ReplyQueue has written go to the socket.
-  void send() {
-    if (!pops_.empty()) send_written();
+  // Must be called just before the replies to all requests before this one go to the socket.
+  void send_before(std::uint64_t request) {
+    if (!pops_.empty()) note_sending(request);
   }
   // The node itself is closing the connection.
   void note_dismissal() { is_dismissed_ |= !client_.has_hung_up; }
@@ -58,7 +58,7 @@ class ClientPops {
   void mark_pop(std::uint64_t request, kv::Call& call);
   bool note_result(std::uint64_t request, const kv::Reply& reply);
   std::vector<Open>::iterator find_unanswered(std::uint64_t request);
-  void send_written();
+  void note_sending(std::uint64_t end_request);
   bool may_stand_unread(const Open& pop) const;
 
   SharedState& shared_;

@@ -96,6 +96,7 @@ void CacheOrder::end_turn() {
   }
   if (needed_.none() || !out.held.empty() || out.bytes.empty()) return;
   out.held = std::exchange(out.bytes, {});
+  out.held_end = out.replies.first_unwritten();
   out.is_holding = true;
   out.before_exec = 0;
   awaited_ = needed_;

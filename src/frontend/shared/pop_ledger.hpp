@@ -53,6 +53,9 @@ class PopLedger {
     if (!expected_.empty() || !told_.empty() || is_note_outdated_) correct_note(now);
   }
 
+  // Keeps a note with a new serial, and queues it for the other voters.
+  void make_note(Instant now);
+
   bool has_given_back() const { return !given_back_.empty(); }
   // Returns the pops that were given back since the last call. They count as unsent until
   // note_returned().
@@ -63,7 +66,6 @@ class PopLedger {
   const kv::PopNote& note() const { return note_; }
 
  private:
-  void make_note(Instant now);
   void correct_note(Instant now);
 
   Notes* notes_ = nullptr;

@@ -57,7 +57,9 @@ Reply expire(Execution& execution, Args args, ExpiryForm form, std::string_view 
   const auto ms = parse_expiry(args[2], form, command);
   if (!ms) return ms.error();
   const Entry* entry = execution.keyspace().find(args[1]);
-  if (entry == nullptr && allows(conditions, 0, *ms)) {
+  const auto held_ms =
+      entry == nullptr ? execution.holds().expiry_of(execution.database, args[1]) : std::nullopt;
+  if (held_ms && allows(conditions, *held_ms, *ms)) {
     set_expiry_of_holds(execution, args[1],
                         static_cast<std::uint64_t>(std::max<std::int64_t>(*ms, 1)));
   }

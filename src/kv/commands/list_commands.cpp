@@ -349,25 +349,18 @@ Reply do_lset(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// Drops the held elements of each end at which the range would not keep one further element.
-void trim_holds(Execution& execution, std::string_view key, std::uint64_t count, std::int64_t first,
-                std::int64_t last) {
-  const Range kept = resolve_indexes(first, last, count + 1).value_or(Range());
-  const bool keeps_first = kept.count > 0 && kept.first == 0;
-  const bool keeps_last = kept.first + kept.count > count;
-  if (keeps_first && keeps_last) return;
-  execution.holds().drop_if(execution.database, key, Type::kList, [&](const HeldElement& held) {
-    return held.end == End::kFirst ? !keeps_first : !keeps_last;
-  });
-}
-
 Reply do_ltrim(Execution& execution, Args args) {
   const auto first = parse_integer(args[2]);
   const auto last = parse_integer(args[3]);
   if (!first || !last) return not_an_integer();
   const auto list = find_typed<List>(execution.keyspace(), args[1]);
   if (!list) return list.error();
-  trim_holds(execution, args[1], *list == nullptr ? 0 : (*list)->count(), *first, *last);
+  const auto is_trimmed = [&](std::uint64_t position, std::uint64_t size) {
+    const Range kept = resolve_indexes(*first, *last, size).value_or(Range());
+    return position < kept.first || position >= kept.first + kept.count;
+  };
+  execution.holds().drop_by_position(execution.database, args[1], Type::kList,
+                                     *list == nullptr ? 0 : (*list)->count(), is_trimmed);
   if (*list == nullptr) return Reply::ok();
   collection::Garbage& garbage = execution.keyspace().garbage();
   edit_typed<List>(execution.keyspace(), args[1], [&](List& changed) {

@@ -24,6 +24,11 @@ std::uint64_t bytes_of_key(std::string_view key) {
   return kKeyBytes + 2 * key.size();
 }
 
+void free_spare_capacity(std::vector<HeldElement>& elements) {
+  constexpr std::size_t kSpareMax = 4096;
+  if (elements.capacity() > kSpareMax + 4 * elements.size()) elements.shrink_to_fit();
+}
+
 bool is_any(const HeldElement& /*element*/) {
   return true;
 }
@@ -77,6 +82,14 @@ void Holds::for_each_key(std::uint64_t process, Visitor visit) const {
   for (const Key& key : found->second.keys | std::views::values) visit(key.taken);
 }
 
+std::optional<std::uint64_t> Holds::expiry_of(std::uint32_t database, std::string_view key) const {
+  for (const Process& process : by_process_ | std::views::values) {
+    if (const auto found = process.keys.find(NameView(database, key)); found != process.keys.end())
+      return found->second.taken.expires_ms;
+  }
+  return std::nullopt;
+}
+
 void Holds::add(const Pop& pop, TakenElements& taken, std::uint64_t expired_until_ms) {
   CHECK(!is_in_step_);
   // Older elements may be from a key of the same name that has expired, or had another type.
@@ -95,19 +108,20 @@ void Holds::append(Holder holder, TakenElements& taken) {
   Keys& keys = by_process_.try_emplace(holder.process, holder.node).first->second.keys;
   auto at = keys.find(NameView(taken.database, taken.key));
   if (at == keys.end()) {
-    at = keys.try_emplace({taken.database, taken.key}, TakenElements{taken.database, taken.key})
+    at = keys.try_emplace({taken.database, taken.key},
+                          TakenElements{taken.database, taken.key, taken.type})
              .first;
     bytes_ += bytes_of_key(taken.key);
   }
   Key& key = at->second;
-  key.taken.type = taken.type;
   key.taken.expires_ms = taken.expires_ms;
   for (HeldElement& element : taken.elements) {
     bytes_ += bytes_of(element);
-    if (taken.type != Type::kList) key.members.insert(checksum(element.value));
+    if (key.taken.type != Type::kList) ++key.members[checksum(element.value)];
     key.taken.elements.push_back(std::move(element));
   }
   taken.elements.clear();
+  free_spare_capacity(taken.elements);
 }
 
 std::uint64_t Holds::settle(const Settlement& settlement, KeyCondition is_blocked,
@@ -170,6 +184,19 @@ void Holds::drop(std::uint32_t database, std::string_view key) {
 void Holds::drop_if(std::uint32_t database, std::string_view key, Type type, Condition condition) {
   change_key({database, key}, [&](std::uint64_t process, Key& held) {
     if (held.taken.type == type) drop_elements(process, held, condition);
+  });
+}
+
+void Holds::drop_by_position(std::uint32_t database, std::string_view key, Type type,
+                             std::uint64_t size,
+                             absl::FunctionRef<bool(std::uint64_t, std::uint64_t)> is_meant) {
+  drop_if(database, key, type, [&](const HeldElement& /*element*/) {
+    ++size;
+    return false;
+  });
+  std::uint64_t first = 0, end = size;
+  drop_if(database, key, type, [&](const HeldElement& element) {
+    return is_meant(element.end == End::kFirst ? first++ : --end, size);
   });
 }
 
@@ -247,16 +274,20 @@ Holds::Keys::iterator Holds::sweep(Keys& keys, Keys::iterator at) {
   Key& key = at->second;
   if (!std::exchange(key.has_dropped, false)) return std::next(at);
   std::vector<HeldElement>& elements = key.taken.elements;
-  for (const HeldElement& element : elements) bytes_ -= element.is_dropped ? bytes_of(element) : 0;
+  for (const HeldElement& element : elements) {
+    if (!element.is_dropped) continue;
+    bytes_ -= bytes_of(element);
+    if (key.taken.type == Type::kList) continue;
+    const auto member = key.members.find(checksum(element.value));
+    if (--member->second == 0) key.members.erase(member);
+  }
   std::erase_if(elements, [](const HeldElement& element) { return element.is_dropped; });
   if (elements.empty()) {
     bytes_ -= bytes_of_key(key.taken.key);
     return keys.erase(at);
   }
-  if (key.taken.type != Type::kList) {
-    key.members = {};
-    for (const HeldElement& element : elements) key.members.insert(checksum(element.value));
-  }
+  free_spare_capacity(elements);
+  if (key.members.bucket_count() > 2 * elements.capacity()) key.members.rehash(0);
   return std::next(at);
 }
 

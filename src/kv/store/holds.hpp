@@ -2,7 +2,7 @@
 
 #include <absl/functional/function_ref.h>
 
-#include <boost/unordered/unordered_flat_set.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -58,6 +58,8 @@ class Holds {
   std::uint64_t bytes() const { return bytes_; }  // an estimate that is equal on all replicas
   std::vector<Holder> holders() const;
   void for_each_key(std::uint64_t process, Visitor visit) const;
+  // Returns nullopt if the key has no holds, and zero if it never expires.
+  std::optional<std::uint64_t> expiry_of(std::uint32_t database, std::string_view key) const;
 
   // Moves the elements out of `taken`. REQUIRES: no step is in progress.
   void add(const Pop& pop, TakenElements& taken, std::uint64_t expired_until_ms);
@@ -66,9 +68,13 @@ class Holds {
   // REQUIRES: no step is in progress.
   std::uint64_t settle(const Settlement& settlement, KeyCondition is_blocked, Visitor put_back);
 
-  // The next six functions are for commands. undo_step() takes their changes back.
+  // The next seven functions are for commands. undo_step() takes their changes back.
   void drop(std::uint32_t database, std::string_view key);
   void drop_if(std::uint32_t database, std::string_view key, Type type, Condition condition);
+  // `is_meant` gets the position that an element would have if all held ones returned to a key
+  // that has `size` elements, and the size of the key then.
+  void drop_by_position(std::uint32_t database, std::string_view key, Type type, std::uint64_t size,
+                        absl::FunctionRef<bool(std::uint64_t, std::uint64_t)> is_meant);
   void drop_members(std::uint32_t database, std::string_view key, Type type, Args members);
   void drop_keys_if(KeyCondition condition);
   void set_expiry(std::uint32_t database, std::string_view key, std::uint64_t expires_ms,
@@ -98,8 +104,9 @@ class Holds {
   };
   struct Key {
     TakenElements taken;
-    // The checksums of the members of a set or sorted set. They spare SREM and ZREM a search.
-    boost::unordered_flat_set<std::uint64_t> members = {};
+    // Counts the members of a set or sorted set by their checksums. That spares SREM and ZREM a
+    // search.
+    boost::unordered_flat_map<std::uint64_t, std::uint64_t> members = {};
     // This is set while the key is in `changed_`.
     std::optional<std::uint64_t> expiry_before = {};
     bool has_dropped = false;  // some element has HeldElement::is_dropped

@@ -11,9 +11,11 @@
 namespace holdfast::node {
 namespace {
 
-// The holds are examined at this interval, and whenever they have grown by kHeldGrowthMax.
+// The holds are examined at this interval, and whenever they have grown by kHeldGrowthMax. Both
+// limits rise with the held bytes, because a look visits all elements.
 constexpr Duration kLookInterval = std::chrono::milliseconds(100);
 constexpr std::uint64_t kHeldGrowthMax = 64 << 10;
+constexpr std::uint64_t kHeldBytesPerInterval = 8 << 20;
 constexpr Duration kDeferralMax = std::chrono::milliseconds(200);
 constexpr Duration kPatienceWithRemovedShard = std::chrono::minutes(1);
 
@@ -76,13 +78,26 @@ void Settler::end_turn(Instant now) {
       send_returns(now, shard);
   }
   bytes_at_look_ = std::min(bytes_at_look_, holds().bytes());
-  if (now >= look_at_ || holds().bytes() > bytes_at_look_ + kHeldGrowthMax) {
-    look_at_ = now + kLookInterval;
+  if (now >= look_at_ || holds().bytes() > 2 * bytes_at_look_ + kHeldGrowthMax) {
     bytes_at_look_ = holds().bytes();
+    look_at_ = now + kLookInterval * static_cast<int>(1 + bytes_at_look_ / kHeldBytesPerInterval);
     if (!holds().empty() && node_.replica.is_current()) look_at_holds(now);
     if (holds().empty() || !node_.raft().is_leader()) give_up_at_.clear();
   }
   if (now >= deferred_until_) submit_deferred();
+  void_testimony(now);
+}
+
+// The members have taken this process for dead. Their testimony shows replies as unsent that may
+// leave now, and it would be the only evidence after a power failure. A newer note replaces it.
+void Settler::void_testimony(Instant now) {
+  const kv::Testimonies& testimonies = node_.replica.machine().testimonies();
+  if (testimonies.empty() || testimonies.note_of(evidence_.ledger.process()).serial == 0 ||
+      node_.own_writes.under_way(topic_) > 0 || now < void_at_)
+    return;
+  void_at_ = now + kLookInterval;
+  evidence_.ledger.make_note(now);
+  node_.own_writes.submit(topic_, evidence_.ledger.settlement({}).words());
 }
 
 Instant Settler::next_deadline() const {

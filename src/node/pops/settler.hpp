@@ -53,6 +53,7 @@ class Settler {
   void settle_before_write();
   void take_returns();
   void send_returns(Instant now, ShardId shard);
+  void void_testimony(Instant now);
   void look_at_holds(Instant now);
   void remind(Instant now, const PopReminder& held);
   void settle_if_decided(Instant now, ShardId shard, const PopReminder& held);
@@ -73,6 +74,7 @@ class Settler {
   // These settlements return nothing, so they wait for a client's write instead of causing a sync.
   std::map<std::uint64_t, kv::Settlement> deferred_;  // by process
   Instant deferred_until_;
+  Instant void_at_;  // void_testimony() does not try again before this
   Instant look_at_;
   std::uint64_t bytes_at_look_ = 0;  // the fewest bytes that were held since the last look
 };

@@ -108,6 +108,11 @@ TEST_F(HoldsTest, PopIsReturned_TheKeyIsAsIfItHadNotHappened) {
       {{"RPUSH", "q", "a", "a"}, {"LPOP", "q"}, {{"LREM", "q", "1", "a"}}, "a"},
       {kOneInList, {"LPOP", "q"}, {{"LTRIM", "q", "1", "0"}}, "none"},
       {kList, {"RPOP", "q"}, {{"LTRIM", "q", "0", "1"}}, "a b"},
+      {kList, {"RPOP", "q", "3"}, {{"LTRIM", "q", "0", "1"}}, "a b"},
+      {kList, {"LPOP", "q", "3"}, {{"LTRIM", "q", "1", "-1"}}, "b c"},
+      {kScored, {"ZPOPMIN", "q", "3"}, {{"ZREMRANGEBYRANK", "q", "0", "0"}}, "b 2 c 3"},
+      {kOneInList, {"LPOP", "q"}, {{"EXPIRE", "q", "0", "XX"}}, "a"},
+      {kOneInList, {"LPOP", "q"}, {{"EXPIRE", "q", "9"}, {"EXPIRE", "q", "0", "XX"}}, "none"},
       {kList, {"RPOP", "q"}, {{"LTRIM", "q", "0", "99"}}, "a b c"},
       {kList, {"LPOP", "q"}, {{"LTRIM", "q", "0", "0"}}, "a b"},
   };

@@ -97,12 +97,20 @@ std::uint64_t SortedSetRange::members_before(const SortedSet& set, const End& en
   return includes_equal ? set.count_up_to(end.name) : set.count_below(end.name);
 }
 
-bool SortedSetRange::covers(const HeldElement& held, std::uint64_t size) const {
-  if (by_ == RangeBy::kRank) {
-    const auto ranks = resolve_indexes(min_.rank, max_.rank, size + 1);
-    if (!ranks) return false;
-    return held.end == kv::End::kFirst ? ranks->first == 0 : ranks->first + ranks->count > size;
+void SortedSetRange::drop_held(Holds& holds, std::uint32_t database, std::string_view key,
+                               std::uint64_t size) const {
+  if (by_ != RangeBy::kRank) {
+    return holds.drop_if(database, key, Type::kSortedSet,
+                         [this](const HeldElement& held) { return covers(held); });
   }
+  const auto has_rank = [this](std::uint64_t rank, std::uint64_t size_with_held) {
+    const Range ranks = resolve_indexes(min_.rank, max_.rank, size_with_held).value_or(Range());
+    return rank >= ranks.first && rank < ranks.first + ranks.count;
+  };
+  holds.drop_by_position(database, key, Type::kSortedSet, size, has_rank);
+}
+
+bool SortedSetRange::covers(const HeldElement& held) const {
   const auto compare = [&](const End& end) -> std::partial_ordering {
     if (end.infinity != 0) return 0 <=> end.infinity;
     if (by_ == RangeBy::kScore) return held.score <=> end.score;

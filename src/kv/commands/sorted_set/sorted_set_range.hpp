@@ -31,10 +31,13 @@ class SortedSetRange {
   // In a reversed set, rank 0 is the member with the highest score. The result counts from the
   // lowest one anyway.
   Ranks resolve(const collection::SortedSet& set, bool is_reversed = false) const;
-  // Whether the range would contain the held member, if that returned to a set of this size.
-  bool covers(const HeldElement& held, std::uint64_t size) const;
+  // Drops the held members of the key that are in the range. The key has `size` other members.
+  void drop_held(Holds& holds, std::uint32_t database, std::string_view key,
+                 std::uint64_t size) const;
 
  private:
+  bool covers(const HeldElement& held) const;  // REQUIRES: the range is not by rank.
+
   // One end of the range. Only the fields for `by_` are set.
   struct End {
     std::int64_t rank = 0;

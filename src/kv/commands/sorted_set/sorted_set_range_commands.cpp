@@ -109,9 +109,8 @@ Reply remove_range(Execution& execution, Args args, RangeBy by, std::string_view
   if (!range) return range.error();
   const auto set = find_typed<SortedSet>(keyspace, args[1]);
   if (!set) return set.error();
-  const std::uint64_t size = *set == nullptr ? 0 : (*set)->count();
-  execution.holds().drop_if(execution.database, args[1], Type::kSortedSet,
-                            [&](const HeldElement& held) { return range->covers(held, size); });
+  range->drop_held(execution.holds(), execution.database, args[1],
+                   *set == nullptr ? 0 : (*set)->count());
   const Ranks ranks = *set == nullptr ? Ranks{} : range->resolve(**set, false);
   if (ranks.count() == 0) return Reply::integer(0);
   edit_typed<SortedSet>(keyspace, args[1], [&](SortedSet& changed) {
