@@ -26,7 +26,7 @@ UNWANTED = {
 }
 # These two pages are generated from the program's help texts.
 GENERATED = ("commands.md", "settings.md")
-WRITTEN_WORDS_MAX = 47_060  # as `wc -w` counts them
+WRITTEN_WORDS_MAX = 46_200  # as `wc -w` counts them
 # The first page lists the errors that applications get, and the second those that only the tools get.
 ERROR_PAGES = ("docs/errors.md", "docs/internals/client.md")
 
