@@ -18,7 +18,8 @@ class MappedMemory {
     on_disk_.resize(size);
     return {cached_, boot_};
   }
-  // Only the start of each slot is written, which is fast, and tears the longer notes.
+  // Writes back only the start of each slot. That keeps the simulation fast, and tears long notes
+  // as a power failure would.
   void write_back() {
     constexpr std::size_t kSectorBytes = 128;
     for (std::size_t at = 0; at < cached_.size(); at += node::NoteFile::kSlotBytes)

@@ -106,14 +106,15 @@ void check_waiting_pops(const View& view, Problems& found) {
       most = &facts->pops.waiting;
   }
   if (most == nullptr) return;
-  found.push_back({"jobs_waiting",
-                   Problem::Severity::kWarning,
-                   {},
-                   fmt::format("Jobs wait for {}, which went down during pops of its clients. The "
-                               "elements that may go back to their keys: {}.",
-                               most->nodes, most->elements),
-                   "Start that node again. If it is lost for good, replace it, or take it out with "
-                   "`holdfast member remove`."});
+  found.push_back(
+      {"jobs_waiting",
+       Problem::Severity::kWarning,
+       {},
+       fmt::format("Jobs wait for {}, which went down while its clients were popping them. "
+                   "Popped elements that wait: {}.",
+                   most->nodes, most->elements),
+       "Start that node again. If it is lost for good, replace it, or take it out with "
+       "`holdfast member remove`."});
 }
 
 void check_pause(const Member& member, Problems& found) {

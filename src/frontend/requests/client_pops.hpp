@@ -25,8 +25,8 @@ class ClientPops {
   void mark(std::uint64_t request, kv::Call& call) {
     if (call.row != nullptr && call.row->is_pop) mark_pop(request, call);
   }
-  // Takes the result of any request. Returns false if the client must not get the elements in it,
-  // because it is probably gone. These go back then.
+  // Must be called with each reply. Returns false if the client is probably gone; the reply's
+  // elements then go back, and must not be sent.
   bool admits(std::uint64_t request, const kv::Reply& reply) {
     return unanswered_ == 0 || note_result(request, reply);
   }

@@ -5,8 +5,9 @@
 namespace holdfast::frontend {
 namespace {
 
-// A voter is a witness of a pop only if it has heard the note before that pop. A pop gets a new
-// note if the last one is older than this, so that a voter that has lost touch since is no witness.
+// A voter is a witness of a pop only if it has heard the note before that pop. If the last note is
+// older than this, a new one is made before the pop. So a voter that lost touch earlier can't count
+// as a witness.
 constexpr Duration kNoteAgeMax = std::chrono::milliseconds(100);
 
 }  // namespace

@@ -9,7 +9,7 @@
 
 namespace holdfast::frontend {
 
-// Numbers the pops of this process, and knows whose replies have not left; see
+// Numbers the pops of this process, and tracks which of their replies have not been sent; see
 // docs/internals/pops.md. Each number from begin() must end in exactly one of close(), send(),
 // let_stand() and give_back().
 class PopLedger {

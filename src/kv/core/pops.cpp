@@ -44,8 +44,8 @@ PopNote PopNote::decode(Reader& in) {
   return {.serial = in.u64(), .unsent = NumberSet::decode(in)};
 }
 
-// A note from before `note_before` proves nothing: its hearer has missed at least one later note,
-// and so may have missed the one about this reply, too.
+// A note with a serial below `note_before` proves nothing: its witness has missed at least one
+// later note, and so may have missed the one about this reply, too.
 Settlement::Fate Settlement::fate_of(std::uint64_t number, std::uint64_t note_before) const {
   if (open.contains(number)) return Fate::kOpen;
   if (note.serial < note_before) return Fate::kInDoubt;

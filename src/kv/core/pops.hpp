@@ -84,7 +84,7 @@ struct PopCounts {
   bool operator==(const PopCounts&) const = default;
 };
 
-// The best testimony about each of the last processes that members have testified about.
+// Keeps the newest Testimony about each process that has recently ended.
 class Testimonies {
  public:
   static constexpr std::size_t kProcessesMax = 64;

@@ -4,7 +4,8 @@
 
 namespace holdfast::node {
 
-// Holds all of a node's components that make a pop a delivery; see docs/internals/pops.md.
+// Owns the components that return a popped element if its reply was not sent; see
+// docs/internals/pops.md.
 class Pops final : private frontend::PopLedger::Notes {
  public:
   Pops(Context& node, Channels& channels, frontend::PopLedger& ledger, Settler::OtherShards shards,

@@ -4,7 +4,8 @@
 
 namespace holdfast::node {
 
-// No round ends while a shard is down, so beyond a limit the last one grows and begins again.
+// No round ends while a shard is down. So at the limit of rounds, the numbers join the last round,
+// whose confirmations start over.
 void Returns::add(const NumberSet& numbers) {
   constexpr std::size_t kRoundsMax = 16;
   if (rounds_.size() < kRoundsMax) rounds_.emplace_back();

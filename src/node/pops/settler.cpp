@@ -143,8 +143,9 @@ void Settler::look_at_holds(Instant now) {
   }
 }
 
-// If the holder is down, its leader is reminded, who knows whether it was removed.
-// A shard that has left the store serves until it is stopped, and then its pops stay in doubt.
+// If the holder is down, the reminder goes to the leader of its shard, which knows whether the
+// holder was removed. A shard that has left the store serves until it is stopped, and then its pops
+// stay in doubt.
 void Settler::remind(Instant now, const PopReminder& held) {
   const ShardId shard = shard_of(held.node);
   const NodeId receiver =
@@ -205,7 +206,7 @@ void Settler::send(ShardId shard, kv::Settlement settlement) {
     --line.under_way;
     if (round == 0) return;
     evidence_.ledger.note_returned(returns_.confirm(round, slots_in(reply)));
-    // After a timeout, the next write of a client must find the settlement ahead of it again.
+    // After a timeout, the settlement must be sent again before the next write of a client.
     const bool has_timed_out = reply.is_error(resp::ErrorCode::kUnknownOutcome) ||
                                reply.is_error(resp::ErrorCode::kClusterDown);
     line.retry_at = has_timed_out && !contact ? Instant() : node_.now() + kLookInterval;

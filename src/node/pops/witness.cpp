@@ -57,7 +57,8 @@ bool Witness::is_gone(const Heard& heard) const {
          std::ranges::find(newest_first, heard.node, &Heard::node)->process != heard.process;
 }
 
-// The log preserves the note for the case that this node restarts before the other one is back.
+// Logs the note of a process that is gone, so that it survives if this node restarts before that
+// node is back.
 void Witness::testify() {
   for (const Heard& heard : heard_) {
     if (!heard.node || heard.note.serial <= heard.logged_serial || !is_gone(heard)) continue;
