@@ -98,9 +98,9 @@ class Trace:
 
     def story_of(self, job: int) -> str:
         """Returns the job's events, with their times relative to the fault that was nearest to its turn."""
-        # A job that no worker has received had its turn just after its predecessor.
+        # A job that was in no reply had its turn just after its predecessor.
         turn_s = next((event.seconds for number in range(job, 0, -1) for event in self.jobs.get(number, [])
-                       if event.kind == "received"), 0)
+                       if event.kind in ("sent", "received")), 0)
         fault = min(self.faults, key=lambda fault: abs(fault.seconds - turn_s))
         lines = [f"  {event.seconds - fault.seconds:+9.4f} s  {event.kind} ({event.who}) {event.detail}".rstrip()
                  for event in self.jobs[job]]

@@ -53,10 +53,10 @@ def observe_redis() -> None:
         if command in ("LPUSH", "RPUSH"):
             if ROLE != "produce":
                 note("requeued", words)
-            elif (digest := hash(words)) in pushed:
-                note("resent", words)
+            elif (job := re.findall(r"job-\d+", str(words))[0]) in pushed:
+                note("resent", job)
             else:
-                pushed.add(digest)
+                pushed.add(job)
 
     def on_reply(_: object, connection: Any, command: str, result: object) -> None:
         if command in ("BLPOP", "BRPOP"):
