@@ -26,6 +26,7 @@ class QueueRounds {
   QueueRounds& operator=(const QueueRounds&) = delete;
 
   void run() {
+    world_.await([this] { return is_settled(); }, "the store has not enabled holds");
     while (world_.now() + 3s < world_.calm_at()) run_round();
     world_.recover();
     check_pops_that_stand();
@@ -212,7 +213,9 @@ class QueueRounds {
       }
       const auto serves = [&](const raft::Member& member) {
         const kv::StateMachine* state = nodes.state_of(member.id);
-        if (state == nullptr || !state->holds().empty()) return false;
+        if (state == nullptr || !kv::has(state->rules(), kv::feature::kHolds) ||
+            !state->holds().empty())
+          return false;
         const node::Node& node = *nodes.process(member.id).program()->node();
         return node.replica().is_current() && !node.replica().has_writes_in_doubt() &&
                !node.is_stopping();
