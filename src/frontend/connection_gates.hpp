@@ -33,6 +33,7 @@ inline auto make_gates(const GateParts& parts) {
       LoginDelayGate(node.shared.login_delays, c.client, c.now),
       NewestUsersGate(parts.login),
       ElectionGate(node.cluster),
+      PopGate(node.shared.pops, Refusals(c)),
       parts.close_order,
       IndexCommandGate(parts.indexes),
       IndexedWrites(node.machine, node.shared.index_pace, c.client),

@@ -177,6 +177,8 @@ void Node::process() {
   cross_node_.waiters.pass_on_announcements();
   health_.end_turn(now);
   declared_settings_.end_turn(now);
+  if (pops_.follow_rules(now))
+    clients_.tell_all(now, &frontend::Connection::wake<frontend::PopGate>);
   follow_presence(now);
   role_news_.end_turn(now);
   questions_.end_turn(now);

@@ -56,4 +56,13 @@ Verdict LoginDelayGate::admit(const ClientCall& call) {
   return is_released() ? Verdict::pass() : Verdict::hold(*this);
 }
 
+Verdict PopGate::hold_if_pop(const ClientCall& call) {
+  if (!call.is_valid() || !call.row->is_pop || call.once) return Verdict::pass();
+  if (!is_released()) return Verdict::hold(*this);
+  return refusals_.reject(*call.row,
+                          kv::Reply::error(resp::ErrorCode::kClusterDown,
+                                           {"this node has not caught up since its start; "
+                                            "the command was not executed"}));
+}
+
 }  // namespace holdfast::frontend

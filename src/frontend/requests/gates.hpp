@@ -209,6 +209,26 @@ class ElectionGate final : public HoldReason {
   const Cluster& cluster_;
 };
 
+// Holds a pop until a node that has just started knows whether its elements can return. The node
+// wakes all connections when PopLedger::rules() changes.
+class PopGate final : public HoldReason {
+ public:
+  static constexpr CallKinds kGuards = calls::kData;
+
+  PopGate(const PopLedger& ledger, Refusals refusals) : ledger_(ledger), refusals_(refusals) {}
+
+  Verdict admit(const ClientCall& call) {
+    return ledger_.rules() == PopLedger::Rules::kKnown ? Verdict::pass() : hold_if_pop(call);
+  }
+  bool is_released() const override { return ledger_.rules() != PopLedger::Rules::kAwaited; }
+
+ private:
+  Verdict hold_if_pop(const ClientCall& call);
+
+  const PopLedger& ledger_;
+  Refusals refusals_;
+};
+
 // Some search commands take several internal requests, for example FT.DROPINDEX with DD. This gate
 // holds such a command while IndexRequests sends those requests.
 class IndexCommandGate {

@@ -35,6 +35,11 @@ class PopLedger {
   void set_node(NodeId node) { node_ = node; }
   bool is_on() const { return static_cast<bool>(node_); }
   std::uint64_t process() const { return process_; }
+  // A node that has just started does not know whether the rules in force have holds, until it has
+  // applied its log.
+  enum class Rules : std::uint8_t { kKnown, kAwaited, kOverdue };
+  Rules rules() const { return rules_; }
+  void set_rules(Rules rules) { rules_ = rules; }
 
   // REQUIRES: is_on().
   kv::Pop begin(Instant now);
@@ -70,6 +75,7 @@ class PopLedger {
 
   Notes* notes_ = nullptr;
   NodeId node_;
+  Rules rules_ = Rules::kKnown;
   std::uint64_t process_ = 0;
   std::uint64_t last_number_ = 0;
   kv::PopNote note_{.unsent = NumberSet({1, UINT64_MAX})};

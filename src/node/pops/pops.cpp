@@ -17,9 +17,10 @@ Pops::Pops(Context& node, Channels& channels, frontend::PopLedger& ledger,
       ledger_(ledger),
       file_(node.environment.map_pop_notes(NoteFile::kBytes), process_of(seed)),
       witness_(node, channels),
-      settler_(node, channels, {ledger, file_, witness_}, shards) {
+      settler_(node, channels, {ledger, file_, witness_}, shards),
+      rules_due_(node.now() + node.options.replica.request_timeout) {
   ledger.start(process_of(seed), *this);
-  follow_rules();
+  follow_rules(node.now());
 }
 
 void Pops::tell(const kv::PopNote& note) {
@@ -28,19 +29,31 @@ void Pops::tell(const kv::PopNote& note) {
 }
 
 void Pops::end_turn(Instant now) {
-  follow_rules();
   if (!ledger_.is_on()) return;
   settler_.end_turn(now);
   if (now >= log_at_) log_counts(now);
+}
+
+Instant Pops::next_deadline() const {
+  if (ledger_.rules() == frontend::PopLedger::Rules::kAwaited) return rules_due_;
+  return ledger_.is_on() ? settler_.next_deadline() : Instant::max();
 }
 
 void Pops::stop() {
   if (ledger_.note().serial != 0) file_.keep_last(ledger_.note());
 }
 
-void Pops::follow_rules() {
+// A node without members or data has other reasons to refuse its clients.
+bool Pops::follow_rules(Instant now) {
+  using enum frontend::PopLedger::Rules;
   if (kv::has(node_.rules(), kv::feature::kHolds))
     ledger_.set_node(far_node(shard_in_pops(node_), node_.options.id));
+  has_caught_up_ = has_caught_up_ || ledger_.is_on() || node_.replica.is_current();
+  const bool is_unknown = !has_caught_up_ && !node_.replica.is_receiving_snapshot() &&
+                          node_.raft().membership().contains(node_.options.id);
+  const auto before = ledger_.rules();
+  ledger_.set_rules(!is_unknown ? kKnown : now < rules_due_ ? kAwaited : kOverdue);
+  return ledger_.rules() != before;
 }
 
 void Pops::log_counts(Instant now) {

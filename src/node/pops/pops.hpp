@@ -17,18 +17,17 @@ class Pops final : private frontend::PopLedger::Notes {
     if (std::exchange(has_queued_note_, false))
       node_.environment.send(std::exchange(node_.outbox, {}));
   }
+  // Must be called after entries were applied. Returns true if PopLedger::rules() has changed.
+  bool follow_rules(Instant now);
   // Must be called before OwnWrites::end_turn().
   void end_turn(Instant now);
-  Instant next_deadline() const {
-    return ledger_.is_on() ? settler_.next_deadline() : Instant::max();
-  }
+  Instant next_deadline() const;
   // Must be called when all connections to clients are closed.
   void stop();
 
  private:
   void keep(const kv::PopNote& note) override { file_.keep(note); }
   void tell(const kv::PopNote& note) override;
-  void follow_rules();
   void log_counts(Instant now);
 
   Context& node_;
@@ -37,6 +36,8 @@ class Pops final : private frontend::PopLedger::Notes {
   Witness witness_;
   Settler settler_;
   bool has_queued_note_ = false;
+  bool has_caught_up_ = false;  // since the start
+  const Instant rules_due_;
   kv::PopCounts logged_;
   Instant log_at_;
 };
