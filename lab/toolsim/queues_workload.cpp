@@ -113,7 +113,7 @@ class QueueRounds {
       if (world_.plan().shards > 1 && rng_.chance(0.2)) {
         world_.isolate(shard, fault.lasts, rng_.chance(0.5) ? victim_.node : NodeId());
       } else if (rng_.chance(0.1)) {
-        kill_all(world_.cluster(shard));
+        kill_all(world_.planned_cluster(shard));
       } else {
         world_.strike(shard, fault);
       }
@@ -184,10 +184,13 @@ class QueueRounds {
     world_.run_for(200ms);
   }
 
-  // The survivor has heard only an old note, so it is no witness, and no job may be doubled.
+  // The survivor has heard only an old note, so it is no witness, and no job may be doubled. The
+  // other witnesses have workers too, so their own last messages must arrive before they fail.
   void fail_all_that_heard() {
     may_lose_ = true;
     cluster().crash(victim_.node, true);
+    for (const NodeId witness : witnesses_ | std::views::drop(1)) cluster().pause(witness);
+    world_.run_for(longest_delay());
     for (const NodeId witness : witnesses_ | std::views::drop(1)) cluster().crash(witness, true);
     cluster().heal();
     world_.run_for(rng_.between(10ms, 500ms));
