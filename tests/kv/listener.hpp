@@ -15,6 +15,12 @@
 
 namespace holdfast::kv {
 
+inline Words as_transaction(const std::vector<Words>& commands) {
+  TransactionWords transaction(0);
+  for (const Words& command : commands) transaction.command(views(command));
+  return transaction.words();
+}
+
 // Records what is reported about keys and channels.
 struct Heard final : RecordedEvents {
   Heard() { interest = {.messages = true, .changes = true, .expiries = true}; }

@@ -7,6 +7,7 @@
 #include "node/audit/audit.hpp"
 #include "node/empty_node.hpp"
 #include "node/lifecycle/cluster_founder.hpp"
+#include "node/pops/pops.hpp"
 #include "node/services.hpp"
 
 namespace holdfast::node {
@@ -161,8 +162,10 @@ TEST(Services, RequestsOfOperators_AreRefusedWithoutLeadershipOrTheOption) {
                               node.fake.services);
   HealthCollector health(node.context, node.shutdown, node.settings, node.fake.services);
   Shards shards(node.context, node.clients, node.fake.shared, channels, questions, node.start);
+  Pops pops(node.context, channels, node.fake.shared.pops,
+            {shards.links(), shards.calls(), shards.router()}, 1);
   Services services(node.context, node.clients, delivery, node.shutdown, cross_node, health, shards,
-                    node.start);
+                    pops.settler(), node.start);
   EXPECT_TRUE(services.transfer_leadership(NodeId()).is_error());
   EXPECT_TRUE(services.cut_peers({}).is_error());
   node.options.enable_fault_injection = true;

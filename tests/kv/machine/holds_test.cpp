@@ -21,12 +21,6 @@ Words returning(NumberSet::Run unsent = {1, UINT64_MAX}, std::uint64_t serial = 
   return Settlement{.process = kProcess, .note = {serial, NumberSet(unsent)}}.words();
 }
 
-Words as_transaction(const std::vector<Words>& commands) {
-  TransactionWords transaction(0);
-  for (const Words& command : commands) transaction.command(views(command));
-  return transaction.words();
-}
-
 class HoldsTest : public testing::Test {
  protected:
   HoldsTest() { machine.raise_rules(); }
@@ -59,20 +53,20 @@ struct HoldCase {
   std::string afterwards;
 };
 
-const Words kList{"RPUSH", "q", "a", "b", "c"};
+const Words kThreeInList{"RPUSH", "q", "a", "b", "c"};
 const Words kOneInList{"RPUSH", "q", "a"};
 const Words kOneInSet{"SADD", "q", "a"};
 const Words kScored{"ZADD", "q", "1", "a", "2", "b", "3", "c"};
 
 TEST_F(HoldsTest, PopIsReturned_TheKeyIsAsIfItHadNotHappened) {
   const std::vector<HoldCase> cases{
-      {kList, {"LPOP", "q"}, {}, "a b c"},
-      {kList, {"RPOP", "q", "2"}, {}, "a b c"},
-      {kList, {"LPOP", "q", "9"}, {}, "a b c"},
-      {kList, {"LMPOP", "2", "none", "q", "RIGHT", "COUNT", "2"}, {}, "a b c"},
-      {kList, {"BLPOP", "none", "q", "0"}, {{"LPUSH", "q", "x"}}, "a x b c"},
-      {kList, {"BRPOP", "q", "0"}, {{"LPUSH", "q", "x"}}, "x a b c"},
-      {kList, {"BLMPOP", "0", "1", "q", "LEFT"}, {{"LPOP", "q"}}, "a c"},
+      {kThreeInList, {"LPOP", "q"}, {}, "a b c"},
+      {kThreeInList, {"RPOP", "q", "2"}, {}, "a b c"},
+      {kThreeInList, {"LPOP", "q", "9"}, {}, "a b c"},
+      {kThreeInList, {"LMPOP", "2", "none", "q", "RIGHT", "COUNT", "2"}, {}, "a b c"},
+      {kThreeInList, {"BLPOP", "none", "q", "0"}, {{"LPUSH", "q", "x"}}, "a x b c"},
+      {kThreeInList, {"BRPOP", "q", "0"}, {{"LPUSH", "q", "x"}}, "x a b c"},
+      {kThreeInList, {"BLMPOP", "0", "1", "q", "LEFT"}, {{"LPOP", "q"}}, "a c"},
       {{"SADD", "q", "a", "b"}, {"SPOP", "q"}, {}, "a b"},
       {{"SADD", "q", "a", "b"}, {"SPOP", "q", "2"}, {kOneInSet}, "a b"},
       {kScored, {"ZPOPMIN", "q", "2"}, {}, "a 1 b 2 c 3"},
@@ -82,15 +76,15 @@ TEST_F(HoldsTest, PopIsReturned_TheKeyIsAsIfItHadNotHappened) {
       {kScored, {"BZPOPMAX", "q", "0"}, {}, "a 1 b 2 c 3"},
       {kScored, {"BZMPOP", "0", "1", "q", "MIN"}, {}, "a 1 b 2 c 3"},
       // These remove the key, whether it is empty or not.
-      {kList, {"LPOP", "q"}, {{"DEL", "q"}}, "none"},
+      {kThreeInList, {"LPOP", "q"}, {{"DEL", "q"}}, "none"},
       {kOneInList, {"LPOP", "q"}, {{"DEL", "q"}, {"RPUSH", "q", "x"}}, "x"},
       {kOneInList, {"LPOP", "q"}, {{"UNLINK", "other", "q"}}, "none"},
       {kOneInList, {"LPOP", "q"}, {as_transaction({{"DEL", "q"}})}, "none"},
       {kOneInList, {"LPOP", "q"}, {{"SET", "q", "x"}, {"GETDEL", "q"}}, "none"},
       {kOneInList, {"LPOP", "q"}, {{"HSET", "q", "f", "v"}}, "hash"},
       {kOneInList, {"LPOP", "q"}, {{"RPUSH", "new", "x"}, {"RENAME", "new", "q"}}, "x"},
-      {kList, {"LPOP", "q"}, {{"RENAME", "q", "elsewhere"}}, "none"},
-      {kList, {"LPOP", "q"}, {{"MOVE", "q", "1"}}, "none"},
+      {kThreeInList, {"LPOP", "q"}, {{"RENAME", "q", "elsewhere"}}, "none"},
+      {kThreeInList, {"LPOP", "q"}, {{"MOVE", "q", "1"}}, "none"},
       {kOneInList, {"LPOP", "q"}, {{"FLUSHDB"}}, "none"},
       {kOneInList, {"LPOP", "q"}, {{"FLUSHALL"}}, "none"},
       {kOneInList, {"LPOP", "q"}, {{"|db", "1", "FLUSHDB"}}, "a"},
@@ -104,17 +98,17 @@ TEST_F(HoldsTest, PopIsReturned_TheKeyIsAsIfItHadNotHappened) {
       {kScored, {"ZPOPMIN", "q", "2"}, {{"ZREMRANGEBYLEX", "q", "-", "(b"}}, "b 2 c 3"},
       {kScored, {"ZPOPMAX", "q", "3"}, {{"ZREMRANGEBYRANK", "q", "0", "-1"}}, "none"},
       {kScored, {"ZPOPMAX", "q"}, {{"ZREMRANGEBYRANK", "q", "0", "0"}}, "b 2 c 3"},
-      {kList, {"LPOP", "q", "2"}, {{"LREM", "q", "0", "a"}}, "b c"},
+      {kThreeInList, {"LPOP", "q", "2"}, {{"LREM", "q", "0", "a"}}, "b c"},
       {{"RPUSH", "q", "a", "a"}, {"LPOP", "q"}, {{"LREM", "q", "1", "a"}}, "a"},
       {kOneInList, {"LPOP", "q"}, {{"LTRIM", "q", "1", "0"}}, "none"},
-      {kList, {"RPOP", "q"}, {{"LTRIM", "q", "0", "1"}}, "a b"},
-      {kList, {"RPOP", "q", "3"}, {{"LTRIM", "q", "0", "1"}}, "a b"},
-      {kList, {"LPOP", "q", "3"}, {{"LTRIM", "q", "1", "-1"}}, "b c"},
+      {kThreeInList, {"RPOP", "q"}, {{"LTRIM", "q", "0", "1"}}, "a b"},
+      {kThreeInList, {"RPOP", "q", "3"}, {{"LTRIM", "q", "0", "1"}}, "a b"},
+      {kThreeInList, {"LPOP", "q", "3"}, {{"LTRIM", "q", "1", "-1"}}, "b c"},
       {kScored, {"ZPOPMIN", "q", "3"}, {{"ZREMRANGEBYRANK", "q", "0", "0"}}, "b 2 c 3"},
       {kOneInList, {"LPOP", "q"}, {{"EXPIRE", "q", "0", "XX"}}, "a"},
       {kOneInList, {"LPOP", "q"}, {{"EXPIRE", "q", "9"}, {"EXPIRE", "q", "0", "XX"}}, "none"},
-      {kList, {"RPOP", "q"}, {{"LTRIM", "q", "0", "99"}}, "a b c"},
-      {kList, {"LPOP", "q"}, {{"LTRIM", "q", "0", "0"}}, "a b"},
+      {kThreeInList, {"RPOP", "q"}, {{"LTRIM", "q", "0", "99"}}, "a b c"},
+      {kThreeInList, {"LPOP", "q"}, {{"LTRIM", "q", "0", "0"}}, "a b"},
   };
   for (const auto& [fill, pop, meanwhile, afterwards] : cases) {
     SCOPED_TRACE(testing::PrintToString(pop) + testing::PrintToString(meanwhile));
@@ -167,7 +161,7 @@ TEST_F(HoldsTest, KeyHadAnExpiry_ItReturnsWithItUnlessThatHasPassed) {
 }
 
 TEST_F(HoldsTest, ExpiryChangesMeanwhile_TheHoldFollowsIt) {
-  machine.run(kList);
+  machine.run(kThreeInList);
   machine.run(as_pop(1, {"LPOP", "q"}));
   machine.run({"PEXPIRE", "q", "100"});
   machine.now_ms += 100;
@@ -184,7 +178,7 @@ TEST_F(HoldsTest, ExpiryChangesMeanwhile_TheHoldFollowsIt) {
 }
 
 TEST_F(HoldsTest, DatabasesAreSwapped_TheElementFollowsItsKey) {
-  machine.run(kList);
+  machine.run(kThreeInList);
   machine.run(as_pop(1, {"LPOP", "q"}));
   machine.run({"SWAPDB", "0", "1"});
   machine.run(returning());
@@ -193,7 +187,7 @@ TEST_F(HoldsTest, DatabasesAreSwapped_TheElementFollowsItsKey) {
 }
 
 TEST_F(HoldsTest, DeleteIsUndone_TheElementStillReturns) {
-  machine.run(kList);
+  machine.run(kThreeInList);
   machine.run(as_pop(1, {"LPOP", "q"}));
   machine.run({"|configure", "max-work-ms", "10"});
   const std::uint64_t digest = machine.state().digest_of_data();
@@ -208,7 +202,7 @@ TEST_F(HoldsTest, DeleteIsUndone_TheElementStillReturns) {
 }
 
 TEST_F(HoldsTest, StoreIsFull_AReturnIsNotRefused) {
-  machine.run(kList);
+  machine.run(kThreeInList);
   machine.run(as_pop(1, {"LPOP", "q"}));
   machine.memory = MemoryBudget{.maxmemory = 1, .footprint_max = 0};
   EXPECT_EQ(first_word(error_of(machine.run({"RPUSH", "q", std::string(1000, 'x')}))), "OOM");
@@ -234,7 +228,7 @@ TEST_F(HoldsTest, Snapshot_HasTheHoldsAndTestimonies) {
 }
 
 TEST_F(HoldsTest, MalformedSettlement_ChangesNothing) {
-  machine.run(kList);
+  machine.run(kThreeInList);
   machine.run(as_pop(1, {"LPOP", "q"}));
   for (std::size_t at = 1; at <= 3; ++at) {
     Words words = returning();
@@ -247,7 +241,7 @@ TEST_F(HoldsTest, MalformedSettlement_ChangesNothing) {
 TEST(HoldsUnderOlderRules, MarkedPop_IsRefused) {
   Machine machine;
   machine.raise_rules(feature::kTiering.since);
-  machine.run(kList);
+  machine.run(kThreeInList);
   EXPECT_TRUE(machine.run(as_pop(1, {"LPOP", "q"})).is_error());
   EXPECT_EQ(machine.run({"LLEN", "q"}), n(3));
 }

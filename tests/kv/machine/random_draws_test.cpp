@@ -4,8 +4,7 @@
 #include <map>
 
 #include "base/prng.hpp"
-#include "kv/machine.hpp"
-#include "kv/request/transaction.hpp"
+#include "kv/listener.hpp"
 
 // Tests that commands with random results draw uniformly and independently, however they are
 // executed: for example alone or in a transaction.
@@ -17,12 +16,6 @@ constexpr std::size_t kChoices = 6;
 constexpr std::size_t kDraws = 720;
 
 using Replies = std::vector<Reply>;
-
-Words as_transaction(const std::vector<Words>& commands) {
-  TransactionWords words(0);
-  for (const Words& command : commands) words.command(views(command));
-  return words.words();
-}
 
 Words as_script(const std::string& name, const Words& command, std::size_t count) {
   Words words{name,
