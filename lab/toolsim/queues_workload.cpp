@@ -153,6 +153,8 @@ class QueueRounds {
   void fail_machine_and_restart_witnesses() {
     stop_machine();
     world_.run_for(3s);
+    // A witness may have ended by itself, and left the others without a quorum for their testimony.
+    may_lose_ = !std::ranges::all_of(witnesses_, [&](NodeId id) { return cluster().is_up(id); });
     for (const NodeId witness : witnesses_) cluster().crash(witness, false);
     cluster().start_all();
   }
