@@ -227,8 +227,9 @@ def test_JobsWaitForALostMachine_ARestoreHasThem(three, holdfast, tmp_path):
     long = [f"job {number:0100}" for number in range(10_000)]
     leader.connect().must_all([("RPUSH", "long", *long), ("SADD", "set", *long), ("ZADD", "sorted", 1, "a", 2, "b")])
     with contextlib.ExitStack() as workers:
-        for command, kind, key in [("LPOP q 3", "list", "q"), ("LPOP long", "list", "long"), ("RPOP long", "list", "long"),
-                                   ("SPOP set 5", "set", "set"), ("ZPOPMAX sorted", "sorted", "sorted")]:
+        for command, kind, key in [("LPOP q 3", "list", "q"), ("LPOP long", "list", "long"),
+                                   ("RPOP long", "list", "long"), ("SPOP set 5", "set", "set"),
+                                   ("ZPOPMAX sorted", "sorted", "sorted")]:
             workers.enter_context(DeafWorker(node)).pop(command, kind, key)
         assert node.ask("ZPOPMIN", "sorted") == ["a", "1"]
         node.kill()
