@@ -35,6 +35,7 @@ std::uint64_t ReturnedPops::finish() {
   for (Key& key : keys_ | std::views::values) {
     const kv::TakenElements& taken = key.taken;
     pass_on(key, {.key = taken.key,
+                  .value = {},
                   .expires_ms = taken.expires_ms,
                   .revision = state_.databases.at(taken.database).last,
                   .type = taken.type});
