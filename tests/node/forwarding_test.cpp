@@ -94,6 +94,23 @@ TEST(MoveOrder, FormerOwnersLag_TheMessageWaitsForEach) {
   EXPECT_EQ(order.judge({}, c, slots), MoveOrder::Verdict::kDeliver);
 }
 
+TEST(MoveOrder, SlotHasMovedOnBeforeItsMessagesAreDelivered_TheyWaitForTheOwnerBefore) {
+  const ShardId a(1), b(2), c(3);
+  for (const bool has_passed_arrival : {false, true}) {
+    kv::SlotMap slots;
+    MoveOrder order;
+    for (const ShardId shard : {a, b}) order.note_passed(shard, slots);
+    slots.give(7, 7, a, b, {});
+    const kv::SlotMap arrived = slots;
+    if (has_passed_arrival) order.note_passed(b, arrived);
+    slots.give(7, 7, b, c, {});
+    EXPECT_EQ(order.judge({}, b, slots), MoveOrder::Verdict::kWait);
+    EXPECT_EQ(order.judge({}, a, arrived), MoveOrder::Verdict::kDeliver);
+    order.note_passed(a, arrived);
+    EXPECT_EQ(order.judge({}, b, slots), MoveOrder::Verdict::kDeliver);
+  }
+}
+
 TEST(MoveOrder, FormerOwnerIsLost_MessagesAreMissedOnce) {
   const ShardId a(1), b(2);
   kv::SlotMap slots;
