@@ -1,5 +1,7 @@
 """Tests that the tools can read keys whose values are too large for one reply."""
 
+import re
+
 import pytest
 
 from harness import Cluster
@@ -41,7 +43,7 @@ def test_EachType_IsCompared(target, client, source):
     for kind, (_, _, change) in TYPES.items():
         fill(source.client, kind)
         fill(client, kind)
-        assert "exceeds" in client.do("DUMP", "{k}")
+        assert re.match("ERR (reply exceeds|the command would need more)", client.do("DUMP", "{k}"))
         assert "1 keys compared, 0 differences" in target.run("compare", source.url)
         client.must_all([change])
         assert "has another value" in target.run("compare", source.url, code=1), kind

@@ -182,7 +182,8 @@ class PagedValue {
 
 bool is_too_large(const resp::Value& reply) {
   return is_error(reply, resp::ErrorCode::kReplyTooLong) ||
-         is_error(reply, resp::ErrorCode::kTooMuchWork);
+         is_error(reply, resp::ErrorCode::kTooMuchWork) ||
+         is_error(reply, resp::ErrorCode::kTooMuchMemory);
 }
 
 std::optional<std::string> dump_in_pages(Link& server, const std::string& key,

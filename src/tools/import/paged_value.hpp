@@ -7,7 +7,7 @@
 
 namespace holdfast::tools::importing {
 
-// Whether a Holdfast node has rejected a read for exceeding its reply size limit or max-work-ms.
+// Whether a Holdfast node has rejected a read for the size of its reply, its work or its memory.
 bool is_too_large(const resp::Value& reply);
 
 // Reads a value page by page because it is too large for DUMP, and returns it as a DUMP payload, or
