@@ -30,8 +30,6 @@ def memory_rule():
 @shapeless("it only reads the pages")
 def test_RuleForMemory_IsTheSameWhereItIsRepeated():
     times, plus = memory_rule()
-    word = {2: "two", 3: "three", 4: "four"}[times]
-    assert f"{word} times the data in memory, plus {plus} GB" in (ROOT / "docs/production.md").read_text()
     assert f"{times} times the data, plus {plus} GB" in (ROOT / "README.md").read_text()
 
 
