@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import timeline
+from clients.nodejs import install_libraries
 from harness import Process, wait_until
 from systems import Figures, Programs, Rounds, System
 from workloads import SHAPES, WORKLOADS, Failed, Generator, Load, Workload
@@ -29,7 +30,7 @@ THROUGHPUT_TURN, WORKLOAD_TURN, LARGE_VALUE_TURN = 0.125, 0.25, 0.5
 # While the rounds of a load differ by this share, they are made longer, up to so many times their length.
 SPREAD_MAX, STRETCH_MAX = 0.1, 4
 KEYS = 100_000
-BULLMQ, BULLMQ_PACKAGE = "job queue: BullMQ, 50 jobs at a time", "bullmq@5.58.5"
+BULLMQ = "job queue: BullMQ, 50 jobs at a time"
 HERE = pathlib.Path(__file__).resolve().parent
 
 Work = Callable[[float], Figures]  # runs a load for so many seconds, and returns what bench_load prints
@@ -179,18 +180,9 @@ def take_turns(cells: list[Cell], rounds: int, seconds: float, turn_seconds: flo
     return found
 
 
-def install_bullmq() -> pathlib.Path:
-    """Returns the folder for NODE_PATH."""
-    folder = HERE.parents[1] / "build" / BULLMQ_PACKAGE
-    install = ["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--silent", f"--prefix={folder}"]
-    if not (folder / "node_modules/.package-lock.json").exists() and subprocess.call([*install, BULLMQ_PACKAGE]):
-        raise Failed(f"npm could not install {BULLMQ_PACKAGE}")
-    return folder / "node_modules"
-
-
 @contextlib.contextmanager
 def bullmq(system: System) -> Iterator[Work]:
-    with Process(["env", f"NODE_PATH={install_bullmq()}", "node", HERE / "jobs.cjs", system.servers[0].port],
+    with Process(["env", f"NODE_PATH={install_libraries()}", "node", HERE / "jobs.cjs", system.servers[0].port],
                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None, bufsize=0) as process:
         def work(seconds: float) -> Figures:
             assert process.popen.stdin and process.popen.stdout

@@ -12,8 +12,8 @@ import subprocess
 import sys
 import time
 
+from clients.nodejs import install_libraries
 from harness import Process, repeating, wait_until
-from measuring import install_bullmq
 
 from .machines import NUMBERS, SENTINEL_PORT, host_of
 from .trace import Event
@@ -84,7 +84,7 @@ class Application(contextlib.ExitStack):
         self._partial_line = ""  # A write may become visible in two parts.
         self._environment = {
             **os.environ, "TRACE": str(trace), "JOB_MS_MAX": str(JOB_MS_MAX), "PUSHERS": str(PUSHERS),
-            "CONCURRENCY": str(library.concurrency), "RESENDS": str(int(resends)), "NODE_PATH": str(install_bullmq()),
+            "CONCURRENCY": str(library.concurrency), "RESENDS": str(int(resends)), "NODE_PATH": str(install_libraries()),
             "SENTINELS": ",".join(f"{host_of(number)}:{SENTINEL_PORT}" for number in NUMBERS)}
         self._processes: list[Process] = []  # The producer is the first.
         self._progress = Progress()

@@ -11,13 +11,14 @@ HERE = Path(__file__).resolve().parent
 
 
 def install_libraries():
-    """Runs `npm ci` if needed. A file lock makes this safe to call from several processes at once."""
+    """Runs `npm ci` if needed, and returns the folder for NODE_PATH. Several processes may call this at once."""
     installed, wanted = HERE / "node_modules/.package-lock.json", HERE / "package-lock.json"
     with wanted.open() as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not installed.exists() or installed.stat().st_mtime < wanted.stat().st_mtime:
             subprocess.run(["npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"], cwd=HERE, check=True,
                            stdout=subprocess.DEVNULL)
+    return installed.parent
 
 
 def start(*words, **options):

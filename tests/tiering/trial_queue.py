@@ -11,23 +11,20 @@ from typing import Any
 
 import redis
 
-from harness import ROOT, Process, repeating, wait_until
+from clients.nodejs import install_libraries
+from harness import Process, repeating, wait_until
 from harness.faults import Faults
 from tiering.trial_store import VALUE_BYTES, TrialStore, say
 
-BULLMQ_PACKAGE = "bullmq@5.58.5"
 MEASURED_S = 30
 
 
 class Application(Process):
-    """Runs trial_queue.cjs, and installs BullMQ for it in the same folder as bench/compare does."""
+    """Runs trial_queue.cjs."""
 
     def __init__(self, store: TrialStore, jobs: int) -> None:
-        folder = ROOT / "build" / BULLMQ_PACKAGE
-        if not (folder / "node_modules/.package-lock.json").exists():
-            subprocess.run(["npm", "install", "--silent", "--prefix", folder, BULLMQ_PACKAGE], check=True)
         super().__init__(["node", Path(__file__).with_suffix(".cjs"), jobs, VALUE_BYTES, *store.sentinel_ports],
-                         env={**os.environ, "NODE_PATH": str(folder / "node_modules")}, stdin=subprocess.PIPE,
+                         env={**os.environ, "NODE_PATH": str(install_libraries())}, stdin=subprocess.PIPE,
                          stdout=subprocess.PIPE, text=True)
 
     def do(self, step: str) -> Any:
