@@ -1,14 +1,15 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # Clang compiles in half the time of GCC. A folder keeps the compiler with which it was configured.
 if(HOLDFAST_PREFER_CLANG AND NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
-  find_program(HOLDFAST_CLANG clang++-19)
+  find_program(HOLDFAST_CLANG clang++-22)
   if(HOLDFAST_CLANG)
     set(CMAKE_CXX_COMPILER ${HOLDFAST_CLANG})
   endif()
 endif()
 project(holdfast VERSION 0.8.0 LANGUAGES CXX)
 
+include(cmake/Compiler.cmake)
 include(cmake/Holdfast.cmake)
 
 find_package(Threads REQUIRED)

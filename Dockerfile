@@ -1,9 +1,12 @@
 # An image with the server and the command line; see docs/install.md.
 
+FROM mambaorg/micromamba AS micromamba
+
 FROM debian:12-slim AS build
 ARG PRESET=tuned
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
 COPY . /src
-RUN /src/scripts/package "$PRESET"
+RUN /src/scripts/toolchain gcc cmake && /src/scripts/package "$PRESET"
 
 FROM debian:12-slim
 COPY --from=build /src/build/packages/*.deb /tmp/

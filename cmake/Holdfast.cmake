@@ -10,7 +10,7 @@ set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
 include(CMakeDependentOption)
 cmake_dependent_option(HOLDFAST_CLIENT_ONLY "Build only the C++ client" OFF PROJECT_IS_TOP_LEVEL ON)
 option(HOLDFAST_WERROR "Treat the compiler's warnings as errors" OFF)
-option(HOLDFAST_PREFER_CLANG "Compile with Clang 19 if it is installed" OFF)
+option(HOLDFAST_PREFER_CLANG "Compile with Clang 22 if it is installed" OFF)
 option(HOLDFAST_TESTS "Build the tests" ON)
 option(HOLDFAST_PLANTED_BUGS "Compile in bugs that can be switched on, to test the tests" OFF)
 option(HOLDFAST_FUZZ "Build the programs of fuzz/; needs clang" OFF)
@@ -35,12 +35,14 @@ target_compile_options(holdfast_flags INTERFACE
   # Replicas must compute alike on all processors.
   -ffp-contract=off -fsigned-char
   -Wall -Wextra -Wconversion -Wshadow $<$<BOOL:${HOLDFAST_WERROR}>:-Werror> -fno-omit-frame-pointer
-  # GCC 12 warns of the destructors of alternatives that a std::variant does not hold.
+  # Without optimization, libstdc++ would add its assertions, which slow down both the compiler and the program.
+  -D_GLIBCXX_NO_ASSERTIONS
+  # Debian's Boost and Abseil include <ciso646>, which has a #warning.
+  -Wno-cpp
+  # GCC warns of the destructors of alternatives that a std::variant does not hold.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>
   # Fields that an initializer leaves out have defaults. GCC warns only of those without one.
   $<$<CXX_COMPILER_ID:Clang>:-Wno-missing-designated-field-initializers>
-  # The sort functions of libstdc++ 12 cause this warning.
-  $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>
   # Clang's -Wconversion includes this warning, GCC's does not.
   $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion>)
 # GCC would copy and clear memory with `rep` instructions, which are slow to start, or with plain loops.

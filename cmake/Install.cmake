@@ -53,8 +53,9 @@ install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT se
 holdfast_install_step(server "mend_links()")
 
 # The .deb uses Debian's libraries, but bundles those whose names change with each Debian release, so that it also
-# installs on later releases.
-holdfast_install_step(deb "bundle_libraries(ONLY \"^lib(fmt|spdlog|tomlplusplus|absl|re2)\")" EXCLUDE_FROM_ALL)
+# installs on later releases. It also bundles GCC's runtime, because Debian's is too old.
+holdfast_install_step(deb "bundle_libraries(ONLY \"^lib(fmt|spdlog|tomlplusplus|absl|re2|stdc|gcc_s)\")"
+                      EXCLUDE_FROM_ALL)
 holdfast_install_step(deb "compress_manual()" EXCLUDE_FROM_ALL)
 # Install an empty /etc/holdfast, in which postinst creates the configuration file.
 install(DIRECTORY DESTINATION /etc/holdfast COMPONENT deb EXCLUDE_FROM_ALL)

@@ -94,7 +94,7 @@ add_executable(make_timeline pages/make_timeline.cpp)
 target_include_directories(make_timeline PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(make_timeline PRIVATE holdfast::sim holdfast_flags)
 target_compile_options(make_timeline PRIVATE -O0)
-find_program(HOLDFAST_NODE NAMES node nodejs)
+find_program(HOLDFAST_NODE node)
 find_program(HOLDFAST_CHROMIUM NAMES chromium)
 foreach(page timeline check)
   add_test(NAME pages/${page}

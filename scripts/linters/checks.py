@@ -58,14 +58,14 @@ class TidyCheck(Check):
 
 
 def tidy_checks(files: list[Path], scratch: Path) -> Iterator[Check]:
-    subprocess.run(["cmake", "--preset", "release", "-B", BUILD, "-Wno-dev", f"-DHOLDFAST_JOINED={JOINED}"],
+    subprocess.run(["cmake", "--preset", "clang", "-B", BUILD, f"-DHOLDFAST_JOINED={JOINED}"],
                    stdout=subprocess.DEVNULL, check=True)
     for number, unit in enumerate(units.join(files, units.read_compilations(BUILD))):
         source = scratch / f"unit{number}.cpp"
         source.write_text(unit.text())
         ours = "|".join(re.escape(file.name) for file in unit.files)
         command: list[str | Path] = [
-            "env", "GLIBC_TUNABLES=glibc.malloc.hugetlb=1", "clang-tidy-19", "--quiet", "--config-file=.clang-tidy",
+            "env", "GLIBC_TUNABLES=glibc.malloc.hugetlb=1", "clang-tidy-22", "--quiet", "--config-file=.clang-tidy",
             f"--header-filter=/({ours})$", source, "--", "-w", *unit.compilation.flags]
         yield TidyCheck(f"clang-tidy {unit.name()}", command, unit, source)
 

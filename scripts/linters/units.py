@@ -37,7 +37,7 @@ def read_compilations(build: Path) -> dict[Path, Compilation]:
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
         pairs = list(zip(words, words[1:]))
-        flags = [word for word in words if word.startswith(("-I", "-D", "-std="))]
+        flags = [word for word in words if word.startswith(("-I", "-D", "-std=", "--gcc-install-dir="))]
         flags += [option + value for option, value in pairs if option == "-isystem"]
         file = Path(entry["file"])
         is_unity = file.parent.name == "Unity"

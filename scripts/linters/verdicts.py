@@ -19,11 +19,11 @@ def mark_for(source: Path, flags: list[str]) -> Path | None:
     """Returns the path of the marker file that records a pass of this unit, or None if it can't be preprocessed.
 
     The file's name is a hash of the code, the flags, the checks and the linter, so any change invalidates the pass."""
-    listed = subprocess.run(["clang++-19", "-M", "-w", *flags, source], capture_output=True, text=True)
+    listed = subprocess.run(["clang++-22", "-M", "-w", *flags, source], capture_output=True, text=True)
     if listed.returncode:
         return None
     included = shlex.split(listed.stdout.replace("\\\n", " "))[2:]  # skips the Make target and the source itself
-    files = [*included, ".clang-tidy", "scripts/linters/checks.py", "/usr/bin/clang-tidy-19"]
+    files = [*included, ".clang-tidy", "scripts/linters/checks.py", "/usr/bin/clang-tidy-22"]
     text = "\n".join([source.read_text(), *flags, *map(digest_of, files)]).replace(os.getcwd(), "")
     FOLDER.mkdir(parents=True, exist_ok=True)
     return FOLDER / hashlib.sha256(text.encode()).hexdigest()

@@ -45,7 +45,7 @@ def test_programs(folders: Iterable[str]) -> list[str]:
 
 
 def build(preset: str, targets: Iterable[str], jobs: int = CORES) -> str:
-    return f"cmake --preset {preset} -Wno-dev; ninja -C build/{preset} -j {jobs} -k 0 {' '.join(targets)}"
+    return f"cmake --preset {preset}; ninja -C build/{preset} -j {jobs} -k 0 {' '.join(targets)}"
 
 
 def modules(preset: str, options: str = "", folders: Iterable[str] = ()) -> str:

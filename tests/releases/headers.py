@@ -83,7 +83,7 @@ def program_for(commit: str) -> str:
         subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
         includes = "".join(f'#include "{name}"\n' for name in install(Path(folder), Path(folder, "include")))
         trees = subprocess.check_output(
-            ["clang++-19", "-std=c++23", f"-I{folder}/include", "-fsyntax-only", "-Xclang", "-ast-dump=json",
+            ["clang++-22", "-std=c++23", f"-I{folder}/include", "-fsyntax-only", "-Xclang", "-ast-dump=json",
              "-Xclang", "-ast-dump-filter=holdfast", "-xc++", "-"], input=includes, text=True)
     statements: dict[str, list[str]] = {}
     for tree in map(json.loads, re.findall(r"(?ms)^\{$.*?^\}", trees)):

@@ -59,12 +59,14 @@ def build(commit, folder):
         raise Missing(f"this clone lacks commit {commit}: run git fetch --unshallow")
     source = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True)
     subprocess.run(["tar", "-x", "-C", folder], input=source.stdout, check=True)
+    # These releases were written for Debian's GCC and CMake, which their own scripts install.
+    env = dict(os.environ, PATH="/usr/bin:" + os.environ["PATH"], CCACHE_DISABLE="1",
+               GLIBC_TUNABLES="glibc.malloc.hugetlb=1")
     if commit[:7] in FASTER:
-        subprocess.run([os.path.join(folder, "scripts", "setup")], check=True)
+        subprocess.run([os.path.join(folder, "scripts", "setup"), "--clang"], check=True)
         subprocess.run(["cmake", "--preset", preset, "-Wno-dev", *FASTER[commit[:7]]],
-                       cwd=folder, stdout=subprocess.DEVNULL, check=True)
-    subprocess.run([os.path.join(folder, "scripts", "build"), preset, "holdfast"], check=True,
-                   env=dict(os.environ, CCACHE_DISABLE="1", GLIBC_TUNABLES="glibc.malloc.hugetlb=1"))
+                       cwd=folder, env=env, stdout=subprocess.DEVNULL, check=True)
+    subprocess.run([os.path.join(folder, "scripts", "build"), preset, "holdfast"], env=env, check=True)
     return os.path.join(folder, "build", preset, "holdfast")
 
 
