@@ -76,7 +76,7 @@ bool is_same_key(const LuaValue& one, const LuaValue& other) {
   if (key.type == LUA_TNUMBER) {
     // NaN is never a key. Return before the search, whose cost would differ between replicas: the
     // bits of a NaN, and thus its hash, depend on the processor.
-    if (key.number != key.number) return nullptr;
+    if (std::isnan(key.number)) return nullptr;
     if (key.number >= 1 && key.number <= table.array_size) {
       const auto index = static_cast<unsigned>(key.number);
       if (index == key.number) return table.array + (index - 1);

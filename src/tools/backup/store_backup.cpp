@@ -101,10 +101,10 @@ void StoreBackup::choose_slots() {
 
 // A testimony is in the shard of the client's node, and the holds are in that of their keys.
 void StoreBackup::choose_returns() {
-  std::vector<kv::Testimonies> testimonies;
+  std::vector<kv::Testimonies> testimonies(parts_.size());
   std::vector<kv::Holds> holds(parts_.size());
   for (std::size_t at = 0; at < parts_.size(); ++at)
-    testimonies.push_back(read_pops(parts_[at], holds[at]));
+    testimonies[at] = read_pops(parts_[at], holds[at]);
   for (std::size_t at = 0; at < parts_.size(); ++at) {
     Part& part = parts_[at];
     for (const auto& [process, node] : holds[at].holders()) {
