@@ -84,7 +84,8 @@ class Application(contextlib.ExitStack):
         self._partial_line = ""  # A write may become visible in two parts.
         self._environment = {
             **os.environ, "TRACE": str(trace), "JOB_MS_MAX": str(JOB_MS_MAX), "PUSHERS": str(PUSHERS),
-            "CONCURRENCY": str(library.concurrency), "RESENDS": str(int(resends)), "NODE_PATH": str(install_libraries()),
+            "CONCURRENCY": str(library.concurrency), "RESENDS": str(int(resends)),
+            "NODE_PATH": str(install_libraries()),
             "SENTINELS": ",".join(f"{host_of(number)}:{SENTINEL_PORT}" for number in NUMBERS)}
         self._processes: list[Process] = []  # The producer is the first.
         self._progress = Progress()
