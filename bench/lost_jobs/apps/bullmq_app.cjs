@@ -34,7 +34,7 @@ function keepOpen(client) {
 
 async function produce() {
   const queue = new Queue("jobs", { connection }).on("error", complain);
-  keepOpen(await queue.client);
+  keepOpen(await queue.backend.connection.client);
   for await (const line of createInterface({ input: process.stdin })) {
     const job = `job-${line}`;
     note("pushed", job);
@@ -59,8 +59,8 @@ async function work() {
   const worker = new Worker("jobs", perform, { connection, concurrency: Number(process.env.CONCURRENCY), ...STALLED })
     .on("error", complain)
     .on("completed", (job) => note("finished", job.id));
-  keepOpen(await worker.client);
-  keepOpen(await worker.waitUntilReady()); // This is the connection on which it waits for jobs.
+  keepOpen(await worker.backend.connection.client);
+  keepOpen(await worker.backend.blockingConnection.client);
 }
 
 // The worker itself requeues the active jobs whose locks have expired.
