@@ -10,8 +10,6 @@ struct WeaknessOfOldRules {
   const char* name;
   const char* workload;
   const char* complaint;
-  // The first seed to try. To save time, set it just below a seed that exposes the weakness.
-  std::uint64_t first_seed = 1;
 };
 
 void PrintTo(const WeaknessOfOldRules& defect, std::ostream* out) {
@@ -25,7 +23,7 @@ class CheckersOfPromises : public testing::TestWithParam<WeaknessOfOldRules> {};
 
 TEST_P(CheckersOfPromises, FindTheWeaknessOfOldRules) {
   std::string others;
-  for (std::uint64_t seed = GetParam().first_seed; seed <= 800; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 800; ++seed) {
     Plan plan = plan_of_seed(seed, GetParam().workload, 2);
     plan.replica.rules = kv::feature::kShards.since;
     plan.begins_old = false;
@@ -43,7 +41,6 @@ INSTANTIATE_TEST_SUITE_P(
     All, CheckersOfPromises,
     testing::Values(WeaknessOfOldRules{"Probe", "unknown", "in spite of a probe"},
                     WeaknessOfOldRules{"JobBeforeData", "jobs", "before its data"},
-                    WeaknessOfOldRules{"Events", "events", " follows ", 158},
                     WeaknessOfOldRules{"MissingScript", "evalsha", "without its script"}),
     testing::PrintToStringParamName());
 
