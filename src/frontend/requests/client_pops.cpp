@@ -11,9 +11,9 @@ namespace holdfast::frontend {
 ClientPops::~ClientPops() {
   for (const Open& pop : pops_) {
     if (pop.has_elements && may_stand_unread(pop)) {
-      shared_.pops.let_stand(pop.number);
+      services_.shared.pops.let_stand(pop.number);
     } else {
-      shared_.pops.give_back(pop.number);
+      services_.shared.pops.give_back(pop.number);
     }
   }
 }
@@ -25,8 +25,10 @@ bool ClientPops::may_stand_unread(const Open& pop) const {
 }
 
 void ClientPops::mark_pop(std::uint64_t request, kv::Call& call) {
-  if (call.once || !call.is_valid() || !shared_.pops.is_on() || replies_.is_silent(request)) return;
-  const kv::Pop pop = shared_.pops.begin(now_);
+  if (call.once || !call.is_valid() || !services_.shared.pops.is_on() ||
+      replies_.is_silent(request))
+    return;
+  const kv::Pop pop = services_.shared.pops.begin(now_);
   pops_.push_back({request, pop.number, call.has(kv::flag::kBlocking)});
   ++unanswered_;
   marker_ = pop.encoded();
@@ -45,14 +47,14 @@ bool ClientPops::note_result(std::uint64_t request, const kv::Reply& reply) {
   if (reply.is_error(resp::ErrorCode::kUnknownOutcome)) {
     give_back(request);
   } else if (reply.is_error() || reply.is_null()) {
-    shared_.pops.close(pop->number);
+    services_.shared.pops.close(pop->number);
     pops_.erase(pop);
     --unanswered_;
   } else if (request < first_trusted_ || (client_.has_hung_up && !may_stand_unread(*pop))) {
     give_back(request);
     return false;
   } else {
-    shared_.pops.expect_sending(pop->number);
+    services_.shared.pops.expect_sending(pop->number);
     pop->has_elements = true;
     --unanswered_;
   }
@@ -62,7 +64,7 @@ bool ClientPops::note_result(std::uint64_t request, const kv::Reply& reply) {
 bool ClientPops::give_back(std::uint64_t request) {
   const auto pop = find_unanswered(request);
   if (pop == pops_.end()) return false;
-  shared_.pops.give_back(pop->number);
+  services_.shared.pops.give_back(pop->number);
   pops_.erase(pop);
   --unanswered_;
   return true;
@@ -73,7 +75,7 @@ void ClientPops::note_sending(std::uint64_t end_request) {
   absl::InlinedVector<std::uint64_t, 16> numbers;
   for (auto pop = pops_.begin(); pop != end; ++pop) numbers.push_back(pop->number);
   pops_.erase(pops_.begin(), end);
-  if (!numbers.empty()) shared_.pops.send(now_, numbers);
+  if (!numbers.empty()) services_.shared.pops.send(now_, numbers);
 }
 
 }  // namespace holdfast::frontend

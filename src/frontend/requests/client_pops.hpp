@@ -13,9 +13,9 @@ namespace holdfast::frontend {
 // fates to the PopLedger.
 class ClientPops {
  public:
-  ClientPops(SharedState& shared, const ClientState& client, const ReplyQueue& replies,
+  ClientPops(const NodeServices& services, const ClientState& client, const ReplyQueue& replies,
              const Instant& now)
-      : shared_(shared), client_(client), replies_(replies), now_(now) {}
+      : services_(services), client_(client), replies_(replies), now_(now) {}
   ~ClientPops();
   ClientPops(const ClientPops&) = delete;
   ClientPops& operator=(const ClientPops&) = delete;
@@ -41,7 +41,8 @@ class ClientPops {
   void note_dismissal() { is_dismissed_ |= !client_.has_hung_up; }
   // The client has closed its side.
   void note_hang_up() {
-    is_after_trouble_ = shared_.abandoned_writes.had_trouble_since(client_.waits_since, now_);
+    is_after_trouble_ =
+        services_.shared.abandoned_writes.had_trouble_since(client_.waits_since, now_);
   }
   // The client may be gone without a close, so its present requests must get no elements.
   void give_up_client() { first_trusted_ = replies_.next_number(); }
@@ -61,7 +62,7 @@ class ClientPops {
   void note_sending(std::uint64_t end_request);
   bool may_stand_unread(const Open& pop) const;
 
-  SharedState& shared_;
+  const NodeServices& services_;  // A node builds its first context before these are set.
   const ClientState& client_;
   const ReplyQueue& replies_;
   const Instant& now_;

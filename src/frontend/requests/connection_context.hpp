@@ -84,7 +84,7 @@ struct ConnectionContext {
   std::size_t backlog_bytes = 0;     // input not yet given to Connection::receive()
   LogWork log_work = {};
   Auditor auditor = Auditor(client, settings, services);
-  ClientPops pops = ClientPops(services.shared, client, out.replies, now);
+  ClientPops pops = ClientPops(services, client, out.replies, now);
   std::unique_ptr<Executor> executor = {};
   FarTries* far_tries = nullptr;      // is set while the store has several shards
   bool is_blocked = false;            // a blocking command such as BLPOP is under way
