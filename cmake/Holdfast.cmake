@@ -37,6 +37,9 @@ target_compile_options(holdfast_flags INTERFACE
   -Wall -Wextra -Wconversion -Wshadow $<$<BOOL:${HOLDFAST_WERROR}>:-Werror> -fno-omit-frame-pointer
   # Without optimization, libstdc++ would add its assertions, which slow down both the compiler and the program.
   -D_GLIBCXX_NO_ASSERTIONS
+  # A libstdc++ that was built for an old glibc, as conda-forge's is, times the waits of condition variables by the wall
+  # clock. If that clock were set back, they would last that much longer.
+  -D_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1
   # Debian's Boost and Abseil include <ciso646>, which has a #warning.
   -Wno-cpp
   # GCC warns of the destructors of alternatives that a std::variant does not hold.
