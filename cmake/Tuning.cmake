@@ -28,7 +28,7 @@ foreach(module IN LISTS tuned_modules)
   # gets none because the linker's --wrap does not work with LTO.
   if(NOT module IN_LIST client_modules AND NOT module STREQUAL script)
     target_compile_options(holdfast_${module} PRIVATE -flto)
-    # After inlining across files, GCC 12 warns of overflows on paths that can't be taken.
+    # After inlining across files, GCC warns of overflows on paths that can't be taken.
     target_link_options(holdfast_${module} INTERFACE -flto=auto -Wno-stringop-overflow)
   endif()
 endforeach()

@@ -8,7 +8,7 @@ set_source_files_properties(paths.cpp PROPERTIES COMPILE_DEFINITIONS
 target_include_directories(holdfast_test_main PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(holdfast_test_main PUBLIC holdfast_flags GTest::gtest GTest::gmock)
 target_compile_options(holdfast_test_main PUBLIC
-  # GCC 12 wrongly warns that std::string overruns its own buffer (GCC bug 105651).
+  # GCC can wrongly warn that std::string overruns its own buffer (GCC bug 105651).
   $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>)
 if(HOLDFAST_SANITIZE)
   target_compile_definitions(holdfast_test_main PUBLIC HOLDFAST_HAS_SANITIZER)
