@@ -6,7 +6,7 @@
 #include <ostream>
 #include <utility>
 
-#include "replica/local_reads.hpp"
+#include "replica/leases/local_reads.hpp"
 #include "sim/backbone.hpp"
 
 namespace holdfast::sim {

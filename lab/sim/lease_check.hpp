@@ -3,7 +3,7 @@
 #include <map>
 #include <vector>
 
-#include "replica/output.hpp"
+#include "replica/core/output.hpp"
 #include "sim/monitor.hpp"
 
 namespace holdfast::sim {

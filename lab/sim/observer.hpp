@@ -6,7 +6,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::sim {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 #include "sim/clerk_client.hpp"
 #include "sim/log_pipe.hpp"
 #include "sim/network.hpp"

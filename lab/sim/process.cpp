@@ -5,7 +5,7 @@
 
 #include "base/check.hpp"
 #include "kv/state/script_guard.hpp"
-#include "replica/local_reads.hpp"
+#include "replica/leases/local_reads.hpp"
 #include "sim/monitor.hpp"
 #include "storage/cold/cold_format.hpp"
 

@@ -3,7 +3,7 @@
 #include <deque>
 #include <memory>
 
-#include "replica/snapshot_worker.hpp"
+#include "replica/worker/snapshot_worker.hpp"
 #include "sim/disk.hpp"
 #include "sim/events.hpp"
 #include "sim/rng.hpp"

@@ -11,7 +11,7 @@
 #include "base/address.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 #include "tls/context.hpp"
 
 namespace holdfast::config {

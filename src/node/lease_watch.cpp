@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/local_reads.hpp"
+#include "replica/leases/local_reads.hpp"
 
 namespace holdfast::node {
 

@@ -6,7 +6,7 @@
 
 #include "base/check.hpp"
 #include "config/memory_limit.hpp"
-#include "replica/local_reads.hpp"
+#include "replica/leases/local_reads.hpp"
 
 namespace holdfast::node {
 

@@ -3,7 +3,7 @@
 #include "base/prng.hpp"
 #include "health/tiering.hpp"
 #include "kv/machine/state_machine.hpp"
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 
 namespace holdfast::node {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "replica/replica.hpp"
-#include "replica/snapshot_worker.hpp"
+#include "replica/worker/snapshot_worker.hpp"
 #include "storage/log/wal.hpp"
 
 namespace holdfast::replica {

@@ -47,7 +47,7 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   const bool names_user = kv::has(s.machine.rules(), kv::feature::kRightsAtExecution) ||
                           !s.machine.users().changed_at();
   if (s.refuses(key, s.writes.add(now, key, call, names_user))) return;
-  if (s.must_check_writes()) s.write_check.add(call);
+  if (s.must_check_writes()) s.cold_write_check.add(call);
 }
 
 // The waiting writes are left out, because their memory is free when they have been applied.
@@ -66,8 +66,9 @@ void Replica::set_memory(const MemoryLimits& limits,
   s.evictor.limit().set_limits(s.now, limits);
   s.evictor.limit().set_can_cool(s.cooling.can_cool());
   s.cooling.set_memory(limits, heap_bytes);
-  s.snapshots.set_loading_bytes_max(Cooling::loading_bytes_max(s.config.tiering, limits.maxmemory));
-  s.fetch_limits.request_bytes_max = limits.request_bytes_max;
+  s.snapshots.set_loading_bytes_max(
+      CoolingPlanner::loading_bytes_max(s.config.tiering, limits.maxmemory));
+  s.load_limits.request_bytes_max = limits.request_bytes_max;
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
   auto error =
       s.machine.limit_indexes(limits.heap_bytes_max, limits.kept_indexes_bytes_max, heap_bytes);
@@ -257,7 +258,7 @@ void Replica::submit_entries(Instant now, RequestKey key, EntriesRequest request
   if (!needs_only_log && s.refuses(key, s.refuse_all())) return;
   const std::uint64_t unix_ms = std::max(
       {s.reads.cluster_time_ms(), s.local_reads.complete_at_ms(), s.machine.cluster_time_ms()});
-  s.snapshots.entry_reads().read(now, key, request, unix_ms);
+  s.snapshots.archive_feed().read(now, key, request, unix_ms);
 }
 
 void Replica::snapshot_done(Instant now, SnapshotResult result) {

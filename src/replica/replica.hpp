@@ -10,10 +10,10 @@
 
 #include "kv/core/command.hpp"
 #include "raft/core.hpp"
-#include "replica/cluster_clock.hpp"
-#include "replica/member_queue.hpp"
-#include "replica/output.hpp"
-#include "replica/types.hpp"
+#include "replica/core/output.hpp"
+#include "replica/core/types.hpp"
+#include "replica/members/member_queue.hpp"
+#include "replica/time/cluster_clock.hpp"
 #include "storage/disk/disk_reserve.hpp"
 #include "storage/doubt_file.hpp"
 #include "wire/messages.hpp"
@@ -103,7 +103,7 @@ class Replica {
   // entry, the snapshot's number, the file's size in bytes, and the requested bytes. The error
   // "SNAPSHOTGONE …" means that this snapshot was deleted.
   void submit_fetch(RequestKey key, const FetchRequest& request);
-  // Reads committed log entries; EntryReads describes the reply.
+  // Reads committed log entries; ArchiveFeed describes the reply.
   void submit_entries(Instant now, RequestKey key, EntriesRequest request);
   // Which events Output::notices must contain from now on. Each costs a copy of its text. With
   // `changes`, completions also name the keys that scripts have read.
@@ -145,7 +145,7 @@ class Replica {
   void set_disk_bytes(std::uint64_t bytes);
   // The room that this node must report to the cluster while data tiering is on.
   kv::MemberRoom own_room() const;
-  // These return DataLimit::pinned_bytes() and Cooling::buffer_bytes().
+  // These return DataLimit::pinned_bytes() and CoolingPlanner::buffer_bytes().
   std::uint64_t pinned_bytes() const;
   std::uint64_t cooling_buffer_bytes() const;
   // Starts to transfer leadership to `target`, or to the follower with the longest log if `target`
@@ -183,7 +183,7 @@ class Replica {
   // wire::kReportInterval, and the caller must then add its wall clock.
   wire::Report take_report(Instant now, bool is_complete);
   // take_output() ran from `begin` to `end`. If that was long, the requests that have waited
-  // meanwhile get more time; see Extension.
+  // meanwhile get more time; see DeadlineExtension.
   void turn_took(Instant begin, Instant end);
   // No request takes this long to execute, even on a busy machine. A node that works for longer
   // hangs.

@@ -7,10 +7,11 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "kv/index/indexer.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/eviction.hpp"
 #include "raft/hints.hpp"
-#include "replica/own_results.hpp"
+#include "replica/writes/own_results.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {
@@ -39,7 +40,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
       machine(first_state(initial, config.limits)),
       disk(config, core),
       writes(config.raft.id, nonce, config),
-      reads(nonce, config, machine, fetch_limits),
+      reads(nonce, config, machine, load_limits),
       members(config),
       proposer(config, disk, machine, core, clock, writes, evictor),
       local_reads(core, machine, clock, output, nonce),
@@ -62,7 +63,8 @@ Duration Replica::State::work_patience() const {
 
 // This node, or one that it waits for, was executing a long command at the time `busy`.
 void Replica::State::extend_deadlines(Instant busy) {
-  const Extension extension{.until = busy + config.request_timeout / 2, .most = work_patience()};
+  const DeadlineExtension extension{.until = busy + config.request_timeout / 2,
+                                    .most = work_patience()};
   writes.extend(extension);
   reads.extend(extension);
   raft::Hints(core).excuse_delay(busy);
@@ -110,18 +112,18 @@ void Replica::State::step_tiering() {
                      .may_need_snapshot = !is_current || snapshots.is_receiving()});
   if (cooling.take_wish_for_snapshot()) snapshots.renew();
   snapshots.set_disk_bytes(disk_bytes - std::min(disk_bytes, cooling.file_bytes()));
-  fetch_limits.has_cold_values = cooling.has_cold_values();
-  fetch_limits.ahead_bytes = cooling.ahead_bytes();
-  if (loaded != nullptr) fetch_limits.reading_bytes = loaded->reading_bytes();
-  write_check.step();
+  load_limits.has_cold_values = cooling.has_cold_values();
+  load_limits.ahead_bytes = cooling.ahead_bytes();
+  if (loaded != nullptr) load_limits.reading_bytes = loaded->reading_bytes();
+  cold_write_check.step();
   const bool is_held =
-      cooling.holds_entries() || repair.is_halted() || now < log_fetcher.resume_at();
+      cooling.holds_entries() || repair.is_halted() || now < log_prefetcher.resume_at();
   raft::Hints(core).hold_committed(!committed.empty() && is_held);
 }
 
 void Replica::State::end_turn_of_tiering() {
   if (loaded == nullptr) return;
-  log_fetcher.end_turn(committed);
+  log_prefetcher.end_turn(committed);
   cooling.end_turn();
   if (loaded->has_reads()) output.cold_reads = loaded->take_reads();
 }
@@ -129,7 +131,7 @@ void Replica::State::end_turn_of_tiering() {
 // A write that needs a damaged value would halt this node. The only member of a cluster has nobody
 // to repair it, so it reads the values of each write first.
 bool Replica::State::must_check_writes() const {
-  return fetch_limits.has_cold_values &&
+  return load_limits.has_cold_values &&
          (core.membership().members.size() == 1 || repair.has_damage());
 }
 
@@ -320,9 +322,9 @@ bool Replica::State::apply(const raft::Committed& next) {
   kv::ApplyEvents::Interest wanted = interest;
   wanted.messages |= machine.shards().is_sharded();
   // A halted request is tried again without a wait, which would look like the end of the halt.
-  const bool fetches = log_fetcher.is_needed() && !repair.is_halted();
+  const bool fetches = log_prefetcher.is_needed() && !repair.is_halted();
   OwnResults results(core.id(), next.index, writes, wanted, now, proposer.durable_at(next.index),
-                     cooling, fetches ? &log_fetcher : nullptr, output);
+                     cooling, fetches ? &log_prefetcher : nullptr, output);
   const kv::Removals removals_before = machine.removals();
   // After a restart the log is replayed. The previous process has already counted its expirations
   // and evictions.

@@ -6,20 +6,20 @@
 #include <set>
 #include <vector>
 
-#include "replica/cluster_clock.hpp"
-#include "replica/cold_repair.hpp"
-#include "replica/cooling.hpp"
-#include "replica/disk_space.hpp"
-#include "replica/local_reads.hpp"
-#include "replica/log_fetcher.hpp"
-#include "replica/member_queue.hpp"
-#include "replica/proposer.hpp"
-#include "replica/read_queue.hpp"
+#include "replica/cold/cold_repair.hpp"
+#include "replica/cold/cooling_planner.hpp"
+#include "replica/cold/log_prefetcher.hpp"
+#include "replica/leases/local_reads.hpp"
+#include "replica/members/disk_space.hpp"
+#include "replica/members/member_queue.hpp"
+#include "replica/members/state_check.hpp"
+#include "replica/reads/read_queue.hpp"
 #include "replica/replica.hpp"
-#include "replica/snapshots.hpp"
-#include "replica/state_check.hpp"
-#include "replica/write_check.hpp"
-#include "replica/write_queue.hpp"
+#include "replica/snapshots/snapshots.hpp"
+#include "replica/time/cluster_clock.hpp"
+#include "replica/writes/cold_write_check.hpp"
+#include "replica/writes/proposer.hpp"
+#include "replica/writes/write_queue.hpp"
 
 namespace holdfast::replica {
 
@@ -57,7 +57,7 @@ struct Replica::State {
   void end_turn_of_tiering();
   bool must_check_writes() const;
   Instant values_awaited_until() const {
-    return std::max(repair.retry_at(), log_fetcher.resume_at());
+    return std::max(repair.retry_at(), log_prefetcher.resume_at());
   }
   // Whether committed entries must wait for cold values to be written, read or repaired.
   bool awaits_tiering() const { return cooling.holds_entries() || now < values_awaited_until(); }
@@ -99,7 +99,7 @@ struct Replica::State {
   raft::Core core;
   std::shared_ptr<kv::LoadedValues> loaded;  // may be null; see InitialState
   kv::StateMachine machine;
-  FetchLimits fetch_limits;
+  LoadLimits load_limits;
   WallClocks wall_clocks;
   ClusterClock clock;
   Instant offset_check_due;  // see watch_clock_offset()
@@ -113,10 +113,10 @@ struct Replica::State {
   Proposer proposer;
   LocalReads local_reads;
   Snapshots snapshots;
-  Cooling cooling;
+  CoolingPlanner cooling;
   ColdRepair repair;
-  LogFetcher log_fetcher{config, core, machine, fetch_limits};
-  WriteCheck write_check{machine, fetch_limits, writes};
+  LogPrefetcher log_prefetcher{config, core, machine, load_limits};
+  ColdWriteCheck cold_write_check{machine, load_limits, writes};
   StateCheck state_check;
   std::vector<wire::StateDigest> digests_to_tell;  // see take_report()
   std::set<std::uint64_t> login_reads;             // clients; see Replica::submit_login_read()

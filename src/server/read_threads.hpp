@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "replica/long_read.hpp"
+#include "replica/core/long_read.hpp"
 
 namespace holdfast::server {
 

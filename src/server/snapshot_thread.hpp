@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-#include "replica/snapshot_worker.hpp"
+#include "replica/worker/snapshot_worker.hpp"
 
 namespace holdfast::server {
 

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "node/cold_trials.hpp"
-#include "replica/cold_upkeep.hpp"
+#include "replica/worker/cold_upkeep.hpp"
 #include "storage/disk/disk_reserve.hpp"
 
 namespace holdfast::replica {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/check.hpp"
-#include "replica/cold_inbox.hpp"
-#include "replica/cold_upkeep.hpp"
+#include "replica/worker/cold_inbox.hpp"
+#include "replica/worker/cold_upkeep.hpp"
 #include "sim/disk.hpp"
 #include "storage/cold/cold_format.hpp"
 

@@ -1,4 +1,4 @@
-#include "replica/cluster_clock.hpp"
+#include "replica/time/cluster_clock.hpp"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include "kv/core/string_items.hpp"
 #include "kv/machine.hpp"
-#include "replica/read_queue.hpp"
+#include "replica/reads/read_queue.hpp"
 
 namespace holdfast::replica {
 namespace {
@@ -29,8 +29,8 @@ class EncodedReads : public testing::Test {
 
   Config config;
   kv::Machine machine;
-  FetchLimits fetch_limits;
-  ReadQueue queue{7, config, machine.state(), fetch_limits};
+  LoadLimits load_limits;
+  ReadQueue queue{7, config, machine.state(), load_limits};
 };
 
 TEST_F(EncodedReads, HaveTheTypeOfEachProtocol) {

@@ -1,4 +1,4 @@
-#include "replica/local_reads.hpp"
+#include "replica/leases/local_reads.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "replica/long_read_lanes.hpp"
+#include "replica/reads/long_read_lanes.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "kv/machine.hpp"
-#include "replica/read_queue.hpp"
+#include "replica/reads/read_queue.hpp"
 
 namespace holdfast::replica {
 namespace {
@@ -27,8 +27,8 @@ class LongReadQueue : public testing::Test {
 
   Config config;
   kv::Machine machine;
-  FetchLimits fetch_limits;
-  ReadQueue queue{7, config, machine.state(), fetch_limits};
+  LoadLimits load_limits;
+  ReadQueue queue{7, config, machine.state(), load_limits};
 };
 
 TEST_F(LongReadQueue, DelayOnlyTheFurtherReadsOfTheirOwnClient) {

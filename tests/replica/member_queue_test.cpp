@@ -1,4 +1,4 @@
-#include "replica/member_queue.hpp"
+#include "replica/members/member_queue.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

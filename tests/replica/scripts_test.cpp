@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "replica/read_queue.hpp"
+#include "replica/reads/read_queue.hpp"
 #include "replica/replica.hpp"
 
 namespace holdfast::replica {
@@ -63,8 +63,8 @@ TEST(LongReads, OfOneClient_LetOtherClientsComeInBetween) {
   } events;
   state.apply(Index(1), "", events);
   const Config config;
-  const FetchLimits fetch_limits;
-  ReadQueue reads(1, config, state, fetch_limits);
+  const LoadLimits load_limits;
+  ReadQueue reads(1, config, state, load_limits);
   const std::array<std::string_view, 3> script{"EVAL_RO", "for i = 1, 1e6 do end", "0"};
   for (std::uint64_t request = 1; request <= 3; ++request)
     reads.add({}, {1, request}, kv::parse_logged_call(script), {});

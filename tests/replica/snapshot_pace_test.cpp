@@ -1,8 +1,8 @@
 // Tests that a snapshot is throttled when the log's syncs get slow.
 #include <gtest/gtest.h>
 
-#include "replica/log_delay.hpp"
 #include "replica/snapshot_sent.hpp"
+#include "replica/snapshots/slow_sync_watch.hpp"
 
 namespace holdfast::replica {
 namespace {
@@ -11,7 +11,8 @@ using namespace std::chrono_literals;
 
 class LogDelayTest : public testing::Test {
  protected:
-  // Simulates `count` log entries that each take `time` to sync, and returns LogDelay::is_high().
+  // Simulates `count` log entries that each take `time` to sync, and returns
+  // SlowSyncWatch::is_high().
   bool is_high_after(int count, Duration time, bool is_making_snapshot) {
     for (; count > 0; --count, ++durable_) {
       delay_.observe(now_, durable_.next(), durable_, is_making_snapshot);
@@ -21,7 +22,7 @@ class LogDelayTest : public testing::Test {
     return delay_.is_high(now_);
   }
 
-  LogDelay delay_;
+  SlowSyncWatch delay_;
   Instant now_{1s};
   Index durable_;
 };

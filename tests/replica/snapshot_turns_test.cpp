@@ -1,9 +1,9 @@
-#include "replica/snapshot_turns.hpp"
+#include "replica/snapshots/snapshot_turns.hpp"
 
 #include <gtest/gtest.h>
 
-#include "replica/log_limits.hpp"
 #include "replica/snapshot_sent.hpp"
+#include "replica/snapshots/log_limits.hpp"
 
 namespace holdfast::replica {
 namespace {

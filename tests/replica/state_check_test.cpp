@@ -1,4 +1,4 @@
-#include "replica/state_check.hpp"
+#include "replica/members/state_check.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

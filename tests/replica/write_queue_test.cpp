@@ -1,4 +1,4 @@
-#include "replica/write_queue.hpp"
+#include "replica/writes/write_queue.hpp"
 
 #include <gtest/gtest.h>
 

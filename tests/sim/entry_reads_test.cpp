@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "replica/entry_reads.hpp"
+#include "replica/snapshots/archive_feed.hpp"
 #include "sim/command_call.hpp"
 #include "sim/kv_cluster.hpp"
 

@@ -8,7 +8,7 @@
 #include "frontend/shared/subscriptions.hpp"
 #include "kv/shards/routing.hpp"
 #include "kv/shards/slot_map.hpp"
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::frontend {

@@ -5,7 +5,7 @@
 
 #include "base/spliced_text.hpp"
 #include "kv/core/reply.hpp"
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 #include "resp/reply_writer.hpp"
 
 namespace holdfast::frontend {

@@ -8,7 +8,7 @@
 #include "kv/index/index_commands.hpp"
 #include "kv/index/index_reads.hpp"
 #include "kv/store/index_definitions.hpp"
-#include "replica/long_read_lanes.hpp"
+#include "replica/reads/long_read_lanes.hpp"
 #include "search/paging.hpp"
 
 namespace holdfast::frontend {

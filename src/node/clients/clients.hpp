@@ -13,7 +13,7 @@
 
 #include "node/clients/client.hpp"
 #include "node/clients/far_clients.hpp"
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 
 namespace holdfast::node {
 

@@ -2,7 +2,7 @@
 
 #include "frontend/shared/far_client.hpp"
 #include "kv/store/apply_events.hpp"
-#include "replica/output.hpp"
+#include "replica/core/output.hpp"
 
 namespace holdfast::node {
 

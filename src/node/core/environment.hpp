@@ -18,7 +18,7 @@
 #include "frontend/core/audit_entry.hpp"
 #include "health/metrics.hpp"
 #include "raft/effects.hpp"
-#include "replica/output.hpp"
+#include "replica/core/output.hpp"
 #include "storage/count_file.hpp"
 #include "wire/messages.hpp"
 

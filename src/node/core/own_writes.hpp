@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "kv/core/rules.hpp"
-#include "replica/types.hpp"
+#include "replica/core/types.hpp"
 
 namespace holdfast::node {
 

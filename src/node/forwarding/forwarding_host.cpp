@@ -7,7 +7,7 @@
 #include "frontend/requests/reporting.hpp"
 #include "kv/request/rights.hpp"
 #include "kv/request/transaction.hpp"
-#include "replica/write_queue.hpp"
+#include "replica/writes/write_queue.hpp"
 
 namespace holdfast::node {
 namespace {

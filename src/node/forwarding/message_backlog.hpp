@@ -3,7 +3,7 @@
 #include <deque>
 
 #include "node/forwarding/messages.hpp"
-#include "replica/output.hpp"
+#include "replica/core/output.hpp"
 
 namespace holdfast::node {
 

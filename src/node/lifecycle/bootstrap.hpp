@@ -7,7 +7,7 @@
 #include "base/address.hpp"
 #include "kv/core/rules.hpp"
 #include "raft/membership.hpp"
-#include "replica/restored_cluster.hpp"
+#include "replica/writes/restored_cluster.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::node {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/lifecycle/bootstrap.hpp"
-#include "replica/restored_cluster.hpp"
+#include "replica/writes/restored_cluster.hpp"
 
 namespace holdfast::node {
 

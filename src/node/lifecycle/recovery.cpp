@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/cooling.hpp"
+#include "replica/cold/cooling_planner.hpp"
 #include "storage/cold/cold_format.hpp"
 #include "storage/commit_file.hpp"
 #include "storage/lost_files.hpp"
@@ -70,7 +70,7 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
                                 .check_folder = check_folder};
   const replica::ColdOptions cold{.file_bytes = options.replica.tiering.file_bytes,
                                   .seed = new_directory,
-                                  .memory_bytes_max = replica::Cooling::loading_bytes_max(
+                                  .memory_bytes_max = replica::CoolingPlanner::loading_bytes_max(
                                       options.replica.tiering, options.maxmemory),
                                   .cools_without_tiering = options.data_tiering == "yes"};
   auto stored =

@@ -3,7 +3,7 @@
 #include "base/patience.hpp"
 #include "health/stopping.hpp"
 #include "health/text.hpp"
-#include "replica/local_reads.hpp"
+#include "replica/leases/local_reads.hpp"
 
 namespace holdfast::node {
 

@@ -4,7 +4,7 @@
 
 #include "base/checksum.hpp"
 #include "base/patience.hpp"
-#include "replica/restored_cluster.hpp"
+#include "replica/writes/restored_cluster.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::node {

@@ -9,7 +9,7 @@
 
 #include "base/patience.hpp"
 #include "health/text.hpp"
-#include "replica/restored_cluster.hpp"
+#include "replica/writes/restored_cluster.hpp"
 
 namespace holdfast::server {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replica/entry_reads.hpp"
+#include "replica/snapshots/archive_feed.hpp"
 #include "storage/disk/disk.hpp"
 #include "storage/snapshot/compression.hpp"
 #include "tools/backup/offset_history.hpp"

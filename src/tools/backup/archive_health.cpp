@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/snapshot_jobs.hpp"
+#include "replica/core/snapshot_jobs.hpp"
 
 namespace holdfast::tools {
 

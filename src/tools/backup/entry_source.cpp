@@ -18,7 +18,7 @@ constexpr auto kBarrierTime = std::chrono::seconds(3);
 // How long to wait before accepting a gap. A restarting node may still have the missing entries.
 constexpr auto kWaitBeforeGap = std::chrono::seconds(5);
 
-// The reply to RAFT ENTRIES; see replica::EntryReads.
+// The reply to RAFT ENTRIES; see replica::ArchiveFeed.
 struct NodeEntries {
   std::uint64_t cluster = 0;
   Index first_in_log;

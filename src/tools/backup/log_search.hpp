@@ -10,7 +10,7 @@
 
 #include "kv/core/call.hpp"
 #include "kv/core/glob.hpp"
-#include "replica/entry_reads.hpp"
+#include "replica/snapshots/archive_feed.hpp"
 
 namespace holdfast::tools {
 

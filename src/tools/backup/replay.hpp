@@ -7,7 +7,7 @@
 #include <string>
 
 #include "kv/machine/state_machine.hpp"
-#include "replica/entry_reads.hpp"
+#include "replica/snapshots/archive_feed.hpp"
 #include "storage/snapshot/snapshot_draft.hpp"
 #include "tools/backup/archive.hpp"
 #include "tools/backup/backup.hpp"

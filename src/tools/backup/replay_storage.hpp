@@ -7,7 +7,7 @@
 #include <string>
 
 #include "kv/machine/state_builder.hpp"
-#include "replica/cold_folder.hpp"
+#include "replica/worker/cold_folder.hpp"
 #include "tools/common/environment.hpp"
 
 namespace holdfast::tools {

@@ -9,7 +9,7 @@
 #include "base/integer.hpp"
 #include "base/patience.hpp"
 #include "kv/rdb/dump.hpp"
-#include "replica/data_limit.hpp"
+#include "replica/writes/data_limit.hpp"
 #include "tools/import/snapshot_reader.hpp"
 
 namespace holdfast::tools::importing {

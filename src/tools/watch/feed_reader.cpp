@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/patience.hpp"
-#include "replica/restored_cluster.hpp"
+#include "replica/writes/restored_cluster.hpp"
 #include "resp/reply_writer.hpp"
 #include "tools/common/terminal.hpp"
 

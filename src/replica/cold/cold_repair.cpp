@@ -1,0 +1,141 @@
+#include "replica/cold/cold_repair.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/core/text.hpp"
+
+namespace holdfast::replica {
+namespace {
+
+constexpr std::size_t kDamagedKeysMax = 1 << 16;  // the others are found again later
+constexpr std::size_t kValuesAskedAtOnce = 64;
+constexpr std::uint64_t kValueBytesAskedAtOnce = 8 << 20;
+constexpr Duration kHaltRetryPause = std::chrono::milliseconds(50);
+constexpr Duration kDamageLogPause = std::chrono::seconds(10);
+
+}  // namespace
+
+void ColdRepair::note_halt(Instant now) {
+  if (machine_.halt() != kv::Halt::kBeforeRequest) return halt_.reset();
+  const Index entry = machine_.applied_index().next();
+  if (!halt_ || halt_->entry != entry) halt_ = Halt{.entry = entry, .since = now, .retry_at = {}};
+  halt_->retry_at = now + kHaltRetryPause;
+}
+
+bool ColdRepair::is_halted_for_long(Instant now) const {
+  return halt_ && now - halt_->since >= 2 * config_.resend_interval;
+}
+
+void ColdRepair::step(Instant now) {
+  if (loaded_ == nullptr) return;
+  take_damage(now);
+  std::erase_if(halted_peers_, [&](const auto& peer) { return halts_end_[peer.first] <= now; });
+  if (is_halted_for_long(now)) escalate_halt(now);
+  if (damaged_.empty() || now < ask_at_) return;
+  ask_at_ = now + config_.resend_interval;
+  std::erase_if(damaged_, [&](const auto& value) {
+    return !machine_.cooler().is_in_doubt(value.first, value.second);
+  });
+  std::uint64_t bytes = 0;
+  for (std::size_t left = std::min(damaged_.size(), kValuesAskedAtOnce);
+       left > 0 && bytes < kValueBytesAskedAtOnce; --left) {
+    ask_for_next();
+    bytes += damaged_.at(last_asked_).weight;
+  }
+}
+
+void ColdRepair::take_damage(Instant now) {
+  for (kv::DamagedValue& value : loaded_->take_damage()) {
+    if (damaged_.size() >= kDamagedKeysMax && !halt_) break;
+    if (damaged_.empty()) ask_at_ = now;
+    if (!damaged_.insert_or_assign(value.key, value.summary).second || now < log_at_) continue;
+    log_at_ = now + kDamageLogPause;
+    output_.errors.push_back(fmt::format(
+        "the value of the key '{}' can't be read ({}). Requests that need it get TRYAGAIN until "
+        "another node sends it, or the key is overwritten. Check the disk; see docs/failures.md, "
+        "\"Damaged cold values\"",
+        kv::printable(value.key, 128), value.reason));
+  }
+}
+
+void ColdRepair::ask_for_next() {
+  auto next = damaged_.upper_bound(last_asked_);
+  if (next == damaged_.end()) next = damaged_.begin();
+  const auto& [key, summary] = *next;
+  last_asked_ = key;
+  if (!kv::has(machine_.rules(), kv::feature::kTiering)) return;
+  const wire::ValueRequest request{Payload(key), summary.digest, summary.weight, summary.count,
+                                   std::to_underlying(kv::Type{summary.type})};
+  for (const raft::Member& member : core_.membership().members) {
+    if (member.id != core_.id()) output_.messages.push_back({member.id, request});
+  }
+}
+
+void ColdRepair::escalate_halt(Instant now) {
+  if (!std::exchange(halt_->is_logged, true)) {
+    output_.errors.push_back(fmt::format(
+        "log entry {} needs a damaged value that no other node has sent, so this node applies no "
+        "further entries. {}",
+        halt_->entry.value(),
+        core_.membership().members.size() > 1
+            ? "It waits for a snapshot from another node"
+            : "Stop it, and save the other keys with `holdfast backup FILE --data DIR "
+              "--skip-damaged`"));
+  }
+  if (!core_.is_leader() || core_.is_transferring()) return;
+  NodeId best;
+  const std::map<NodeId, Index> matches = core_.matches();
+  for (const auto& [peer, match] : matches) {
+    const raft::Member* member = core_.membership().find(peer);
+    if (member == nullptr || !member->votes || halted_peers_.contains(peer)) continue;
+    if (!best || match > matches.at(best)) best = peer;
+  }
+  if (best) core_.transfer(now, best);
+}
+
+void ColdRepair::receive(NodeId from, const wire::ValueRequest& request) {
+  if (!core_.membership().contains(from) || request.type >= kv::kTypeCount) return;
+  const kv::ValueSummary summary{
+      request.digest, static_cast<std::uint32_t>(request.weight),
+      static_cast<std::uint32_t>(request.count) & kv::ValueSummary::kCountMax,
+      static_cast<kv::Type>(request.type)};
+  if (auto record = machine_.cooler().find_record(request.key.view(), summary))
+    output_.messages.push_back({from, wire::ValueCopy{request.key, Payload(std::move(*record))}});
+}
+
+// The copy need not be trusted, because it must match the digest in this node's stub.
+void ColdRepair::receive(Instant now, const wire::ValueCopy& copy) {
+  const auto value = damaged_.find(copy.key.view());
+  if (value == damaged_.end()) return;
+  if (!machine_.cooler().repair(value->first, value->second, copy.record.view())) return;
+  damaged_.erase(value);
+  ++repaired_;
+  if (halt_) halt_->retry_at = now;
+  // Each answer makes room for another request.
+  if (damaged_.upper_bound(last_asked_) != damaged_.end()) ask_for_next();
+}
+
+void ColdRepair::receive(Instant now, NodeId from, const wire::Report& report) {
+  if (!report.halted_at) return;
+  halted_peers_[from] = Index(*report.halted_at);
+  halts_end_[from] = now + 4 * wire::kReportInterval;
+}
+
+void ColdRepair::add_to(wire::Report& report, Instant now, bool is_complete) const {
+  if (is_complete && is_halted_for_long(now)) report.halted_at = halt_->entry.value();
+}
+
+Instant ColdRepair::next_deadline() const {
+  return damaged_.empty() ? Instant::max() : ask_at_;
+}
+
+void ColdRepair::describe(TieringStatus& status) const {
+  status.damaged_keys = damaged_.size();
+  status.repaired_keys = repaired_;
+  status.halted_at = halt_ ? halt_->entry : Index();
+}
+
+}  // namespace holdfast::replica

@@ -1,0 +1,78 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "raft/core.hpp"
+#include "replica/core/output.hpp"
+
+namespace holdfast::replica {
+
+// Gets the cold values that this node can't read from its peers, and answers their requests.
+//
+// A log entry that needs such a value halts this node: it still stores entries and votes, but
+// applies nothing. The peers may no longer have the value, because they have applied that entry
+// already. So a node that stays halted tells the leader, which sends it a snapshot. A halted leader
+// transfers its leadership.
+class ColdRepair {
+ public:
+  // The references must outlive this object. `loaded` may be null.
+  ColdRepair(const Config& config, raft::Core& core, kv::StateMachine& machine, Output& output,
+             std::shared_ptr<kv::LoadedValues> loaded)
+      : config_(config),
+        core_(core),
+        machine_(machine),
+        output_(output),
+        loaded_(std::move(loaded)) {}
+
+  // Must be called after each attempt to apply an entry, and when the state was replaced.
+  void note_halt(Instant now);
+  bool is_halted() const { return halt_.has_value(); }
+  // The next attempt to apply an entry must wait until this time.
+  Instant retry_at() const { return halt_ ? halt_->retry_at : Instant(); }
+  bool is_idle() const { return damaged_.empty() && halted_peers_.empty() && !halt_; }
+  bool has_damage() const { return !damaged_.empty(); }
+
+  // To be called in each turn in which the node has its keys.
+  void step(Instant now);
+  void receive(NodeId from, const wire::ValueRequest& request);
+  void receive(Instant now, const wire::ValueCopy& copy);
+  void receive(Instant now, NodeId from, const wire::Report& report);
+  void add_to(wire::Report& report, Instant now, bool is_complete) const;
+  // Returns the peers that need a snapshot, each with the entry that it must include.
+  const std::map<NodeId, Index>& halted_peers() const { return halted_peers_; }
+  Instant next_deadline() const;
+  void describe(TieringStatus& status) const;
+
+ private:
+  struct Halt {
+    Index entry;
+    Instant since;
+    Instant retry_at;
+    bool is_logged = false;
+  };
+
+  void take_damage(Instant now);
+  void ask_for_next();
+  void escalate_halt(Instant now);
+  bool is_halted_for_long(Instant now) const;
+
+  const Config& config_;
+  raft::Core& core_;
+  kv::StateMachine& machine_;
+  Output& output_;
+  std::shared_ptr<kv::LoadedValues> loaded_;
+  std::map<std::string, kv::ValueSummary, std::less<>> damaged_;  // by key
+  std::string last_asked_;  // the requests cycle through the keys of damaged_
+  Instant ask_at_;
+  Instant log_at_;  // no further damage is logged before this time
+  std::uint64_t repaired_ = 0;
+  std::optional<Halt> halt_;
+  std::map<NodeId, Index> halted_peers_;
+  std::map<NodeId, Instant> halts_end_;  // when each peer's report of a halt expires
+};
+
+}  // namespace holdfast::replica

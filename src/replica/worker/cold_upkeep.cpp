@@ -1,0 +1,120 @@
+#include "replica/worker/cold_upkeep.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+#include "storage/cold/cold_format.hpp"
+
+namespace holdfast::replica {
+namespace {
+
+constexpr int kRunsBetweenScans = 30;
+// Each snapshot ends a file early. Beyond this number, such small files are merged.
+constexpr std::size_t kSmallFilesMax = 16;
+
+std::uint64_t garbage_in(const OpenColdFile& file) {
+  return file.bytes - std::min(file.bytes, storage::kColdHeaderBytes + file.live_bytes());
+}
+
+double garbage_share(const OpenColdFile* file) {
+  return static_cast<double>(garbage_in(*file)) / static_cast<double>(file->bytes + 1);
+}
+
+// Returns how much of the reserve a compaction may use. The log and the next snapshot need half of
+// it. They get all of it while the newest snapshot lists a file without live values, because only
+// the next snapshot can free that file.
+std::uint64_t usable_reserve(const ColdFolder& folder, const kv::ColdFiles& listed) {
+  const bool awaits_snapshot = std::ranges::any_of(
+      listed | std::views::values, [](const auto& file) { return file->live_bytes() == 0; });
+  return awaits_snapshot ? 0 : folder.reserve_bytes() / 2;
+}
+
+}  // namespace
+
+result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdFiles& job,
+                                        const kv::ColdFiles& listed) {
+  result::ColdFilesTidied tidied;
+  for (const auto& file : folder.files() | std::views::values) {
+    if (job.drops_spare_files) file->is_spare = false;
+    if (file->is_suspect() || file->handle()->is_at(file->path())) continue;
+    file->suspect();
+    tidied.warnings.push_back(
+        file->path() + " was deleted while it was open: this node copies its values to a new file");
+  }
+  folder.remove_unused();
+  scan(folder, job.scanned_bytes, tidied.warnings);
+  choose_files_to_empty(folder, listed, job.is_disk_full);
+  std::uint64_t live_bytes = 0;
+  for (const auto& [id, file] : folder.files()) {
+    live_bytes += file->live_bytes();
+    const bool is_empty = file->live_bytes() == 0;
+    tidied.has_files_to_empty |= file->is_being_emptied() && !is_empty;
+    if (!is_empty || !listed.contains(id)) continue;
+    tidied.bytes_kept_by_snapshot += file->bytes;
+    tidied.snapshot_lists_suspect_file |= file->is_suspect();
+  }
+  tidied.files = folder.files().size();
+  tidied.bytes = folder.bytes();
+  tidied.is_behind = tidied.bytes > live_bytes / 5 * 7 + folder.options().file_bytes;
+  return tidied;
+}
+
+// The emptiest files go first, because they free the most space for each byte that is copied.
+void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const kv::ColdFiles& listed,
+                                       bool is_disk_full) {
+  const std::uint64_t small_bytes = folder.options().file_bytes / 8;
+  std::vector<OpenColdFile*> files;
+  std::uint64_t bytes = 0, garbage = 0, to_copy = 0;
+  std::size_t small_files = 0;
+  for (const auto& file : folder.files() | std::views::values) {
+    if (file->is_being_emptied() && !file->is_suspect()) to_copy += file->live_bytes();
+    if (file->is_being_emptied() || file->live_bytes() == 0) continue;
+    files.push_back(file.get());
+    bytes += file->bytes;
+    garbage += garbage_in(*file);
+    if (file->bytes < small_bytes) ++small_files;
+  }
+  const std::uint64_t garbage_max = is_disk_full ? bytes / 32 : bytes / 4 + small_bytes;
+  // Emptying files needs a walk through all keys, so each round frees more than the minimum.
+  const std::uint64_t goal = garbage > garbage_max ? garbage_max - garbage_max / 16 : garbage;
+  const std::uint64_t free = folder.free_bytes();
+  const std::uint64_t room_for_one = free + (is_disk_full ? usable_reserve(folder, listed) : 0);
+  std::ranges::stable_sort(files, std::greater(), garbage_share);
+  for (OpenColdFile* file : files) {
+    const bool is_merged = small_files > kSmallFilesMax && file->bytes < small_bytes;
+    if ((garbage <= goal || garbage_in(*file) == 0) && !is_merged) continue;
+    if (to_copy > 0 && to_copy + file->live_bytes() > free / 2) return;
+    // A copy that can't be finished would only take space.
+    if (file->live_bytes() > room_for_one) continue;
+    file->begin_emptying();
+    to_copy += file->live_bytes();
+    garbage -= std::min(garbage, garbage_in(*file));
+  }
+}
+
+void ColdUpkeep::scan(const ColdFolder& folder, std::size_t bytes,
+                      std::vector<std::string>& warnings) {
+  if (runs_until_scan_ > 0 && --runs_until_scan_ > 0) return;
+  for (auto at = folder.files().lower_bound(scanned_id_); at != folder.files().end(); ++at) {
+    OpenColdFile& file = *at->second;
+    if (std::exchange(scanned_id_, file.id()) != file.id()) scanned_offset_ = 0;
+    while (scanned_offset_ < file.bytes && !file.is_being_emptied() && file.live_bytes() > 0) {
+      if (bytes < storage::kColdHeaderBytes) return;
+      const auto handle = file.handle();
+      const storage::ColdRecords records{*handle, file.path(), file.id()};
+      const auto next = records.verify(scanned_offset_, bytes, file.bytes);
+      if (!next) {
+        file.suspect();
+        warnings.push_back("a scan has found a damaged cold file (" + next.error().message() +
+                           "): this node moves its values to a new file. Check the disk");
+        break;
+      }
+      bytes -= std::min<std::uint64_t>(bytes, *next - scanned_offset_);
+      scanned_offset_ = *next;
+    }
+  }
+  scanned_id_ = scanned_offset_ = 0;
+  runs_until_scan_ = kRunsBetweenScans;
+}
+
+}  // namespace holdfast::replica
