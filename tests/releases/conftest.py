@@ -1,6 +1,6 @@
-"""Tests that this version reads the files of every earlier release, and still has its flags, commands and fields.
+"""Tests that this version reads the files of every release, and has the names that the last release's manual shows.
 
-BINARY needs holdfast-lab beside it. The folders in tests/releases were written by tests/releases/record.
+The folders in tests/releases were written by tests/releases/record.
 """
 
 import pytest

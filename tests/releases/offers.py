@@ -1,11 +1,15 @@
-"""Lists the names in a Holdfast build that other programs may rely on: flags, commands, settings and reply fields."""
+"""Lists the flags, commands, settings, fields and metrics of a build, and finds those that a release's manual shows."""
 
 import json
 import re
+import subprocess
 from collections.abc import Iterator
 
-from harness import Client, Cluster, Program, Store
+from harness import ROOT, Client, Cluster, Node, Program, Store
+from monitoring.watching import get
 
+# This file lists the names that the manual of the last release shows.
+PROMISED = ROOT / "tests/releases/offers.txt"
 # These fields of INFO are there only after certain commands or errors.
 VARYING_FIELD = re.compile(r"cmdstat_|errorstat_|latency_percentiles_")
 
@@ -41,6 +45,10 @@ def fields(node: Client, role: str) -> Iterator[str]:
         yield from (f"{role} {command}: {name}" for name in names if not VARYING_FIELD.match(name))
 
 
+def metrics(node: Node) -> Iterator[str]:
+    yield from (f"metric: {name}" for name in re.findall(r"(?m)^# TYPE (\w+)", get(node, "/metrics")[1]))
+
+
 def json_fields(value: object) -> Iterator[str]:
     if isinstance(value, dict):
         for name, inner in value.items():
@@ -58,10 +66,10 @@ def printed_fields(tool: Program, name: str, *args: object) -> Iterator[str]:
 
 def offered(program: Program) -> set[str]:
     names = set(flags(program))
-    with Cluster(program, 2) as cluster:
+    with Cluster(program, 2, listeners=["http"]) as cluster:
         for role, node in zip(("leader", "follower"), cluster.leader_first()):
             node.await_answer("SET", "k", "v")
-            names.update(commands(node.connect()), fields(node.connect(), role))
+            names.update(commands(node.connect()), fields(node.connect(), role), metrics(node))
         for call in (["log", cluster[1].data], ["status"], ["member list"]):
             names.update(printed_fields(cluster.tool, *call))
         # A backup compacts the log, so it must come after `holdfast log`, which needs entries to print.
@@ -72,3 +80,28 @@ def offered(program: Program) -> set[str]:
         for command in ("SHARD STATUS", "SHARD MOVES", "CLUSTER SHARDS"):
             names.update(f"{command}: {name}" for name in store[1][1].connect().must(*command.split())[0][::2])
     return names
+
+
+def words_of(name: str) -> list[str]:
+    """Returns what a manual must contain to show a name of offered()."""
+    place, _, field = name.rpartition(": ")
+    if place:
+        return [field]
+    if name.startswith("command "):
+        return [name.removeprefix("command ").replace("|", " ").upper()]
+    # The manual lists each setting once, without dashes, and says how its flag and its variable are spelled.
+    if setting := re.fullmatch(r"holdfast server (?:--|\$HOLDFAST_)(.+)", name):
+        return [setting[1].lower().replace("_", "-")]
+    return re.split(r" \$| (?=-)", name)
+
+
+def shown_in_manual(commit: str, names: set[str]) -> list[str]:
+    """Returns the names that the code in the users' pages of `commit` contains, inline or in blocks."""
+    pages = subprocess.check_output(["git", "-C", ROOT, "grep", "-h", "", commit, "--", "README.md",
+                                     ":(glob)docs/*.md"], text=True)
+    code = "\n".join(text for _, text in re.findall(r"(?s)(```|`)(.+?)\1", pages))
+
+    def is_shown(word: str) -> bool:
+        return re.search(rf"(?<![\w-])(--|HOLDFAST_)?{re.escape(word)}(?![\w-])", code) is not None
+
+    return sorted(name for name in names if all(map(is_shown, words_of(name))))

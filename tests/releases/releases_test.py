@@ -1,4 +1,4 @@
-"""Tests this version against the data directories, backups, archives and interface names of earlier releases.
+"""Tests this version against the stored data of all releases, and against the manual of the last one.
 
 tests/releases/record describes the recorded files.
 """
@@ -14,17 +14,12 @@ from releases import offers
 from releases.stored import (RELEASES, continue_archive, expect_answers, expect_one_digest, expect_whole_archive,
                              fields, files_in, releases_with, serve)
 
-# Names that the first release offered, but that were removed for good. CHANGELOG.md lists them for users.
-WITHDRAWN = {
-    # Removed because some clients reject a CLIENT INFO reply with a field that Redis does not have.
-    "leader CLIENT INFO: pending", "follower CLIENT INFO: pending",
-}
 as_recorded = shapeless("the servers are arranged as those of the release were")
 
 
-@pytest.fixture(scope="session")
-def offered_today(holdfast):
-    return offers.offered(holdfast)
+@shapeless("the names are those of a cluster and of a store with shards")
+def test_names_in_the_manual_of_the_last_release_are_all_there(holdfast):
+    assert sorted(set(offers.PROMISED.read_text().splitlines()) - offers.offered(holdfast)) == []
 
 
 @pytest.mark.parametrize("release, backup, answers", [
@@ -41,10 +36,6 @@ def test_backup_is_exported_with_values_and_expiries(stored, backup, answers, sh
 @as_recorded
 @pytest.mark.parametrize("release", RELEASES)
 class EachRelease:
-    def test_names_that_were_offered_are_all_there(self, stored, offered_today):
-        names = set((stored / "offers.txt").read_text().splitlines())
-        assert sorted(names - offered_today - WITHDRAWN) == []
-
     def test_folder_of_one_node_opens_whole_and_takes_writes(self, stored):
         cluster = stored.cluster("one")
         for value in ("first start", "second start"):

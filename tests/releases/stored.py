@@ -14,7 +14,7 @@ def releases_with(name):
     return sorted(path.parent.name for path in HERE.glob(f"*/{name}"))
 
 
-RELEASES = releases_with("offers.txt")
+RELEASES = releases_with("one")
 
 
 class Stored:
