@@ -14,7 +14,7 @@
 
 namespace holdfast::sim {
 
-// Mirrors the keys with a given prefix as docs/feeds.md describes: it reads them once, and then
+// Mirrors the keys with a given prefix as docs/messages.md describes: it reads them once, and then
 // follows their change feed at any node. It checks that:
 // - Revisions rise.
 // - No feed entry is missing, unless the feed has dropped the entry because of MAXLEN.

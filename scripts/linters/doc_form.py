@@ -5,9 +5,6 @@ The wording is checked in the users' pages: README.md and the pages directly in 
 of its folder, and every page that the code names must exist. Every error code and doctor check must have a row in the
 manual's tables. The README may quote only figures that the benchmark pages have. The written pages have a limit of
 words, so that a user can read them all.
-
-A stub page only says where its topic has moved. It is kept because a message or a packaged file still names the old
-path. No index or page may link to it.
 """
 
 import os
@@ -31,10 +28,6 @@ WRITTEN_WORDS_MAX = 46_200  # as `wc -w` counts them
 ERROR_PAGES = ("docs/errors.md", "docs/internals/client.md")
 
 
-def is_stub(page: Path) -> bool:
-    return "\nThis topic is now in [" in page.read_text()
-
-
 def users_pages() -> list[Path]:
     return [Path("README.md"), *sorted(Path("docs").glob("*.md"))]
 
@@ -56,18 +49,10 @@ def excess_words() -> Iterator[str]:
 def pages_outside_the_index() -> Iterator[str]:
     for page in sorted(Path("docs").rglob("*.md")):
         index = page.with_name("README.md")
-        if page == index or is_stub(page):
+        if page == index:
             continue
         if not re.search(rf"\]\({re.escape(page.name)}[#)]", index.read_text()):
             yield f"{index}: there is no link to {page.name}"
-
-
-def links_to_stubs() -> Iterator[str]:
-    stubs = {page.resolve() for page in users_pages() if is_stub(page)}
-    for page in [*Path().glob("*.md"), *Path("docs").rglob("*.md")]:
-        for target in re.findall(r"\]\(([\w./-]+\.md)", page.read_text()):
-            if page.name not in GENERATED and (page.parent / target).resolve() in stubs:
-                yield f"{page}: {target} is a stub; link to the page that it names"
 
 
 def visible_waiting_loops() -> Iterator[str]:
@@ -112,8 +97,8 @@ def stale_figures() -> Iterator[str]:
 
 def main() -> int:
     os.chdir(Path(__file__).resolve().parents[2])
-    problems = [*unwanted_words(), *pages_outside_the_index(), *links_to_stubs(), *visible_waiting_loops(),
-                *excess_words(), *missing_pages(), *missing_rows(), *stale_figures()]
+    problems = [*unwanted_words(), *pages_outside_the_index(), *visible_waiting_loops(), *excess_words(),
+                *missing_pages(), *missing_rows(), *stale_figures()]
     for problem in problems:
         print(problem, file=sys.stderr)
     return 1 if problems else 0

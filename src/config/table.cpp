@@ -119,7 +119,7 @@ constexpr Setting kClusterRows[] = {
     {.name = "stop-keeps-quorum", .type = kSwitch, .field = at<&Options::stop_keeps_quorum>,
      .initial = "no", .changes = kAnyTime,
      .help = "After SIGTERM, go on serving until the other voters are a quorum without this node",
-     .see = "upgrade.md#restart-nodes-one-by-one"},
+     .see = "operating.md#restart-nodes-one-by-one"},
 };
 
 constexpr Setting kSecurityRows[] = {
@@ -135,7 +135,7 @@ constexpr Setting kSecurityRows[] = {
     {.name = "other-cluster-secret", .type = kKey, .field = at<&Options::other_cluster_secret>,
      .secret = Secret::kWithoutFlag,
      .help = "File with a second secret that this node accepts from the others, while the secret "
-             "is being changed", .see = "credentials.md"},
+             "is being changed", .see = "security.md#changes-without-downtime"},
     {.name = "join-user", .field = at<&Options::join_user>,
      .help = "User as whom this node asks a member to add it, also after its disk was replaced. "
              "The default is `default`"},
@@ -332,17 +332,18 @@ constexpr Setting kMemoryRows[] = {
      .in_force = [](const Situation& now) {
        return std::string(now.status.cache_settings.policy_of(now.database)); },
      .help = "Evict any key at --maxmemory, as Redis does. Needs --memory-limit or --maxmemory",
-     .see = "caches.md#the-whole-store-as-in-redis"},
+     .see = "memory.md#the-whole-store-as-in-redis"},
     {.name = kv::kCachesSetting, .type = kList, .field = at<&Options::caches>,
      .normalize = normalize_caches, .owner = Owner::kCluster,
      .feature = kv::feature::kCaches, .changes = kAnyTime,
      .in_force = [](const Situation& now) { return now.status.cache_settings.caches(); },
      .help = "Keys that may be evicted, such as 'db=1 budget=1gb' or 'prefix=page: budget=256mb "
-             "policy=lfu'", .see = "caches.md"},
+             "policy=lfu'", .see = "memory.md#caches-and-eviction"},
     {.name = "client-eviction", .type = kChoice, .field = at<&Options::allows_client_eviction>,
      .initial = "yes", .changes = Changes::kByReload, .is_shared = true,
      .help = "no: clients of this node can't turn eviction on with CONFIG SET, except as its own "
-             "settings have it. Set the same value on all nodes", .see = "caches.md"},
+             "settings have it. Set the same value on all nodes",
+     .see = "memory.md#caches-and-eviction"},
     {.name = "maxmemory-clients", .type = kSizeOrShare, .field = at<&Options::maxmemory_clients>,
      .initial = "1gb", .changes = kAnyTime,
      .help = "Memory for what clients send, and for replies that they have not read; also a share "
@@ -368,11 +369,11 @@ constexpr Setting kDiskRows[] = {
     {.name = "disk-reserve", .type = kSize, .field = at<&Options::disk_reserve_bytes>,
      .initial = "64mb", .max = kNoLimit,
      .help = "Disk space to keep for deletes and a snapshot on a full disk, but at most a "
-             "sixteenth of the disk. 0: none", .see = "disks.md#a-full-disk"},
+             "sixteenth of the disk. 0: none", .see = "failures.md#a-full-disk"},
     {.name = "snapshot-log-bytes", .type = kSize,
      .field = in_replica<&replica::Config::snapshot_log_bytes>, .min = kMiB, .max = kNoLimit,
      .help = "Write a snapshot when the log since the last one is larger than this and larger than "
-             "the data", .see = "disks.md#snapshots"},
+             "the data", .see = "sizing.md#snapshots"},
     {.name = "snapshot-rate", .type = kSize,
      .field = in_replica<&replica::Config::snapshot_bytes_per_second>, .min = kMiB, .max = kNoLimit,
      .help = "Send at most this many bytes of snapshots per second, to all other nodes together. "

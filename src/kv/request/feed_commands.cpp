@@ -1,5 +1,5 @@
-// FEED CREATE, DROP and LIST; see docs/feeds.md. They are not allowed in a transaction or script,
-// so the Journal never has to undo them.
+// FEED CREATE, DROP and LIST; see docs/messages.md. They are not allowed in a transaction or
+// script, so the Journal never has to undo them.
 
 #include <array>
 #include <string>

@@ -39,8 +39,8 @@ struct Feed : FeedSettings {
   std::uint64_t end_ms() const { return renewed_ms + std::uint64_t{ttl_s} * 1000; }
 };
 
-// The change feeds of all databases, which are part of the replicated state; see docs/feeds.md. A
-// feed is stored apart from its stream, so its entry numbers continue if the stream is deleted.
+// The change feeds of all databases, which are part of the replicated state; see docs/messages.md.
+// A feed is stored apart from its stream, so its entry numbers continue if the stream is deleted.
 // FeedWriter makes the entries.
 class Feeds {
  public:

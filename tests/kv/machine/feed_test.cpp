@@ -6,7 +6,8 @@
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
 
-// Tests change feeds (docs/feeds.md). tests/clients/feed_test.py has the cases that need a cluster.
+// Tests change feeds (docs/messages.md). tests/clients/feed_test.py has the cases that need a
+// cluster.
 
 namespace holdfast::kv {
 namespace {
