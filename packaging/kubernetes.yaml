@@ -29,7 +29,7 @@ kind: Service
 metadata:
   name: holdfast
 spec:
-  selector: {app.kubernetes.io/name: holdfast}
+  selector: {holdfast/store: holdfast}
   ports:
     - {name: redis, port: 6379, targetPort: 6379}
 ---
@@ -179,7 +179,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-members-2f4b370b
+  name: holdfast-members-ee55f94b
   annotations: {argocd.argoproj.io/hook: Sync}  # otherwise Argo CD would miss the finished job
 spec:
   ttlSecondsAfterFinished: 0  # so that the next `kubectl apply` can make it anew

@@ -10,9 +10,6 @@ replicas: 3
 
 # The number of shards, each with `replicas` nodes; see docs/shards.md. A change moves slots.
 shards: 1
-# Makes the service route only to shard 1. If you use neither Helm nor Argo CD, set this for the first update of a store
-# with several shards from chart 0.4.0; see CHANGELOG.md.
-serviceOfFirstShard: false
 
 image:
   repository: holdfast  # build it from the Dockerfile, and name your registry here

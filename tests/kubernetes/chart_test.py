@@ -3,13 +3,13 @@
 import os
 import subprocess
 
-from harness import ROOT
-from kubernetes.release import KEYS, MANIFEST, MARKS, PATIENCE_SECONDS, WAIT, in_namespaces, run, wait
+from kubernetes.release import KEYS, MANIFEST, MARKS, PATIENCE_SECONDS, WAIT, packaging_of_last_release, run, wait
+from machines.namespaces import isolated
 
 pytestmark = MARKS
 
 
-@in_namespaces
+@isolated
 def test_wait_of_helm_ends_although_the_job_ends_before_the_pods_are_ready(release):
     def jobs():
         return {job["metadata"]["name"]: job for job in release.get("jobs", group="apis/batch/v1")["items"]}
@@ -23,7 +23,7 @@ def test_wait_of_helm_ends_although_the_job_ends_before_the_pods_are_ready(relea
     assert list(jobs()) == [first]
 
 
-@in_namespaces
+@isolated
 def test_wait_of_helm_ends_before_the_first_backup(release):
     """`helm --wait` waits until the backup volume is bound, which must not take until the first scheduled backup.
 
@@ -35,7 +35,7 @@ def test_wait_of_helm_ends_before_the_first_backup(release):
     assert "holdfast-bind" not in release.kubectl("get", "jobs")
 
 
-@in_namespaces
+@isolated
 def test_scale_up_down_and_up_with_the_volumes_left_over(release):
     release.helm()
     release.fill()
@@ -56,7 +56,7 @@ def test_scale_up_down_and_up_with_the_volumes_left_over(release):
     assert sorted(release.kubelet.starts) == [f"holdfast-{ordinal}" for ordinal in (0, 1, 2, 3, 3, 4, 4)]
 
 
-@in_namespaces
+@isolated
 def test_scale_down_by_more_than_a_majority(release):
     release.helm("replicas=7")
     release.fill(7)
@@ -64,7 +64,7 @@ def test_scale_down_by_more_than_a_majority(release):
     release.settle(3)
 
 
-@in_namespaces
+@isolated
 def test_one_replica_with_ipv6_grows_and_shrinks(release):
     release.helm("replicas=1", "ipv6=true", "serviceAccount.create=true", "service.type=NodePort",
                  "service.preferSameZone=true", options=[*WAIT, "--wait-for-jobs"])
@@ -79,7 +79,7 @@ def test_one_replica_with_ipv6_grows_and_shrinks(release):
     assert "8192" in release.holdfast("shard", "status")[1]
 
 
-@in_namespaces
+@isolated
 def test_enlarge_the_volumes(release):
     release.api.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {
         "metadata": {"name": "growing"}, "provisioner": "stand-in", "allowVolumeExpansion": True})
@@ -96,7 +96,7 @@ def test_enlarge_the_volumes(release):
     assert len(release.kubelet.starts) == 4
 
 
-@in_namespaces
+@isolated
 def test_update_with_a_sick_pod_takes_no_second_voter(release):
     release.helm()
     release.fill()
@@ -112,7 +112,7 @@ def test_update_with_a_sick_pod_takes_no_second_voter(release):
     assert "777" in release.redis(0, "CONFIG", "GET", "max-clients")
 
 
-@in_namespaces
+@isolated
 def test_empty_pods_found_no_second_cluster(release):
     release.helm("replicas=5")
     release.fill(5)
@@ -132,7 +132,7 @@ def test_empty_pods_found_no_second_cluster(release):
     assert not any(release.is_logged(ordinal, "a new cluster begins: ") for ordinal in range(5))
 
 
-@in_namespaces
+@isolated
 def test_change_the_password_and_the_secret(release):
     old, new = release.password, "second-password"
     release.helm()
@@ -152,7 +152,7 @@ def test_change_the_password_and_the_secret(release):
     assert "WRONGPASS" in release.redis(1, "DBSIZE")
 
 
-@in_namespaces
+@isolated
 def test_back_up_and_restore_with_tls(release, holdfast):
     certs = release.folder / "certs"
     holdfast.must("certs", certs, "--hosts", ",".join(map(release.host, range(3))))
@@ -187,13 +187,9 @@ def test_back_up_and_restore_with_tls(release, holdfast):
     release.settle(3)
 
 
-@in_namespaces
-def test_manifest_applies_over_that_of_0_3_0(release):
-    earlier = run("git", "-c", "safe.directory=*", "-C", ROOT, "show", "8544489:packaging/kubernetes.yaml")
-    # The pods run the present program, which admits other machines only by a secret.
-    password = "- name: HOLDFAST_PASSWORD"
-    secret = "- {name: HOLDFAST_CLUSTER_SECRET, valueFrom: {secretKeyRef: {name: holdfast, key: cluster-secret}}}"
-    release.kubectl("apply", "--filename=-", stdin=earlier.replace(password, f"{secret}\n{' ' * 12}{password}"))
+@isolated
+def test_manifest_applies_over_that_of_the_last_release(release):
+    release.kubectl("apply", "--filename", packaging_of_last_release(release.folder) / "kubernetes.yaml")
     release.fill()
     release.kubelet.fewest_nodes = 3
     release.kubectl("apply", "--filename", MANIFEST)
@@ -203,7 +199,7 @@ def test_manifest_applies_over_that_of_0_3_0(release):
     assert release.kubelet.fewest_nodes == 2
 
 
-@in_namespaces
+@isolated
 def test_full_disks_stay_in_the_service_and_deleting_helps(release):
     release.kubelet.sick |= {f"holdfast-{ordinal}" for ordinal in range(3)}
     release.helm()

@@ -1,7 +1,5 @@
 """Tests the Helm chart with the real API server and controller manager, and a stand-in for the kubelet.
 
-  --earlier BINARY   the program of release 0.3.0, for testing the update from 0.3.0; default: the program under test
-
 Each test runs on the loopback interface of a network namespace of its own. Tests are skipped without user
 namespaces, or without helm, kubectl, kube-apiserver, kube-controller-manager and etcd on PATH.
 """
@@ -17,20 +15,16 @@ from kubernetes.release import Release
 from machines.namespaces import INSIDE
 
 
-def pytest_addoption(parser):
-    parser.addoption("--earlier", type=os.path.abspath, help="the program of 0.3.0")
-
-
 @pytest.fixture
-def release(holdfast, pytestconfig, tmp_path, cleanup):
-    assert INSIDE in os.environ, "without @in_namespaces, the test would change the network of this machine"
+def release(holdfast, tmp_path, cleanup):
+    assert INSIDE in os.environ, "without @isolated, the test would change the network of this machine"
     (tmp_path / "hosts").write_text("127.0.0.1 localhost\n")
     subprocess.run("mount --bind hosts /etc/hosts && ip link set lo up && ip address add 10.1.0.1/16 dev lo",
                    shell=True, check=True, cwd=tmp_path)
     plane = ControlPlane(tmp_path)
     cleanup.callback(plane.stop)
     plane.start()
-    made = Release(plane, {"0.3.0": pytestconfig.option.earlier or str(holdfast), None: str(holdfast)})
+    made = Release(plane, str(holdfast))
     yield made
     made.kubelet.stop()
     for log in made.folder.glob("*.log"):

@@ -7,7 +7,8 @@ import time
 import pytest
 
 from buckets.stand_in import KEY_ID, SECRET, StandIn
-from kubernetes.release import KEYS, MARKS, PATIENCE_SECONDS, WAIT, in_namespaces, wait
+from kubernetes.release import KEYS, MARKS, PATIENCE_SECONDS, WAIT, wait
+from machines.namespaces import isolated
 
 pytestmark = MARKS
 WAIT_FOR_JOBS = [*WAIT, "--wait-for-jobs"]
@@ -34,7 +35,7 @@ def first_folder(release, pod):
     return release.kubelet.volume(release.get("persistentvolumeclaims", f"data-{pod}")) / "data"
 
 
-@in_namespaces
+@isolated
 def test_quorum_is_lost_and_the_survivor_is_restored(release, holdfast):
     release.helm()
     release.fill()
@@ -63,7 +64,7 @@ def test_quorum_is_lost_and_the_survivor_is_restored(release, holdfast):
     assert f"{KEYS} keys" in holdfast.must("backup", release.folder / "old", "--data", survivor)
 
 
-@in_namespaces
+@isolated
 def test_each_shard_loses_its_quorum_and_is_replaced(release):
     release.helm("shards=2", options=WAIT_FOR_JOBS)
     release.fill()
@@ -91,7 +92,7 @@ def s3(release):
         yield server
 
 
-@in_namespaces
+@isolated
 def test_shard_moment_and_backup_come_back_from_a_bucket(release, holdfast, s3):
     tool = holdfast.having(AWS_ENDPOINT_URL=s3.url, AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)
     archive = "s3://saved/shop/archive"
@@ -134,7 +135,7 @@ def test_shard_moment_and_backup_come_back_from_a_bucket(release, holdfast, s3):
     restore(f"restore.file=s3://saved/{backup}", "storage.generation=2", "archive.enabled=false")
 
 
-@in_namespaces
+@isolated
 def test_survivor_goes_through_a_bucket(release, s3):
     release.helm("bucket.secretName=aws", f"bucket.env.AWS_ENDPOINT_URL={s3.url}")
     release.fill()

@@ -54,10 +54,10 @@ class Pod:
 
 
 class Kubelet:
-    """Runs the pods of one namespace. `binaries` maps image tags to programs, with the default under the key None."""
+    """Runs the pods of one namespace. The program `binary` stands in for each image."""
 
-    def __init__(self, api, namespace, folder, binaries):
-        self.api, self.namespace, self.folder, self.binaries = api, namespace, folder, binaries
+    def __init__(self, api, namespace, folder, binary):
+        self.api, self.namespace, self.folder, self.binary = api, namespace, folder, binary
         self.base = f"/api/v1/namespaces/{namespace}"
         self.addresses = (f"10.1.1.{number}" for number in itertools.count(1))
         self.pods = {}  # by their uid
@@ -183,8 +183,7 @@ class Kubelet:
         for mount in pod.container.get("volumeMounts", []):
             folder = self.folder_of(pod, volumes[mount["name"]], fetch, api)
             steps += [f"mkdir -p {mount['mountPath']}", f"mount --bind {shlex.quote(str(folder))} {mount['mountPath']}"]
-        binary = self.binaries.get(pod.container["image"].rpartition(":")[2], self.binaries[None])
-        steps += ["mkdir /run/bin", f"ln -s {shlex.quote(binary)} /run/bin/holdfast"]
+        steps += ["mkdir /run/bin", f"ln -s {shlex.quote(self.binary)} /run/bin/holdfast"]
         words = [pod.localize(expand(word, variables)) for word in command]
         return subprocess.Popen(["unshare", "--mount", "sh", "-ec", "; ".join([*steps, 'exec "$@"']), "sh", *words],
                                 env={"PATH": "/run/bin:/usr/bin:/bin", **variables}, start_new_session=True, **options)

@@ -87,12 +87,6 @@ def test_job_of_a_rendered_chart_makes_room_for_the_next_apply():
     assert of_argo_cd["spec"]["ttlSecondsAfterFinished"] > 0
 
 
-def test_service_of_a_rendered_chart_can_keep_the_pods_of_0_4_0():
-    for values in ("shards=1", "shards=3,serviceOfFirstShard=true"):
-        output = run("helm", "template", "db", CHART, "--set", values, "--show-only=templates/services.yaml")
-        assert next(yaml.safe_load_all(output))["spec"]["selector"] == {"app.kubernetes.io/name": "db"}
-
-
 def test_memory_limit_alone_gives_settings_that_a_node_accepts(holdfast, tmp_path):
     for limit, mib, request in (("512Mi", 512, "512Mi"), ("1.5Gi", 1536, "1.5Gi"), ("2Gi", 2048, "2Gi"),
                                 ("2750Mi", 2750, "2Gi"), ("3G", 2861, "2Gi")):
@@ -192,11 +186,12 @@ def test_large_store_meets_no_deadline_and_its_jobs_get_temporary_volumes(task):
             assert volume == {"name": "temporary", "emptyDir": {}}
 
 
-def test_values_of_chart_0_5_0_give_the_same_objects(tmp_path):
-    """Renders the current templates with the old chart's values, as `helm upgrade --reuse-values` does."""
+@pytest.mark.parametrize("commit", ["da20be4e", "2f544f9d"], ids=["0.5.0", "0.7.0"])
+def test_values_of_an_earlier_chart_give_the_same_objects(commit, tmp_path):
+    """Renders the current templates with the values that `helm upgrade --reuse-values` keeps from the installation."""
     chart = shutil.copytree(CHART, tmp_path / "chart")
     (chart / "values.yaml").write_text(
-        run("git", "-c", "safe.directory=*", "-C", ROOT, "show", "da20be4e:packaging/chart/values.yaml"))
+        run("git", "-c", "safe.directory=*", "-C", ROOT, "show", f"{commit}:packaging/chart/values.yaml"))
     for values in ({"shards": 2, "backup": {"schedule": "@daily"}}, {"restore": {"file": "x"}}):
         earlier, present = (json.dumps(list(render(values, chart=one).values()), sort_keys=True)
                             for one in (chart, CHART))

@@ -6,8 +6,8 @@ import shutil
 
 import yaml
 
-from harness import ROOT
-from kubernetes.release import CHART, MARKS, WAIT, in_namespaces, run, wait
+from kubernetes.release import CHART, MARKS, WAIT, packaging_of_last_release, wait
+from machines.namespaces import isolated
 
 pytestmark = MARKS
 WAIT_FOR_JOBS = [*WAIT, "--wait-for-jobs"]
@@ -38,7 +38,7 @@ def fail_to_grow(release, *options):
     assert "post-upgrade" in release.helm("shards=2", options=[*options, *WAIT_FOR_JOBS], succeeds=False, chart=chart)
 
 
-@in_namespaces
+@isolated
 def test_shards_go_up_down_and_up_over_the_old_volumes(release):
     release.helm()
     release.fill()
@@ -50,7 +50,7 @@ def test_shards_go_up_down_and_up_over_the_old_volumes(release):
         release.wait_for_keys()
 
 
-@in_namespaces
+@isolated
 def test_rollback_leaves_a_shard_running_and_the_next_upgrade_empties_it(release):
     release.helm()
     release.fill()
@@ -64,7 +64,7 @@ def test_rollback_leaves_a_shard_running_and_the_next_upgrade_empties_it(release
     release.wait_for_keys()
 
 
-@in_namespaces
+@isolated
 def test_failed_upgrade_leaves_the_new_shard_running(release):
     release.helm(SHARD_PORT)
     release.fill()
@@ -74,7 +74,7 @@ def test_failed_upgrade_leaves_the_new_shard_running(release):
     assert_both_shards_serve(release)
 
 
-@in_namespaces
+@isolated
 def test_deleted_shard_serves_until_the_upgrade_is_repeated(release):
     """--cleanup-on-fail deletes the new shard although it has slots, so its pods must delay their termination.
 
@@ -89,7 +89,7 @@ def test_deleted_shard_serves_until_the_upgrade_is_repeated(release):
     assert_both_shards_serve(release)
 
 
-@in_namespaces
+@isolated
 def test_only_a_new_shard_moves_slots_and_uninstall_takes_all(release):
     release.helm("shards=2", options=WAIT_FOR_JOBS)
     assert release.holdfast("shard", "move", "0-16383", "--to=1")[0] == 0
@@ -102,7 +102,7 @@ def test_only_a_new_shard_moves_slots_and_uninstall_takes_all(release):
     wait("all pods to end", lambda: not release.kubelet.nodes())
 
 
-@in_namespaces
+@isolated
 def test_rendered_chart_is_applied_and_pruned_as_by_argo_cd(release):
     def sync(shards):
         output = release.run("helm", "template", "holdfast", CHART, f"--set=shards={shards},{SHARD_PORT}")
@@ -126,22 +126,18 @@ def test_rendered_chart_is_applied_and_pruned_as_by_argo_cd(release):
     release.wait_for_keys()
 
 
-@in_namespaces
-def test_service_is_never_empty_from_the_chart_of_0_4_0_to_the_loss_of_shard_1(release):
+@isolated
+def test_service_is_never_empty_from_the_last_release_to_the_loss_of_shard_1(release):
     def is_upgraded(upgrade):
         assert release.served_pods()
         return upgrade.done()
 
-    archive = release.folder / "earlier.tar"
-    run("git", "-c", "safe.directory=*", "-C", ROOT, "archive", f"--output={archive}", "23f9f9c", "packaging")
-    run("tar", "-xf", archive, "-C", release.folder)
-    release.helm("shards=2", chart=release.folder / "packaging/chart")
-    wait("all pods of shard 1", lambda: len(release.served_pods()) == 3)
+    release.helm("shards=2", chart=packaging_of_last_release(release.folder) / "chart")
+    wait("all pods", lambda: len(release.served_pods()) == 6)
     release.wait_for_slots(8192, 8192)
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        for is_first in (True, False):
-            upgrade = pool.submit(release.helm, options=WAIT_FOR_JOBS)
-            wait("the upgrade", lambda: is_upgraded(upgrade))
-            assert ("repeat this upgrade" in upgrade.result()) == is_first
+        upgrade = pool.submit(release.helm, options=WAIT_FOR_JOBS)
+        wait("the upgrade", lambda: is_upgraded(upgrade))
+        upgrade.result()
     release.kubelet.sick |= {"holdfast-0", "holdfast-1"}
     wait("the service to lead to the other shard", lambda: release.served_pods() == SECOND_SHARD)

@@ -1,6 +1,5 @@
 """Lets a test install the Helm chart, and operate it with helm, kubectl and holdfast."""
 
-import functools
 import json
 import os
 import re
@@ -12,7 +11,7 @@ import pytest
 from harness import ROOT, wait_until
 from harness.marks import shapeless
 from kubernetes.kubelet import Kubelet
-from machines.namespaces import isolated, needs
+from machines.namespaces import needs
 
 CHART = ROOT / "packaging/chart"
 MANIFEST = ROOT / "packaging/kubernetes.yaml"
@@ -21,8 +20,15 @@ PATIENCE_SECONDS = 180
 MARKS = [
     shapeless("the chart arranges the servers"), pytest.mark.long,
     needs("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "ip", "openssl", "redis-cli")]
-in_namespaces = functools.partial(isolated, options=["earlier"])
 WAIT = ["--wait", f"--timeout={PATIENCE_SECONDS}s"]
+
+
+def packaging_of_last_release(folder):
+    """Unpacks the last release's folder `packaging` below `folder`, and returns its path."""
+    archive, commit = folder / "last.tar", (ROOT / "tests/upgrade/COMMIT").read_text().strip()
+    run("git", "-c", "safe.directory=*", "-C", ROOT, "archive", f"--output={archive}", commit, "packaging")
+    run("tar", "-xf", archive, "-C", folder)
+    return folder / "packaging"
 
 
 def run(*words, stdin=None, succeeds=True, env=None):
@@ -37,9 +43,9 @@ def wait(what, holds):
 
 
 class Release:
-    """A Helm release. At first only its namespace and its Secret exist. `binaries` is passed to Kubelet."""
+    """A Helm release. At first only its namespace and its Secret exist. `binary` is passed to Kubelet."""
 
-    def __init__(self, plane, binaries):
+    def __init__(self, plane, binary):
         self.environment = plane.environment
         self.namespace, self.password, self.tls = "shop", "first-password", []
         self.secret = "first-secret"
@@ -49,7 +55,7 @@ class Release:
             "name": self.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
         self.kubectl("create", "secret", "generic", "holdfast", f"--from-literal=password={self.password}",
                      f"--from-literal=cluster-secret={self.secret}")
-        self.kubelet = Kubelet(plane.connect(), self.namespace, self.folder, binaries)
+        self.kubelet = Kubelet(plane.connect(), self.namespace, self.folder, binary)
 
     def run(self, program, *words, **options):
         return run(program, "--namespace", self.namespace, *words, env=self.environment, **options)

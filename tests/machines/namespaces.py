@@ -19,18 +19,14 @@ def needs(*programs):
     return pytest.mark.skipif(bool(missing), reason=f"needs {', '.join(missing)}")
 
 
-def isolated(test, options=()):
-    """A decorator that runs a test and its fixtures in a child pytest process, inside new Linux namespaces.
-
-    `options` names the suite's command-line options that must be passed on to the child.
-    """
+def isolated(test):
+    """A decorator that runs a test and its fixtures in a child pytest process, inside new Linux namespaces."""
     def from_outside(request, holdfast, tmp_path):
         unshare = UNSHARE if os.geteuid() == 0 else [*UNSHARE, "--map-root-user"]
         if subprocess.run([*unshare, "true"]).returncode != 0:
             pytest.skip("needs the right to make namespaces")
         words = [*unshare, sys.executable, "-m", "pytest", "-c", ROOT / "tests/pytest.ini", "--timeout=0",
                  f"{request.path}::{test.__name__}", f"--binary={holdfast}", f"--basetemp={tmp_path}"]
-        words += [f"--{name}={value}" for name in options if (value := request.config.getoption(name, None))]
         with Process(words, env={**os.environ, INSIDE: "1"}) as inner:
             inner.wait(None)
         if not inner.log().endswith(": 1 passed, 0 failed, 0 skipped\n"):

@@ -1,6 +1,6 @@
 {{/*
-`helm upgrade --reuse-values` takes the defaults from the earlier chart. So the templates must not rely on the defaults of
-values that chart 0.5.0 lacks.
+`helm upgrade --reuse-values` takes the defaults from the earlier chart, and passes them on from upgrade to upgrade. So the
+templates must not rely on the defaults of values that chart 0.5.0 lacks.
 */}}
 
 {{/* The base name of all objects. */}}
@@ -99,23 +99,6 @@ items:
 {{/* The minimum number of pods in a running shard. */}}
 {{- define "holdfast.fewestPods" -}}
 {{ eq (int .Values.replicas) 1 | ternary 1 3 }}
-{{- end }}
-
-{{/*
-Not empty if the clients' service selects the pods of all shards. Pods of chart 0.4.0 lack the necessary label, so Helm
-keeps the old selector until shard 1's pods are replaced. `helm template` can't inspect the cluster, and relies on the
-value serviceOfFirstShard.
-*/}}
-{{- define "holdfast.servesAllShards" -}}
-{{- if .Values.serviceOfFirstShard }}
-{{- else if include "holdfast.isRelease" . }}
-{{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "holdfast.name" .) }}
-{{- $selector := lookup "v1" "Service" .Release.Namespace (include "holdfast.name" .) | dig "spec" "selector" dict }}
-{{- $isLabelled := dig "spec" "template" "metadata" "labels" "holdfast/store" "" $nodes }}
-{{- $isRolledOut := eq (dig "status" "currentRevision" "" $nodes) (dig "status" "updateRevision" "" $nodes) }}
-{{- if or (not $nodes) (hasKey $selector "holdfast/store") (and $isLabelled $isRolledOut) }}yes{{ end }}
-{{- else if gt (int .Values.shards) 1 }}yes
-{{- end }}
 {{- end }}
 
 {{/* The spec of a claim, from the values size and className. */}}

@@ -18,7 +18,6 @@ metadata:
   {{- include "holdfast.labels" (list .) | indent 2 | trimAll " " }}
   annotations:
     {{- include "holdfast.keep" . | nindent 4 }}
-    argocd.argoproj.io/sync-wave: "1"  # the service must not wait until this claim is bound
 spec:
   {{- include "holdfast.claim" .Values.backup | nindent 2 }}
 {{- $phase := lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim | dig "status" "phase" "" }}

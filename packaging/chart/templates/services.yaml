@@ -5,9 +5,7 @@ metadata:
   name: {{ include "holdfast.name" . }}
   {{- $service := .Values.service | default dict }}
   {{- include "holdfast.labels" (list .) | indent 2 | trimAll " " }}
-  {{- /* Argo CD updates the service in a later sync wave, so that the pods get their labels first. */}}
-  {{- $wave := ternary (dict "argocd.argoproj.io/sync-wave" "1") dict (gt (int .Values.shards) 1) }}
-  {{- with merge dict ($service.annotations | default dict) $wave }}
+  {{- with $service.annotations }}
   annotations: {{ toJson . }}
   {{- end }}
 spec:
@@ -21,11 +19,7 @@ spec:
   {{- if and $prefersZone (semverCompare ">=1.31-0" .Capabilities.KubeVersion.Version) }}
   trafficDistribution: {{ semverCompare ">=1.35-0" .Capabilities.KubeVersion.Version | ternary "PreferSameZone" "PreferClose" }}
   {{- end }}
-  {{- if include "holdfast.servesAllShards" . }}
   selector: {holdfast/store: {{ include "holdfast.name" . }}}
-  {{- else }}
-  selector: {app.kubernetes.io/name: {{ include "holdfast.name" . }}}
-  {{- end }}
   ports:
     - {name: redis, port: {{ $service.port | default 6379 | int }}, targetPort: 6379{{ with $service.nodePort }}, nodePort: {{ int . }}{{ end }}}
 {{- include "holdfast.forEachShard" (list . "holdfast.names") }}
