@@ -1,16 +1,16 @@
 #include "server/entry_monitor.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <csignal>
 #include <cstdlib>
 #include <new>
 #include <utility>
+
+#include "server/monitoring/sensors.hpp"
 
 namespace holdfast::server {
 
@@ -60,18 +60,6 @@ void on_fatal_signal(int number, siginfo_t* signal, void*) {
   if (signal->si_code <= 0) static_cast<void>(::raise(number));
 }
 
-// Reads the resident size, the second field of /proc/self/statm. Returns zero on failure.
-std::uint64_t read_resident_bytes(int statm) {
-  std::array<char, 128> buffer;
-  const ssize_t size = ::pread(statm, buffer.data(), buffer.size(), 0);
-  if (size <= 0) return 0;
-  std::string_view text(buffer.data(), static_cast<std::size_t>(size));
-  text.remove_prefix(text.find(' ') + 1);
-  std::uint64_t pages = 0;
-  std::from_chars(text.data(), text.data() + text.size(), pages);
-  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
-
 }  // namespace
 
 std::optional<std::string> CostlyEntries::look(Instant now, std::uint64_t entry,
@@ -118,7 +106,7 @@ std::optional<std::string> BusyMeter::look(Instant now, std::uint64_t entry,
 }
 
 EntryMonitor::EntryMonitor(std::function<void(const std::string&)> report)
-    : report_(std::move(report)), thread_([this](const std::stop_token& stop) { watch(stop); }) {
+    : report_(std::move(report)), thread_(kEntryLookInterval, [this](auto&) { look(); }) {
   stack_t stack{};
   if (::sigaltstack(nullptr, &stack) == 0 && (stack.ss_flags & SS_DISABLE) != 0) {
     stack = {.ss_sp = handler_stack.data(), .ss_flags = 0, .ss_size = handler_stack.size()};
@@ -155,21 +143,13 @@ std::optional<health::Busy> EntryMonitor::busy() const {
   return busy_;
 }
 
-void EntryMonitor::watch(const std::stop_token& stop) {
-  const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
-  CostlyEntries costly;
-  BusyMeter meter;
-  std::unique_lock lock(mutex_);
-  do {
-    const auto time = std::chrono::steady_clock::now().time_since_epoch();
-    const Instant now(std::chrono::duration_cast<Duration>(time));
-    if (const auto line = meter.look(now, entry(), activity_.look())) report_(*line);
-    if (const auto line = costly.look(now, entry(), read_resident_bytes(statm))) report_(*line);
-    const std::lock_guard busy_lock(busy_mutex_);
-    busy_ = meter.busy();
-  } while (
-      !stopped_.wait_for(lock, stop, kEntryLookInterval, [&] { return stop.stop_requested(); }));
-  if (statm >= 0) ::close(statm);
+void EntryMonitor::look() {
+  const auto time = std::chrono::steady_clock::now().time_since_epoch();
+  const Instant now(std::chrono::duration_cast<Duration>(time));
+  if (const auto line = meter_.look(now, entry(), activity_.look())) report_(*line);
+  if (const auto line = costly_.look(now, entry(), resident_bytes())) report_(*line);
+  const std::lock_guard lock(busy_mutex_);
+  busy_ = meter_.busy();
 }
 
 }  // namespace holdfast::server

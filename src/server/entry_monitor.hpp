@@ -1,18 +1,17 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 
 #include "base/time.hpp"
 #include "health/busy.hpp"
 #include "kv/core/activity.hpp"
+#include "server/net/periodic_thread.hpp"
 
 namespace holdfast::server {
 
@@ -80,15 +79,15 @@ class EntryMonitor {
   std::optional<health::Busy> busy() const;       // may be called on any thread
 
  private:
-  void watch(const std::stop_token& stop);
+  void look();
 
   const std::function<void(const std::string&)> report_;
   kv::Activity activity_;
   mutable std::mutex busy_mutex_;  // never held while calling `report_`, which may block
   std::optional<health::Busy> busy_;
-  std::mutex mutex_;
-  std::condition_variable_any stopped_;
-  std::jthread thread_;
+  CostlyEntries costly_;  // only the thread uses this and `meter_`
+  BusyMeter meter_;
+  PeriodicThread thread_;
 };
 
 }  // namespace holdfast::server

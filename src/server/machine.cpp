@@ -9,6 +9,7 @@
 
 #include "base/prng.hpp"
 #include "server/entry_monitor.hpp"
+#include "server/join.hpp"
 #include "server/monitoring/log_format.hpp"
 #include "server/net/listener.hpp"
 #include "server/process_info.hpp"
@@ -187,6 +188,9 @@ void Machine::wait_for_signals() {
   });
 }
 
+// Normally the other members notify a removed node. But a node that was only just added knows no
+// other member yet, and after its removal none connects to it. So it asks the members that --join
+// names, until one of them connects.
 void Machine::watch_for_removal() {
   const bool was_added = static_cast<bool>(added_at_.index);
   if (!was_added || !node_.replica().core().membership().members.empty()) return;
@@ -196,8 +200,12 @@ void Machine::watch_for_removal() {
         "start it with --join, so that it can ask the members");
     return;
   }
-  removal_watch_.emplace(options_, added_at_, [this] {
-    asio::post(loop_.executor(), [this] { node_.removed_before_start(); });
+  removal_watch_.emplace(std::chrono::seconds(2), [this](const std::stop_token& stop) {
+    if (!was_removed(options_, added_at_, stop)) return;
+    asio::post(loop_.executor(), [this] {
+      removal_watch_->stop();
+      node_.removed_before_start();
+    });
   });
 }
 

@@ -16,8 +16,8 @@
 #include "server/net/client_sockets.hpp"
 #include "server/net/event_loop.hpp"
 #include "server/net/peer_network.hpp"
+#include "server/net/periodic_thread.hpp"
 #include "server/read_threads.hpp"
-#include "server/removal_watch.hpp"
 #include "server/snapshot_thread.hpp"
 #include "server/turn_meter.hpp"
 #include "server/work_watch.hpp"
@@ -151,7 +151,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   std::optional<asio::thread_pool> count_writer_;  // started for the first write
   SnapshotThread snapshots_;
   LogThread log_;
-  std::optional<RemovalWatch> removal_watch_;
+  std::optional<PeriodicThread> removal_watch_;
 };
 
 // Raises the limit of open files for --max-clients, and returns how many clients it then allows.

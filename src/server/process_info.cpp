@@ -11,6 +11,9 @@
 #include <fstream>
 #include <sstream>
 
+#include "server/cgroup.hpp"
+#include "server/monitoring/sensors.hpp"
+
 namespace holdfast::server {
 
 namespace {
@@ -19,20 +22,13 @@ std::string seconds(const timeval& time) {
   return fmt::format("{}.{:06}", time.tv_sec, time.tv_usec);
 }
 
-long resident_bytes() {
-  long pages = 0;
-  long resident = 0;
-  std::ifstream("/proc/self/statm") >> pages >> resident;
-  return resident * ::sysconf(_SC_PAGESIZE);
-}
-
 // The peak memory of this process. getrusage() is not used, because its peak may be that of the
 // program that started this one.
-long resident_bytes_max() {
+std::uint64_t resident_bytes_max() {
   std::ifstream status("/proc/self/status");
   for (std::string word; status >> word;) {
     if (word != "VmHWM:") continue;
-    long kilobytes = 0;
+    std::uint64_t kilobytes = 0;
     status >> kilobytes;
     return kilobytes * 1024;
   }
@@ -88,7 +84,7 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
   rusage usage{};
   ::getrusage(RUSAGE_SELF, &usage);
   const rusage main_thread = main_thread_usage();
-  const long resident = resident_bytes();
+  const std::uint64_t resident = resident_bytes();
   std::error_code unknown;
   InfoLines lines{
       {"os", fmt::format("{} {} {}", system.sysname, system.release, system.machine)},
@@ -101,13 +97,13 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
       // The kernel updates the peak less often than the current size.
       {"used_memory_peak", std::to_string(std::max(resident_bytes_max(), resident))},
       {"mem_allocator", std::string(allocator_name(allocator))},
-      {"total_system_memory", std::to_string(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE))},
+      {"total_system_memory", std::to_string(machine_memory())},
       {"used_cpu_sys", seconds(usage.ru_stime)},
       {"used_cpu_user", seconds(usage.ru_utime)},
       {"used_cpu_sys_main_thread", seconds(main_thread.ru_stime)},
       {"used_cpu_user_main_thread", seconds(main_thread.ru_utime)}};
-  add_excess("mem_fragmentation", static_cast<std::size_t>(resident), allocated, lines);
-  if (allocator == Allocator::kJemalloc) add_jemalloc(static_cast<std::size_t>(resident), lines);
+  add_excess("mem_fragmentation", resident, allocated, lines);
+  if (allocator == Allocator::kJemalloc) add_jemalloc(resident, lines);
   rusage children{};
   ::getrusage(RUSAGE_CHILDREN, &children);
   lines.emplace_back("used_cpu_sys_children", seconds(children.ru_stime));

@@ -5,9 +5,7 @@
 namespace holdfast::server {
 
 WorkWatch::WorkWatch(Duration interval, Send send)
-    : interval_(interval),
-      send_(std::move(send)),
-      thread_([this](const std::stop_token& stop) { watch(stop); }) {}
+    : interval_(interval), send_(std::move(send)), thread_(interval, [this](auto&) { look(); }) {}
 
 void WorkWatch::begin(wire::Alive alive, Duration patience) {
   const std::lock_guard lock(mutex_);
@@ -23,11 +21,9 @@ void WorkWatch::end() {
 
 // Nearly all work takes microseconds, and to wake this thread for it would take longer. So the
 // thread looks at regular intervals.
-void WorkWatch::watch(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  while (!stopped_.wait_for(lock, stop, interval_, [&] { return stop.stop_requested(); })) {
-    if (alive_ && ++looks_ * interval_ <= patience_) send_(*alive_);
-  }
+void WorkWatch::look() {
+  const std::lock_guard lock(mutex_);
+  if (alive_ && ++looks_ * interval_ <= patience_) send_(*alive_);
 }
 
 }  // namespace holdfast::server

@@ -1,13 +1,12 @@
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <mutex>
 #include <optional>
-#include <thread>
 
 #include "base/time.hpp"
+#include "server/net/periodic_thread.hpp"
 #include "wire/messages.hpp"
 
 namespace holdfast::server {
@@ -25,16 +24,15 @@ class WorkWatch {
   void end();
 
  private:
-  void watch(const std::stop_token& stop);
+  void look();
 
   const Duration interval_;
   const Send send_;
   std::mutex mutex_;
-  std::condition_variable_any stopped_;
   std::optional<wire::Alive> alive_;  // nullopt: the node is not working
   Duration patience_{};               // for this work
   std::int64_t looks_ = 0;            // how often the thread has seen this work
-  std::jthread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace holdfast::server

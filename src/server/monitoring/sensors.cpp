@@ -1,10 +1,13 @@
 #include "server/monitoring/sensors.hpp"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
@@ -65,6 +68,19 @@ void add_files_in(const std::string& folder, FolderSpace& space) {
 
 }  // namespace
 
+// The file stays open, so that this also works when the process has no descriptors left.
+std::uint64_t resident_bytes() {
+  static const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  std::array<char, 128> buffer{};
+  const ssize_t size = ::pread(statm, buffer.data(), buffer.size(), 0);
+  if (size <= 0) return 0;
+  std::string_view text(buffer.data(), static_cast<std::size_t>(size));
+  text.remove_prefix(text.find(' ') + 1);  // the resident pages are the second field
+  long pages = 0;
+  std::from_chars(text.data(), text.data() + text.size(), pages);
+  return bytes_of_pages(pages);
+}
+
 void SyncTimes::end(Instant now) {
   const Duration took = now - std::exchange(running_since_, std::nullopt).value_or(now);
   if (recent_.size() == kRecentSyncsMax) recent_.pop_front();
@@ -93,15 +109,9 @@ Sensors::Sensors(std::string data_folder, std::optional<std::uint64_t> memory_li
   host_.machine_id = machine_id(memory_limit.has_value());
   host_.started_unix_seconds = static_cast<std::uint64_t>(std::time(nullptr));
   std::getline(std::ifstream(data_folder_ + kBackupRecordFile), backup_record_);
-  thread_ = std::jthread([this](const std::stop_token& stop) {
-    while (!stop.stop_requested()) {
-      measure();
-      std::unique_lock lock(mutex_);
-      stopped_.wait_for(lock, stop, std::chrono::seconds(1),
-                        [this] { return !is_record_written_; });
-      lock.unlock();
-      write_backup_record();
-    }
+  thread_.emplace(std::chrono::seconds(1), [this](auto&) {
+    write_backup_record();
+    measure();
   });
 }
 
@@ -122,9 +132,7 @@ void Sensors::measure() {
   add_files_in(data_folder_ + "/log", files);
   add_files_in(data_folder_ + "/snapshot", files);
   add_files_in(data_folder_ + "/cold", files);
-  long pages = 0;
-  long resident_pages = 0;
-  std::ifstream("/proc/self/statm") >> pages >> resident_pages;
+  const std::uint64_t resident = resident_bytes();
   static_assert(CLOCKS_PER_SEC == 1'000'000);
   const auto processor_us = static_cast<std::uint64_t>(std::clock());
   storage::PosixDisk disk;
@@ -138,15 +146,16 @@ void Sensors::measure() {
   // `free_bytes`, and a half-written snapshot would otherwise cause a false warning.
   host_.disk.free_bytes = is_known ? std::min(space.size, space.free + files.temporary) : 0;
   host_.folder_bytes = files.lasting;
-  host_.resident_bytes = bytes_of_pages(resident_pages);
+  host_.resident_bytes = resident;
   host_.processor_us = std::max(host_.processor_us, processor_us);
 }
 
 void Sensors::keep_backup_record(const std::string& line) {
   const std::lock_guard lock(mutex_);
-  is_record_written_ = is_record_written_ && line == backup_record_;
+  if (line == backup_record_) return;
   backup_record_ = line;
-  stopped_.notify_one();
+  is_record_written_ = false;
+  thread_->wake();
 }
 
 std::string Sensors::backup_record() const {

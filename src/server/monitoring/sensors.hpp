@@ -1,16 +1,18 @@
 #pragma once
 
-#include <condition_variable>
 #include <deque>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "health/metrics.hpp"
+#include "server/net/periodic_thread.hpp"
 #include "tls/context.hpp"
 
 namespace holdfast::server {
+
+// Returns the resident memory of this process, or zero if it is unknown. Thread-safe.
+std::uint64_t resident_bytes();
 
 // Measures the syncs of the log.
 class SyncTimes {
@@ -41,7 +43,7 @@ class Sensors {
   Sensors(std::string data_folder, std::optional<std::uint64_t> memory_limit);
 
   health::Host read() const;
-  // Asks the operating system now.
+  // Asks the operating system now. The thread first does so a second after the construction.
   void measure();
   void sync_begins();
   void sync_ends();
@@ -57,12 +59,11 @@ class Sensors {
 
   const std::string data_folder_;
   mutable std::mutex mutex_;
-  std::condition_variable_any stopped_;
   health::Host host_;
   SyncTimes syncs_;
   std::string backup_record_;
   bool is_record_written_ = true;
-  std::jthread thread_;
+  std::optional<PeriodicThread> thread_;
 };
 
 }  // namespace holdfast::server

@@ -59,7 +59,7 @@ BusyResponder::BusyResponder(asio::any_io_executor loop, tcp::acceptor* plain, h
     // arrives, even in non-blocking mode.
     acceptor_.set_option(asio::socket_base::enable_connection_aborted(true));
   }
-  thread_ = std::jthread([this](const std::stop_token& stop) { watch(stop); });
+  thread_.emplace(kResponderPause, [this](auto&) { look(); });
 }
 
 bool BusyResponder::try_take(Channel& channel) {
@@ -75,24 +75,21 @@ void BusyResponder::stop_accepting() {
   acceptor_.close(ignored);
 }
 
-void BusyResponder::watch(const std::stop_token& stop) {
+void BusyResponder::look() {
   std::string question;
   resp::write_request(std::vector<std::string>{"PING", std::string(health::kBusyQuestion)},
                       question);
-  std::unique_lock lock(mutex_);
-  while (!stopped_.wait_for(lock, stop, kResponderPause, [&] { return stop.stop_requested(); })) {
-    const auto busy = busy_();
-    if (busy) accept_waiting();
-    for (Channel& channel : std::exchange(undecided_, {})) {
-      const bool may_ask =
-          busy && read_beginning(channel) && question.starts_with(channel.received);
-      if (!may_ask) {
-        pass_on(std::move(channel));
-      } else if (channel.received == question) {
-        tell_busy(channel, *busy);
-      } else {
-        undecided_.push_back(std::move(channel));
-      }
+  const std::lock_guard lock(mutex_);
+  const auto busy = busy_();
+  if (busy) accept_waiting();
+  for (Channel& channel : std::exchange(undecided_, {})) {
+    const bool may_ask = busy && read_beginning(channel) && question.starts_with(channel.received);
+    if (!may_ask) {
+      pass_on(std::move(channel));
+    } else if (channel.received == question) {
+      tell_busy(channel, *busy);
+    } else {
+      undecided_.push_back(std::move(channel));
     }
   }
 }

@@ -1,12 +1,12 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <list>
 #include <mutex>
-#include <thread>
+#include <optional>
 
 #include "health/busy.hpp"
+#include "server/net/periodic_thread.hpp"
 #include "server/net/transport.hpp"
 
 namespace holdfast::server {
@@ -29,7 +29,7 @@ class BusyResponder {
   void stop_accepting();
 
  private:
-  void watch(const std::stop_token& stop);
+  void look();
   void accept_waiting();
   void pass_on(Channel channel);
 
@@ -41,8 +41,7 @@ class BusyResponder {
   std::mutex mutex_;                      // guards `acceptor_` and `undecided_`
   tcp::acceptor acceptor_;                // a duplicate descriptor of the plaintext listener
   std::list<Channel> undecided_;
-  std::condition_variable_any stopped_;
-  std::jthread thread_;
+  std::optional<PeriodicThread> thread_;
 };
 
 }  // namespace holdfast::server
