@@ -9,4 +9,6 @@ if(HOLDFAST_PLANTED_BUGS)
   file(GLOB_RECURSE originals CONFIGURE_DEPENDS ${HOLDFAST_SRC}/* ${PROJECT_SOURCE_DIR}/lab/mutants/*)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutator} ${originals})
   set(HOLDFAST_SRC ${PROJECT_BINARY_DIR}/mutated/src)
+  # The mutated files include the lab's list of bugs.
+  include_directories(${PROJECT_SOURCE_DIR}/lab)
 endif()

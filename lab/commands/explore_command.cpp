@@ -12,7 +12,7 @@
 #include <memory>
 #include <stdexcept>
 
-#include "base/planted.hpp"
+#include "commands/planted_bugs.hpp"
 #include "explore/script.hpp"
 
 namespace holdfast::lab {
@@ -183,12 +183,12 @@ void check(const ExploreSettings& settings) {
         explore::kEntriesMax));
   }
   if (settings.plant.empty()) return;
-  const auto bug = find_planted_bug(settings.plant);
+  const auto bug = Bug::find(settings.plant);
   if (!kHasPlantedBugs) {
     throw CLI::ValidationError("--plant", "needs a build with planted bugs: scripts/build planted");
   }
   if (!bug) throw CLI::ValidationError("--plant", "there is no planted bug " + settings.plant);
-  plant(*bug);
+  plant(bug);
 }
 
 }  // namespace

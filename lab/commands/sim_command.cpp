@@ -10,7 +10,7 @@
 #include <memory>
 #include <thread>
 
-#include "base/planted.hpp"
+#include "commands/planted_bugs.hpp"
 #include "commands/sim_report.hpp"
 #include "commands/sim_scenarios.hpp"
 #include "lincheck/json_lines.hpp"
@@ -31,7 +31,7 @@ int usage(const std::string& text) {
 
 std::string list_of_planted_bugs() {
   std::string list = "Planted bugs:\n";
-  for (const PlantedBug& bug : planted_bugs()) {
+  for (const PlantedBug& bug : kPlantedBugs) {
     list += fmt::format("  {:<32}{}\n", bug.name, bug.description);
   }
   return list;
@@ -145,9 +145,9 @@ int run(const SimSettings& settings) {
   if (!settings.plant.empty()) {
     if (!kHasPlantedBugs)
       return usage("--plant needs a build with planted bugs: scripts/build planted");
-    const auto bug = find_planted_bug(settings.plant);
+    const auto bug = Bug::find(settings.plant);
     if (!bug) return usage("there is no planted bug '" + settings.plant + "'; --help lists them");
-    plant(*bug);
+    plant(bug);
   }
   const sim::Workload* workload = sim::find_workload(settings.workload);
   if (workload != nullptr && settings.shards && *settings.shards < workload->shards_min)

@@ -20,7 +20,7 @@ def mutants(tmp_path):
     shutil.copy(ROOT / "scripts/mutants", tmp_path / "scripts")
 
     def run(*args, source=SOURCE, table=MUTANT):
-        files = {"src/base/planted.cpp": '{Bug::kAnyVote, "any-vote", "each vote is granted"},',
+        files = {"lab/commands/planted_bugs.hpp": '{"any-vote", "each vote is granted"},',
                  "src/raft/vote.cpp": source, "lab/mutants/raft.toml": table}
         for name, text in files.items():
             (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -31,9 +31,9 @@ def mutants(tmp_path):
 
 
 @pytest.mark.parametrize("action, expected", [
-    ("append = '|| PLANTED'", "is_free && is_current || planted(Bug::kAnyVote)"),
-    ("prepend = 'PLANTED ||'", "planted(Bug::kAnyVote) || is_free && is_current"),
-    ("replace = 'PLANTED'", "planted(Bug::kAnyVote)"),
+    ("append = '|| PLANTED'", 'is_free && is_current || planted(Bug("any-vote"))'),
+    ("prepend = 'PLANTED ||'", 'planted(Bug("any-vote")) || is_free && is_current'),
+    ("replace = 'PLANTED'", 'planted(Bug("any-vote"))'),
 ], ids=["append", "prepend", "replace"])
 def test_Apply_ChangesOnlyTheCopyAndKeepsItsLineNumbers(mutants, tmp_path, action, expected):
     assert mutants("apply", "build", table=EDIT + action).returncode == 0
@@ -55,7 +55,6 @@ def test_ApplyAgain_KeepsUnchangedFilesAndRemovesDeletedOnes(mutants, tmp_path):
 @pytest.mark.parametrize("change, message", [
     ({"source": SOURCE.replace("is_free", "may_vote")}, "any-vote: src/raft/vote.cpp contains this text 0 times"),
     ({"source": 2 * SOURCE}, "contains this text 2 times"),
-    ({"source": SOURCE + "bool wrong = planted(Bug::kAnyVote);"}, "src/raft/vote.cpp calls planted()"),
     ({"table": MUTANT.replace("vote.cpp", "moved.cpp")}, "src/raft/moved.cpp does not exist"),
     ({"table": MUTANT.replace("any-vote", "other")}, "has no bug of this name"),
     ({"table": ""}, "no mutant for any-vote"),

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "base/planted.hpp"
+#include "commands/planted_bugs.hpp"
 #include "kv/snapshots.hpp"
 
 namespace holdfast::kv {
@@ -14,19 +14,19 @@ namespace {
 constexpr std::uint64_t kSeeds = 5;
 
 std::string name_of(Bug bug) {
-  std::string name(std::ranges::find(planted_bugs(), bug, &PlantedBug::bug)->name);
+  std::string name(bug.name());
   std::ranges::replace(name, '-', '_');
   return name;
 }
 
 class PlantedInSnapshots : public testing::TestWithParam<Bug> {
  protected:
-  void TearDown() override { plant(Bug::kNone); }
+  void TearDown() override { plant(std::nullopt); }
 };
 
 TEST_P(PlantedInSnapshots, Bug_IsFound) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    plant(Bug::kNone);
+    plant(std::nullopt);
     ASSERT_EQ(check_random_snapshots(seed), "") << "seed " << seed << " without the bug";
     plant(GetParam());
     if (const std::string broken = check_random_snapshots(seed); !broken.empty()) {
@@ -38,8 +38,9 @@ TEST_P(PlantedInSnapshots, Bug_IsFound) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSnapshots,
-                         testing::Values(Bug::kSnapshotSlotChanged, Bug::kSnapshotWithoutSessions,
-                                         Bug::kSnapshotWithoutScripts),
+                         testing::Values(Bug("snapshot-slot-changed"),
+                                         Bug("snapshot-without-sessions"),
+                                         Bug("snapshot-without-scripts")),
                          [](const auto& bug) { return name_of(bug.param); });
 
 }  // namespace

@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "base/check.hpp"
-#include "base/planted.hpp"
+#include "commands/planted_bugs.hpp"
 #include "explore/script.hpp"
 #include "paths.hpp"
 #include "raft/script.hpp"
@@ -84,50 +84,51 @@ struct Hunt {
 // - A suspect counts like any other node. Storms put no disk back.
 // - A log conflicts with a snapshot. Nodes that are far behind have rarely been leaders.
 const auto kHunts = std::to_array<Hunt>({
-    {Bug::kVoteNotPersisted, {.messages = 1}},
-    {Bug::kVoteBeforeDisk, {.messages = 1}},
-    {Bug::kAckBeforeDisk, {.messages = 1}},
-    {Bug::kOwnDiskNotAwaited, {.messages = 1}, false},
-    {Bug::kCommitOldTerm,
+    {Bug("vote-not-persisted"), {.messages = 1}},
+    {Bug("vote-before-disk"), {.messages = 1}},
+    {Bug("ack-before-disk"), {.messages = 1}},
+    {Bug("own-disk-not-awaited"), {.messages = 1}, false},
+    {Bug("commit-old-term"),
      {.terms = 4, .messages = 1, .writes = 0, .proposals = 0, .crashes = 0},
      false},
-    {Bug::kReadBeforeNoop, {.terms = 3, .messages = 1, .writes = 0, .crashes = 0, .reads = 1}},
-    {Bug::kReadWithoutConfirmation,
+    {Bug("read-before-noop"), {.terms = 3, .messages = 1, .writes = 0, .crashes = 0, .reads = 1}},
+    {Bug("read-without-confirmation"),
      {.terms = 3, .messages = 1, .writes = 0, .crashes = 0, .reads = 1},
      false},
-    {Bug::kStaleAppendTruncates, {.messages = 1}},
-    {Bug::kHeartbeatCommitBeyondMatch, {.terms = 3, .messages = 1, .writes = 0, .crashes = 0}},
-    {Bug::kVoteForStaleLog, {.messages = 1}},
+    {Bug("stale-append-truncates"), {.messages = 1}},
+    {Bug("heartbeat-commit-beyond-match"), {.terms = 3, .messages = 1, .writes = 0, .crashes = 0}},
+    {Bug("vote-for-stale-log"), {.messages = 1}},
     // This needs a refused read, after which a follower stays in its term without a leader.
-    {Bug::kVoteForgottenOnStepDown,
+    {Bug("vote-forgotten-on-step-down"),
      {.terms = 3, .messages = 1, .writes = 0, .crashes = 0, .reads = 1}},
-    {Bug::kLateCompletionCounts, {.messages = 1}},
-    {Bug::kLogsMerged, {.terms = 3, .messages = 1, .writes = 0, .crashes = 0}},
-    {Bug::kConflictKept, {.messages = 1}},
-    {Bug::kCommittedTruncated, {.terms = 3, .messages = 1, .writes = 0, .crashes = 0}},
-    {Bug::kQuorumTooSmall, {.messages = 1}},
-    {Bug::kSuspectCounts,
+    {Bug("late-completion-counts"), {.messages = 1}},
+    {Bug("logs-merged"), {.terms = 3, .messages = 1, .writes = 0, .crashes = 0}},
+    {Bug("conflict-kept"), {.messages = 1}},
+    {Bug("committed-truncated"), {.terms = 3, .messages = 1, .writes = 0, .crashes = 0}},
+    {Bug("quorum-too-small"), {.messages = 1}},
+    {Bug("suspect-counts"),
      {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .put_backs = 1},
      false},
-    {Bug::kSnapshotWrongTerm, {.messages = 1, .writes = 0, .snapshots = 1}},
-    {Bug::kSnapshotWithoutMembership,
+    {Bug("snapshot-wrong-term"), {.messages = 1, .writes = 0, .snapshots = 1}},
+    {Bug("snapshot-without-membership"),
      {.messages = 1, .writes = 0, .proposals = 0, .changes = 1, .snapshots = 1}},
-    {Bug::kConflictKeptBehindSnapshot,
+    {Bug("conflict-kept-behind-snapshot"),
      {.terms = 3, .messages = 1, .writes = 0, .crashes = 0, .snapshots = 1},
      false},
-    {Bug::kJointIgnoresOld,
+    {Bug("joint-ignores-old"),
      {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .changes = 1}},
-    {Bug::kChangeMadeTwice,
+    {Bug("change-made-twice"),
      {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .changes = 2}},
-    {Bug::kRemovedNodeVotes,
+    {Bug("removed-node-votes"),
      {.messages = 1, .writes = 0, .proposals = 0, .crashes = 0, .changes = 1}},
     // The answer stays in flight while an entry is committed.
-    {Bug::kLateReadAnswerTaken, {.terms = 1, .messages = 2, .writes = 0, .crashes = 0, .reads = 2}},
-    {Bug::kVoteBeforeNoop,
+    {Bug("late-read-answer-taken"),
+     {.terms = 1, .messages = 2, .writes = 0, .crashes = 0, .reads = 2}},
+    {Bug("vote-before-noop"),
      {.terms = 3, .messages = 1, .writes = 0, .crashes = 0, .reads = 1},
      false},
     // The leader must reach both its successor and the learner that asks.
-    {Bug::kAnyQuestionIsVote,
+    {Bug("any-question-is-vote"),
      {.messages = 2,
       .writes = 0,
       .proposals = 0,
@@ -139,13 +140,13 @@ const auto kHunts = std::to_array<Hunt>({
 });
 
 void PrintTo(const Hunt& hunt, std::ostream* out) {
-  *out << std::ranges::find(planted_bugs(), hunt.bug, &PlantedBug::bug)->name;
+  *out << hunt.bug.name();
 }
 
 class Planted : public testing::TestWithParam<Hunt> {
  protected:
   void SetUp() override { plant(GetParam().bug); }
-  void TearDown() override { plant(Bug::kNone); }
+  void TearDown() override { plant(std::nullopt); }
 };
 
 TEST_P(Planted, IsFoundByStorms) {
@@ -171,7 +172,7 @@ TEST_P(Planted, IsFoundByTheExplorer_AndItsScriptShowsIt) {
   const std::string failure = replay(script);
   const bool is_check = failure.find("CHECK failed") != std::string::npos;
   EXPECT_TRUE(failure.empty() || is_check) << failure;
-  plant(Bug::kNone);
+  plant(std::nullopt);
   const std::string without = replay(script);
   // Correct code must behave differently: it passes the CHECK, or departs from the script.
   EXPECT_FALSE(without.contains("CHECK failed")) << without;
@@ -194,34 +195,34 @@ void expect_found_by(Bug bug, const std::string& name) {
   const std::string broken = Script::run(dialogue);
   EXPECT_NE(broken, "");
   testing::Test::RecordProperty("broken", broken);
-  plant(Bug::kNone);
+  plant(std::nullopt);
 }
 
 // A correct leader always sends enough to cut off a follower's stale tail, unless more than
 // kTermRunsMax terms lie in between. So the script has to inject a message.
 TEST(PlantedCommitBeyondProof, IsFoundByItsDialogue) {
-  expect_found_by(Bug::kCommitBeyondProof, "commit_bounded_by_what_was_proved.txt");
+  expect_found_by(Bug("commit-beyond-proof"), "commit_bounded_by_what_was_proved.txt");
 }
 
 // If servers were added and removed one by one, this bug would lose committed entries. With joint
 // consensus, the majorities of both memberships overlap, so the change only waits in vain.
 TEST(PlantedChangeBeforeNoop, IsFoundByItsDialogue) {
-  expect_found_by(Bug::kChangeBeforeNoop, "membership_first_change_waits.txt");
+  expect_found_by(Bug("change-before-noop"), "membership_first_change_waits.txt");
 }
 
 // In the storms and in the explorer, no node loses its data.
 TEST(PlantedEmptyNodeVotes, IsFoundByItsDialogue) {
-  expect_found_by(Bug::kEmptyNodeVotes, "forgotten_is_no_vote.txt");
+  expect_found_by(Bug("empty-node-votes"), "forgotten_is_no_vote.txt");
 }
 
 // The explorer has no leases, and in the storms no node is paused.
 TEST(PlantedLeaseKeptOverPause, IsFoundByItsDialogue) {
-  expect_found_by(Bug::kLeaseKeptOverPause, "lease_counts_from_when_it_was_asked_for.txt");
+  expect_found_by(Bug("lease-kept-over-pause"), "lease_counts_from_when_it_was_asked_for.txt");
 }
 
 // In a storm, such a node rarely votes early enough for a read to miss a write.
 TEST(PlantedLeaseForgotten, IsFoundByItsDialogue) {
-  expect_found_by(Bug::kLeaseForgotten, "lease_promise_outlives_a_restart.txt");
+  expect_found_by(Bug("lease-forgotten"), "lease_promise_outlives_a_restart.txt");
 }
 
 TEST(NothingPlanted, NothingIsFoundByStorms) {

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <functional>
 
-#include "base/planted.hpp"
+#include "commands/planted_bugs.hpp"
 #include "paths.hpp"
 #include "scenarios/scenario.hpp"
 #include "sim/swarm.hpp"
@@ -34,8 +34,7 @@ SwarmOptions first_seeds(std::uint64_t seeds) {
 }
 
 std::string name_of(Bug bug) {
-  const auto found = std::ranges::find(planted_bugs(), bug, &PlantedBug::bug);
-  std::string name(found->name);
+  std::string name(bug.name());
   std::ranges::replace(name, '-', '_');
   return name;
 }
@@ -49,7 +48,7 @@ class PlantedInSwarm : public testing::TestWithParam<Hunt> {
   void SetUp() override {
     if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
   }
-  void TearDown() override { plant(Bug::kNone); }
+  void TearDown() override { plant(std::nullopt); }
   static void expect_found(void (Plan::*adapt)() = nullptr);
 };
 
@@ -79,114 +78,147 @@ TEST_P(PlantedInSwarm, Bug_IsFound) {
 }
 
 constexpr auto kHunts = std::to_array<Hunt>({
-    {Bug::kVoteNotPersisted, 20},       {Bug::kVoteBeforeDisk, 20},
-    {Bug::kAckBeforeDisk, 20},          {Bug::kOwnDiskNotAwaited, 20},
-    {Bug::kStaleAppendTruncates, 20},   {Bug::kHeartbeatCommitBeyondMatch, 500},
-    {Bug::kVoteForStaleLog, 100},       {Bug::kVoteForgottenOnStepDown, 1000},
-    {Bug::kLateCompletionCounts, 1000}, {Bug::kOldRecordsAccepted, 100},
-    {Bug::kConflictKept, 200},          {Bug::kCommittedTruncated, 500},
-    {Bug::kQuorumTooSmall, 20},         {Bug::kLateReadAnswerTaken, 1000},
-    {Bug::kSnapshotWrongTerm, 400},     {Bug::kSnapshotWithoutMembership, 400},
-    {Bug::kJointIgnoresOld, 400},       {Bug::kRemovedNodeVotes, 50},
-    {Bug::kSyncSkipped, 100},           {Bug::kDirectoryNotSynced, 100},
-    {Bug::kChecksumSkipped, 50},        {Bug::kRotCutAsTorn, 200},
-    {Bug::kFailedSyncIgnored, 500},     {Bug::kSnapshotNotSynced, 50},
-    {Bug::kFrameChecksumSkipped, 50},   {Bug::kRetryAppliedTwice, 50},
-    {Bug::kResendAppliedTwice, 50},     {Bug::kSessionLostAtRestart, 50},
-    {Bug::kSessionLimitsDiffer, 200},   {Bug::kGapIgnored, 50},
-    {Bug::kSnapshotSlotChanged, 100},   {Bug::kSnapshotWithoutSessions, 50},
-    {Bug::kReadBeforeApplied, 100},     {Bug::kUnknownCalledFailed, 500},
-    {Bug::kRefusedButKept, 500},        {Bug::kReadOvertakesWrite, 50},
-    {Bug::kRetryUnderNewNumber, 50},    {Bug::kReportedBeforeWritten, 50},
-    {Bug::kStopWaitsForever, 500},      {Bug::kLostDataIgnored, 200},
-    {Bug::kEmptyFolderCounts, 200},     {Bug::kOldDiskKept, 300},
-    {Bug::kEmptyNodeVotes, 1000},       {Bug::kOwnClockTrusted, 200},
-    {Bug::kSnapshotWithoutScripts, 50}, {Bug::kScriptSeedDiffers, 50},
-    {Bug::kPopNotRecorded, 100},        {Bug::kMissedMessagesIgnored, 300},
-    {Bug::kCachesOutliveSnapshot, 500}, {Bug::kUndoKeepsNewKeys, 50},
-    {Bug::kUndoKeepsRemovals, 50},      {Bug::kUndoneMessagesSent, 50},
-    {Bug::kRightsOnlyAtArrival, 200},   {Bug::kDeadSubscribersCounted, 50},
-    {Bug::kRivalsIgnored, 50},          {Bug::kUndoneChangesFed, 100},
-    {Bug::kFeedMissesExpiry, 100},      {Bug::kCacheInAllDatabases, 300},
-    {Bug::kLateEvictionApplied, 300},   {Bug::kLastRestartDecides, 100},
-    {Bug::kRemovedLineIgnored, 100},    {Bug::kBuffersEvictKeys, 500},
-    {Bug::kFeedEntriesUncounted, 500},  {Bug::kCommitIndexForgotten, 50},
-    {Bug::kHellosNotAwaited, 500},      {Bug::kFastClockLasts, 20},
+    {Bug("vote-not-persisted"), 20},
+    {Bug("vote-before-disk"), 20},
+    {Bug("ack-before-disk"), 20},
+    {Bug("own-disk-not-awaited"), 20},
+    {Bug("stale-append-truncates"), 20},
+    {Bug("heartbeat-commit-beyond-match"), 500},
+    {Bug("vote-for-stale-log"), 100},
+    {Bug("vote-forgotten-on-step-down"), 1000},
+    {Bug("late-completion-counts"), 1000},
+    {Bug("old-records-accepted"), 100},
+    {Bug("conflict-kept"), 200},
+    {Bug("committed-truncated"), 500},
+    {Bug("quorum-too-small"), 20},
+    {Bug("late-read-answer-taken"), 1000},
+    {Bug("snapshot-wrong-term"), 400},
+    {Bug("snapshot-without-membership"), 400},
+    {Bug("joint-ignores-old"), 400},
+    {Bug("removed-node-votes"), 50},
+    {Bug("sync-skipped"), 100},
+    {Bug("directory-not-synced"), 100},
+    {Bug("checksum-skipped"), 50},
+    {Bug("rot-cut-as-torn"), 200},
+    {Bug("failed-sync-ignored"), 500},
+    {Bug("snapshot-not-synced"), 50},
+    {Bug("frame-checksum-skipped"), 50},
+    {Bug("retry-applied-twice"), 50},
+    {Bug("resend-applied-twice"), 50},
+    {Bug("session-lost-at-restart"), 50},
+    {Bug("session-limits-differ"), 200},
+    {Bug("gap-ignored"), 50},
+    {Bug("snapshot-slot-changed"), 100},
+    {Bug("snapshot-without-sessions"), 50},
+    {Bug("read-before-applied"), 100},
+    {Bug("unknown-called-failed"), 500},
+    {Bug("refused-but-kept"), 500},
+    {Bug("read-overtakes-write"), 50},
+    {Bug("retry-under-new-number"), 50},
+    {Bug("reported-before-written"), 50},
+    {Bug("stop-waits-forever"), 500},
+    {Bug("lost-data-ignored"), 200},
+    {Bug("empty-folder-counts"), 200},
+    {Bug("old-disk-kept"), 300},
+    {Bug("empty-node-votes"), 1000},
+    {Bug("own-clock-trusted"), 200},
+    {Bug("snapshot-without-scripts"), 50},
+    {Bug("script-seed-differs"), 50},
+    {Bug("pop-not-recorded"), 100},
+    {Bug("missed-messages-ignored"), 300},
+    {Bug("caches-outlive-snapshot"), 500},
+    {Bug("undo-keeps-new-keys"), 50},
+    {Bug("undo-keeps-removals"), 50},
+    {Bug("undone-messages-sent"), 50},
+    {Bug("rights-only-at-arrival"), 200},
+    {Bug("dead-subscribers-counted"), 50},
+    {Bug("rivals-ignored"), 50},
+    {Bug("undone-changes-fed"), 100},
+    {Bug("feed-misses-expiry"), 100},
+    {Bug("cache-in-all-databases"), 300},
+    {Bug("late-eviction-applied"), 300},
+    {Bug("last-restart-decides"), 100},
+    {Bug("removed-line-ignored"), 100},
+    {Bug("buffers-evict-keys"), 500},
+    {Bug("feed-entries-uncounted"), 500},
+    {Bug("commit-index-forgotten"), 50},
+    {Bug("hellos-not-awaited"), 500},
+    {Bug("fast-clock-lasts"), 20},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInSwarm, testing::ValuesIn(kHunts),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
 constexpr auto kHuntsInTools = std::to_array<Hunt>({
-    {Bug::kForeignNodeAccepted, 20, "member"},
-    {Bug::kHungNodeAwaited, 20, "backup"},
-    {Bug::kBackupOfStaleNode, 30, "backup"},
-    {Bug::kArchiveClaimsTooMuch, 50, "archive"},
-    {Bug::kArchiveHealthyWithoutBase, 20, "bucket"},
-    {Bug::kSwitchOverBeforeLastWrite, 30, "import"},
-    {Bug::kReplaceAfterSwitchOver, 20, "import"},
-    {Bug::kWatchIgnoresGap, 30, "watch"},
-    {Bug::kOwnerOnlyAtArrival, 100, "shard"},
-    {Bug::kSessionValidForAllSlots, 200, "shard"},
-    {Bug::kHintMakesOwner, 20, "shard"},
-    {Bug::kSlotsTakenBeforeGift, 100, "shard"},
-    {Bug::kBackupIgnoresMaps, 100, "shard"},
-    {Bug::kActiveBeforeRelease, 10, "shard"},
-    {Bug::kReleaseAfterAbort, 200, "shard"},
-    {Bug::kReadsAfterRelease, 50, "shard"},
-    {Bug::kSealedKeysTimeOut, 200, "shard"},
-    {Bug::kDeletionNotSent, 50, "shard"},
-    {Bug::kOldKeysRemain, 10, "shard"},
-    {Bug::kStagedKeysRaiseEvents, 60, "shard"},
-    {Bug::kRepliesStayBehind, 60, "shard"},
-    {Bug::kRevisionsNotRaised, 10, "shard"},
-    {Bug::kHeldWriteOvertaken, 200, "shard"},
-    {Bug::kWaiterNotWoken, 60, "shard"},
-    {Bug::kRestoreCutsByIndex, 100, "shard"},
-    {Bug::kRelayRepeatsWrite, 100, "shard"},
-    {Bug::kRelayOvertakes, 100, "shard"},
-    {Bug::kRelayHidesGap, 40, "shard"},
-    {Bug::kSubscriptionNotAnnounced, 40, "history"},
-    {Bug::kHostTakesForStalledClient, 40, "waiting"},
-    {Bug::kIdleWaiterGetsUnknown, 40, "waiting"},
-    {Bug::kStreamPositionForgotten, 40, "waiting"},
-    {Bug::kClosedWritesLiveOn, 20, "timeouts"},
-    {Bug::kClosedInputIgnored, 40, "timeouts"},
-    {Bug::kCloseEndsDoubt, 400, "timeouts"},
-    {Bug::kAbandonedWriteSent, 40, "retries"},
-    {Bug::kLateBatchTaken, 200, "retries"},
-    {Bug::kPopNotHeld, 300, "queues"},
-    {Bug::kUnknownPopStands, 300, "queues"},
-    {Bug::kClosedWorkerServed, 300, "queues"},
-    {Bug::kReplyBeforeNote, 300, "queues"},
-    {Bug::kVotersNotTold, 300, "queues"},
-    {Bug::kWaitingReplyNoted, 300, "queues"},
-    {Bug::kNoteOfOldBoot, 300, "queues"},
-    {Bug::kAbsentWitness, 300, "queues"},
-    {Bug::kTestimonyNotLogged, 300, "queues"},
-    {Bug::kRemovedNodeHolds, 300, "queues"},
-    {Bug::kReturnUndoesDelete, 300, "queues"},
-    {Bug::kReturnWithoutScore, 300, "queues"},
-    {Bug::kSnapshotWithoutHolds, 300, "queues"},
-    {Bug::kMoveWithoutHolds, 300, "queues", 2},
-    {Bug::kReturnForgottenInMove, 300, "queues", 2},
-    {Bug::kSilentPopReturns, 300, "queues"},
-    {Bug::kUnreadPopReturns, 300, "queues"},
-    {Bug::kShardRaisesRulesAlone, 200, kNoWorkload, 2},
-    {Bug::kOldForwardedWrite, 100, "unknown"},
-    {Bug::kJobOvertakesData, 40, "jobs"},
-    {Bug::kReplyOvertakesFarInvalidation, 40, "tracking"},
-    {Bug::kEventsOvertakeInMove, 100, "events"},
-    {Bug::kReplacedShardServes, 40, "disaster"},
-    {Bug::kShardServesUnasked, 40, "disaster"},
-    {Bug::kDeposedLeaderStops, 100, "shard"},
-    {Bug::kAcknowledgementNotSent, 40, "busy-keys"},
-    {Bug::kRestoreKeepsNumbers, 40, "restore"},
-    {Bug::kHalfRestoredStoreServes, 40, "restore"},
-    {Bug::kSearchBeforeIndexed, 20, "search"},
-    {Bug::kEditCountsOnlyItsBytes, 40, "search"},
-    {Bug::kSearchSeesHiddenKeys, 20, "search", 2},
-    {Bug::kScanSkipsOtherShards, 40, "shard"},
+    {Bug("foreign-node-accepted"), 20, "member"},
+    {Bug("hung-node-awaited"), 20, "backup"},
+    {Bug("backup-of-stale-node"), 30, "backup"},
+    {Bug("archive-claims-too-much"), 50, "archive"},
+    {Bug("archive-healthy-without-base"), 20, "bucket"},
+    {Bug("switch-over-before-last-write"), 30, "import"},
+    {Bug("replace-after-switch-over"), 20, "import"},
+    {Bug("watch-ignores-gap"), 30, "watch"},
+    {Bug("owner-only-at-arrival"), 100, "shard"},
+    {Bug("session-valid-for-all-slots"), 200, "shard"},
+    {Bug("hint-makes-owner"), 20, "shard"},
+    {Bug("slots-taken-before-gift"), 100, "shard"},
+    {Bug("backup-ignores-maps"), 100, "shard"},
+    {Bug("active-before-release"), 10, "shard"},
+    {Bug("release-after-abort"), 200, "shard"},
+    {Bug("reads-after-release"), 50, "shard"},
+    {Bug("sealed-keys-time-out"), 200, "shard"},
+    {Bug("deletion-not-sent"), 50, "shard"},
+    {Bug("old-keys-remain"), 10, "shard"},
+    {Bug("staged-keys-raise-events"), 60, "shard"},
+    {Bug("replies-stay-behind"), 60, "shard"},
+    {Bug("revisions-not-raised"), 10, "shard"},
+    {Bug("held-write-overtaken"), 200, "shard"},
+    {Bug("waiter-not-woken"), 60, "shard"},
+    {Bug("restore-cuts-by-index"), 100, "shard"},
+    {Bug("relay-repeats-write"), 100, "shard"},
+    {Bug("relay-overtakes"), 100, "shard"},
+    {Bug("relay-hides-gap"), 40, "shard"},
+    {Bug("subscription-not-announced"), 40, "history"},
+    {Bug("host-takes-for-stalled-client"), 40, "waiting"},
+    {Bug("idle-waiter-gets-unknown"), 40, "waiting"},
+    {Bug("stream-position-forgotten"), 40, "waiting"},
+    {Bug("closed-writes-live-on"), 20, "timeouts"},
+    {Bug("closed-input-ignored"), 40, "timeouts"},
+    {Bug("close-ends-doubt"), 400, "timeouts"},
+    {Bug("abandoned-write-sent"), 40, "retries"},
+    {Bug("late-batch-taken"), 200, "retries"},
+    {Bug("pop-not-held"), 300, "queues"},
+    {Bug("unknown-pop-stands"), 300, "queues"},
+    {Bug("closed-worker-served"), 300, "queues"},
+    {Bug("reply-before-note"), 300, "queues"},
+    {Bug("voters-not-told"), 300, "queues"},
+    {Bug("waiting-reply-noted"), 300, "queues"},
+    {Bug("note-of-old-boot"), 300, "queues"},
+    {Bug("absent-witness"), 300, "queues"},
+    {Bug("testimony-not-logged"), 300, "queues"},
+    {Bug("removed-node-holds"), 300, "queues"},
+    {Bug("return-undoes-delete"), 300, "queues"},
+    {Bug("return-without-score"), 300, "queues"},
+    {Bug("snapshot-without-holds"), 300, "queues"},
+    {Bug("move-without-holds"), 300, "queues", 2},
+    {Bug("return-forgotten-in-move"), 300, "queues", 2},
+    {Bug("silent-pop-returns"), 300, "queues"},
+    {Bug("unread-pop-returns"), 300, "queues"},
+    {Bug("shard-raises-rules-alone"), 200, kNoWorkload, 2},
+    {Bug("old-forwarded-write"), 100, "unknown"},
+    {Bug("job-overtakes-data"), 40, "jobs"},
+    {Bug("reply-overtakes-far-invalidation"), 40, "tracking"},
+    {Bug("events-overtake-in-move"), 100, "events"},
+    {Bug("replaced-shard-serves"), 40, "disaster"},
+    {Bug("shard-serves-unasked"), 40, "disaster"},
+    {Bug("deposed-leader-stops"), 100, "shard"},
+    {Bug("acknowledgement-not-sent"), 40, "busy-keys"},
+    {Bug("restore-keeps-numbers"), 40, "restore"},
+    {Bug("half-restored-store-serves"), 40, "restore"},
+    {Bug("search-before-indexed"), 20, "search"},
+    {Bug("edit-counts-only-its-bytes"), 40, "search"},
+    {Bug("search-sees-hidden-keys"), 20, "search", 2},
+    {Bug("scan-skips-other-shards"), 40, "shard"},
 });
 
 INSTANTIATE_TEST_SUITE_P(OfTools, PlantedInSwarm, testing::ValuesIn(kHuntsInTools),
@@ -199,13 +231,13 @@ TEST_P(PlantedInLocalReads, Bug_IsFound) {
 }
 
 constexpr auto kHuntsInLocalReads = std::to_array<Hunt>({
-    {Bug::kCommitIgnoresHolder, 20},
-    {Bug::kLeaseUsedBeforeIndex, 100},
-    {Bug::kGrantOutlastsPromises, 100},
-    {Bug::kTransferKeepsLeases, 50, "reads"},
-    {Bug::kLocalReadIgnoresEntries, 50, "reads"},
-    {Bug::kLocalReadIgnoresTime, 50, "reads"},
-    {Bug::kLocalReadOvertakesRead, 50, "reads"},
+    {Bug("commit-ignores-holder"), 20},
+    {Bug("lease-used-before-index"), 100},
+    {Bug("grant-outlasts-promises"), 100},
+    {Bug("transfer-keeps-leases"), 50, "reads"},
+    {Bug("local-read-ignores-entries"), 50, "reads"},
+    {Bug("local-read-ignores-time"), 50, "reads"},
+    {Bug("local-read-overtakes-read"), 50, "reads"},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInLocalReads, testing::ValuesIn(kHuntsInLocalReads),
@@ -218,23 +250,23 @@ TEST_P(PlantedInTiering, Bug_IsFound) {
 }
 
 constexpr auto kHuntsInTiering = std::to_array<Hunt>({
-    {Bug::kColdBatchNotSynced, 100},
-    {Bug::kColdNameNotSynced, 100},
-    {Bug::kReceivedColdFileNotSynced, 200},
-    {Bug::kSnapshotBeforeColdFiles, 100},
-    {Bug::kListedColdFileDeleted, 100},
-    {Bug::kUsedColdFileDeleted, 100},
-    {Bug::kExpectedColdFileDeleted, 500},
-    {Bug::kCooledBeforeUpgrade, 500},
-    {Bug::kBackupReplacedEarly, 100},
+    {Bug("cold-batch-not-synced"), 100},
+    {Bug("cold-name-not-synced"), 100},
+    {Bug("received-cold-file-not-synced"), 200},
+    {Bug("snapshot-before-cold-files"), 100},
+    {Bug("listed-cold-file-deleted"), 100},
+    {Bug("used-cold-file-deleted"), 100},
+    {Bug("expected-cold-file-deleted"), 500},
+    {Bug("cooled-before-upgrade"), 500},
+    {Bug("backup-replaced-early"), 100},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInTiering, testing::ValuesIn(kHuntsInTiering),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
 INSTANTIATE_TEST_SUITE_P(WithoutFolders, PlantedInSwarm,
-                         testing::Values(Hunt{Bug::kBlockedLeaderStepsDown, 100},
-                                         Hunt{Bug::kReadRefusalNotReported, 200}),
+                         testing::Values(Hunt{Bug("blocked-leader-steps-down"), 100},
+                                         Hunt{Bug("read-refusal-not-reported"), 200}),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
 // Returns why the scenario fails with one of the first seeds, or an empty text.
@@ -253,22 +285,22 @@ std::string failure_with(Bug bug, std::span<const Scenario> suite, std::string_v
       failure = failed.what();
     }
   }
-  plant(Bug::kNone);
+  plant(std::nullopt);
   testing::Test::RecordProperty(name_of(bug), failure);
   return failure;
 }
 
 // The events of Raft figure 8 are too rare for a swarm.
 TEST(PlantedCommitOldTerm, IsFoundByFigure8Slow) {
-  EXPECT_NE(failure_with(Bug::kCommitOldTerm, raft_scenarios(), "Figure8Slow", 50), "");
+  EXPECT_NE(failure_with(Bug("commit-old-term"), raft_scenarios(), "Figure8Slow", 50), "");
 }
 
 // These bugs need more data than a swarm writes.
 TEST(PlantedInEviction, Bugs_AreFoundByScenarios) {
-  EXPECT_EQ(failure_with(Bug::kFeedCountsAsEvictable, kv_scenarios(), "FeedFillsTheMemory", 3),
+  EXPECT_EQ(failure_with(Bug("feed-counts-as-evictable"), kv_scenarios(), "FeedFillsTheMemory", 3),
             "a feed has outgrown maxmemory");
   EXPECT_EQ(
-      failure_with(Bug::kShrinkingHoldsWrites, kv_scenarios(), "WritesPassAShrinkingCache", 3),
+      failure_with(Bug("shrinking-holds-writes"), kv_scenarios(), "WritesPassAShrinkingCache", 3),
       "a write waited until the cache had shrunk");
 }
 
@@ -281,7 +313,7 @@ void expect_found_with(Bug bug, const std::function<bool(Plan&, Rng&)>& choose_f
     if (!choose_faults(plan, rng)) continue;
     plant(bug);
     const auto violation = run(plan).violation;
-    plant(Bug::kNone);
+    plant(std::nullopt);
     if (!violation) continue;
     ASSERT_FALSE(run(plan).violation) << "seed " << seed << " without the bug";
     return testing::Test::RecordProperty("broken", fmt::format("seed {}: {}", seed, *violation));
@@ -300,7 +332,7 @@ void repeat_faults(Plan& plan, Rng& rng, Duration period, const std::vector<Faul
 // An isolated leader keeps entries of its own. Only the leader after the next one begins to send
 // at an index among them, and only if the log has grown little meanwhile.
 TEST(PlantedLogsMerged, IsFoundByTransfersBesideAnIsolatedLeader) {
-  expect_found_with(Bug::kLogsMerged, [](Plan& plan, Rng& rng) {
+  expect_found_with(Bug("logs-merged"), [](Plan& plan, Rng& rng) {
     plan.faults.clear();
     repeat_faults(plan, rng, 1500ms,
                   {{FaultKind::kIsolation, {}, 1s}, {FaultKind::kLeadershipTransfer, 500ms, 1ms}});
@@ -338,20 +370,20 @@ bool use_only_local_reads(Plan& plan) {
 }
 
 TEST(PlantedLeaseForgotten, IsFoundByRestartsBehindABridge) {
-  expect_found_with(Bug::kLeaseForgotten, [](Plan& plan, Rng& rng) {
+  expect_found_with(Bug("lease-forgotten"), [](Plan& plan, Rng& rng) {
     return plan.replica.raft.lease_reads && restart_behind_a_bridge(plan, rng);
   });
 }
 
 TEST(PlantedPromiseNeedsSetting, IsFoundByRestartsBehindABridge) {
-  expect_found_with(Bug::kPromiseNeedsSetting, [](Plan& plan, Rng& rng) {
+  expect_found_with(Bug("promise-needs-setting"), [](Plan& plan, Rng& rng) {
     return use_only_local_reads(plan) && restart_behind_a_bridge(plan, rng);
   });
 }
 
 // The receipts are ahead of the commits, and a new process catches up in small steps.
 TEST(PlantedLeaseOutlivesProcess, IsFoundByQuickRestartsOnSlowDisks) {
-  expect_found_with(Bug::kLeaseOutlivesProcess, [](Plan& plan, Rng& rng) {
+  expect_found_with(Bug("lease-outlives-process"), [](Plan& plan, Rng& rng) {
     if (!use_only_local_reads(plan)) return false;
     plan.replica.raft.election_timeout_min = 1s;
     plan.replica.raft.election_timeout_max = 2s;
@@ -367,7 +399,7 @@ TEST(PlantedLeaseOutlivesProcess, IsFoundByQuickRestartsOnSlowDisks) {
 
 // The lease is too long by a round trip, which must exceed the margin for the drift of clocks.
 TEST(PlantedLeaseCountsFromGrant, IsFoundByIsolationsInASlowNetwork) {
-  expect_found_with(Bug::kLeaseCountsFromGrant, [](Plan& plan, Rng& rng) {
+  expect_found_with(Bug("lease-counts-from-grant"), [](Plan& plan, Rng& rng) {
     if (!use_only_local_reads(plan)) return false;
     plan.conditions = {.delay_min = 40ms, .delay_max = 41ms};
     repeat_faults(plan, rng, 2s, {{FaultKind::kIsolation, {}, 1s}});
@@ -385,16 +417,16 @@ bool search_with_uneven_delays(Plan& plan, Rng& /*rng*/) {
 }
 
 TEST(PlantedLocalReadIgnoresScripts, IsFoundBySearchesWithUnevenDelays) {
-  expect_found_with(Bug::kLocalReadIgnoresScripts, search_with_uneven_delays);
+  expect_found_with(Bug("local-read-ignores-scripts"), search_with_uneven_delays);
 }
 
 TEST(PlantedLocalSearchIgnoresEntries, IsFoundBySearchesWithUnevenDelays) {
-  expect_found_with(Bug::kLocalSearchIgnoresEntries, search_with_uneven_delays);
+  expect_found_with(Bug("local-search-ignores-entries"), search_with_uneven_delays);
 }
 
 // The voters change while one of them has not promised anything for a while.
 TEST(PlantedLeaseOutlivesMembers, IsFoundByRemovalsBesideAnIsolatedNode) {
-  expect_found_with(Bug::kLeaseOutlivesMembers, [](Plan& plan, Rng& rng) {
+  expect_found_with(Bug("lease-outlives-members"), [](Plan& plan, Rng& rng) {
     if (!use_only_local_reads(plan)) return false;
     repeat_faults(plan, rng, 2s,
                   {{FaultKind::kIsolation, {}, 600ms}, {FaultKind::kMemberRemoved, 100ms, 1s}});
@@ -405,7 +437,7 @@ TEST(PlantedLeaseOutlivesMembers, IsFoundByRemovalsBesideAnIsolatedNode) {
 // Behind the bridge, a late pre-vote raises a node's term in vain. When it returns, it deposes the
 // leader, and can win if the log has not grown meanwhile.
 TEST(PlantedGrantorVotesEarly, IsFoundByPausesOfAnIdleLeaderAtABridge) {
-  expect_found_with(Bug::kGrantorVotesEarly, [](Plan& plan, Rng& rng) {
+  expect_found_with(Bug("grantor-votes-early"), [](Plan& plan, Rng& rng) {
     if (!use_only_local_reads(plan) || plan.nodes != 3) return false;
     stay_idle(plan);
     plan.conditions = {.hold = 0.1};

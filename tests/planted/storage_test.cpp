@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "base/planted.hpp"
+#include "commands/planted_bugs.hpp"
 #include "node/cold_trials.hpp"
 #include "storage/log/reusing_log.hpp"
 
@@ -11,33 +11,33 @@ namespace {
 // a simulation of a whole cluster, so this test drives the log directly.
 TEST(PlantedInLog, BugsOfReusedFiles_AreFoundByPowerCuts) {
   if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
-  for (const Bug bug : {Bug::kOldRecordsAccepted, Bug::kReusedHeaderNotSynced}) {
+  for (const Bug bug : {Bug("old-records-accepted"), Bug("reused-header-not-synced")}) {
     plant(bug);
     EXPECT_FALSE(reuse_survives_power_cuts());
   }
-  plant(Bug::kNone);
+  plant(std::nullopt);
 }
 
 TEST(PlantedInColdFiles, MissingSyncs_AreFoundByPowerCuts) {
   if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
-  for (const Bug bug : {Bug::kColdBatchNotSynced, Bug::kColdSyncFailureIgnored,
-                        Bug::kColdNameNotSynced, Bug::kColdFolderNotSynced}) {
+  for (const Bug bug : {Bug("cold-batch-not-synced"), Bug("cold-sync-failure-ignored"),
+                        Bug("cold-name-not-synced"), Bug("cold-folder-not-synced")}) {
     plant(bug);
-    EXPECT_FALSE(replica::appended_values_survive()) << static_cast<int>(bug);
+    EXPECT_FALSE(replica::appended_values_survive()) << bug.name();
   }
-  for (const Bug bug : {Bug::kReceivedColdFileNotSynced, Bug::kFoundColdFileNotSynced}) {
+  for (const Bug bug : {Bug("received-cold-file-not-synced"), Bug("found-cold-file-not-synced")}) {
     plant(bug);
-    EXPECT_FALSE(replica::received_files_survive()) << static_cast<int>(bug);
+    EXPECT_FALSE(replica::received_files_survive()) << bug.name();
   }
-  plant(Bug::kNone);
+  plant(std::nullopt);
 }
 
 // No seed finds this bug, because a value is also compared with the digest in its stub.
 TEST(PlantedInColdFiles, SkippedChecksum_IsFoundByFlippedBits) {
   if (!kHasPlantedBugs) GTEST_SKIP() << "needs a build with planted bugs";
-  plant(Bug::kColdChecksumSkipped);
+  plant(Bug("cold-checksum-skipped"));
   EXPECT_FALSE(replica::flipped_bits_are_found());
-  plant(Bug::kNone);
+  plant(std::nullopt);
 }
 
 }  // namespace
