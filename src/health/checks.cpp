@@ -13,7 +13,6 @@
 #include "health/store_checks.hpp"
 #include "health/text.hpp"
 #include "health/tiering.hpp"
-#include "health/verdict.hpp"
 
 namespace holdfast::health {
 
@@ -461,10 +460,6 @@ class Examination {
 };
 
 }  // namespace
-
-std::vector<Problem> examine(const View& view) {
-  return judge(view).problems;
-}
 
 std::vector<Problem> examine_cluster(const View& view) {
   return Examination(view).run();

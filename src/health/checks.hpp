@@ -46,8 +46,6 @@ inline constexpr auto kCheckNames =
 
 // Returns the problems of the view's own Raft cluster (one shard), the critical ones first.
 std::vector<Problem> examine_cluster(const View& view);
-// Returns the problems of the whole store.
-std::vector<Problem> examine(const View& view);
 // Lists where a member's settings disagree with the cluster's state, for example with the list of
 // members. If `is_problem` is true, returns the real problems. If it is false, returns the
 // differences that may be intended. A difference that several members report is listed once.

@@ -10,40 +10,27 @@ namespace holdfast::health {
 
 namespace {
 
+// Writes a field of the facts. A list or a map begins with its size.
 struct FieldWriter {
-  void operator()(const char*, std::uint64_t number) const { out.put(number); }
-  void operator()(const char*, std::int64_t number) const { out.put_i64(number); }
-  void operator()(const char*, bool is_set) const { out.put(static_cast<std::uint8_t>(is_set)); }
-  void operator()(const char*, const std::string& text) const { out.put_bytes(text); }
-  void operator()(const char*, const std::vector<NodeId>& nodes) const {
-    out.put(static_cast<std::uint32_t>(nodes.size()));
-    for (const NodeId node : nodes) out.put(node);
-  }
-  void operator()(const char*, const Settings& settings) const {
-    out.put(static_cast<std::uint32_t>(settings.size()));
-    for (const auto& [name, value] : settings) {
-      out.put_bytes(name);
-      out.put_bytes(value);
-    }
-  }
-  void operator()(const char*, const std::vector<Drift>& all) const {
+  void operator()(const char*, const auto& field) const { write(field); }
+
+  void write(std::uint64_t number) const { out.put(number); }
+  void write(std::int64_t number) const { out.put_i64(number); }
+  void write(bool is_set) const { out.put(static_cast<std::uint8_t>(is_set)); }
+  void write(NodeId node) const { out.put(node); }
+  void write(const std::string& text) const { out.put_bytes(text); }
+  void write(const Row auto& row) const { for_each_field(row, *this); }
+  template <class T>
+  void write(const std::vector<T>& all) const {
     out.put(static_cast<std::uint32_t>(all.size()));
-    for (const Drift& drift : all) {
-      out.put_bytes(drift.text);
-      out.put_bytes(drift.advice);
-      out.put(static_cast<std::uint8_t>(drift.is_problem));
-    }
+    for (const T& one : all) write(one);
   }
-  void operator()(const char*, const std::vector<ShardFacts>& all) const {
+  template <class T>
+  void write(const std::map<std::string, T>& all) const {
     out.put(static_cast<std::uint32_t>(all.size()));
-    for (const ShardFacts& shard : all) for_each_shard_field(shard, *this);
-  }
-  void operator()(const char*, const std::vector<ScriptFacts>& all) const {
-    out.put(static_cast<std::uint32_t>(all.size()));
-    for (const ScriptFacts& one : all) {
-      out.put_bytes(one.script);
-      out.put_bytes(one.user);
-      out.put(one.throttled_ms);
+    for (const auto& [name, value] : all) {
+      write(name);
+      write(value);
     }
   }
 
@@ -51,33 +38,22 @@ struct FieldWriter {
 };
 
 struct FieldReader {
-  void operator()(const char*, std::uint64_t& number) const { number = in.u64(); }
-  void operator()(const char*, std::int64_t& number) const { number = in.i64(); }
-  void operator()(const char*, bool& is_set) const { is_set = in.u8() != 0; }
-  void operator()(const char*, std::string& text) const { text = in.bytes(); }
-  void operator()(const char*, std::vector<NodeId>& nodes) const {
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
-      nodes.push_back(in.id<NodeId>());
-    }
+  void operator()(const char*, auto& field) const { read(field); }
+
+  void read(std::uint64_t& number) const { number = in.u64(); }
+  void read(std::int64_t& number) const { number = in.i64(); }
+  void read(bool& is_set) const { is_set = in.u8() != 0; }
+  void read(NodeId& node) const { node = in.id<NodeId>(); }
+  void read(std::string& text) const { text = in.bytes(); }
+  void read(Row auto& row) const { for_each_field(row, *this); }
+  template <class T>
+  void read(std::vector<T>& all) const {
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) read(all.emplace_back());
   }
-  void operator()(const char*, Settings& settings) const {
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
-      const std::string name(in.bytes());
-      settings[name] = in.bytes();
-    }
-  }
-  void operator()(const char*, std::vector<Drift>& all) const {
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
-      all.push_back({std::string(in.bytes()), std::string(in.bytes()), in.u8() != 0});
-    }
-  }
-  void operator()(const char*, std::vector<ShardFacts>& all) const {
+  template <class T>
+  void read(std::map<std::string, T>& all) const {
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
-      for_each_shard_field(all.emplace_back(), *this);
-  }
-  void operator()(const char*, std::vector<ScriptFacts>& all) const {
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
-      all.push_back({std::string(in.bytes()), std::string(in.bytes()), in.u64()});
+      read(all[std::string(in.bytes())]);
   }
 
   Reader& in;
@@ -135,12 +111,8 @@ std::optional<Facts> decode_facts(std::string_view bytes) {
   Facts facts;
   bool may_end = false;
   for_each_field(facts, [&](const char* name, auto& field) {
-    // The encoding of release 0.3.0 ends before "drift", so all fields from there on are optional.
-    may_end = may_end || std::string_view(name) == "drift";
-    // Release 0.5.0 does not send "rebuilds_indexes". So first assume that any unfinished index
-    // build is a rebuild. If the field is present, its value overwrites this guess below.
-    if (std::string_view(name) == "rebuilds_indexes")
-      facts.indexes.is_rebuilding = facts.indexes.percent < 100;
+    // The encoding of release 0.7.0 ends before "wrong_data".
+    may_end = may_end || std::string_view(name) == "wrong_data";
     if (!may_end || !in.at_end()) FieldReader{in}(name, field);
   });
   return in.ok() ? std::optional(std::move(facts)) : std::nullopt;

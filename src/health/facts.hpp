@@ -1,11 +1,13 @@
 #pragma once
 
 #include <algorithm>
+#include <concepts>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -205,7 +207,7 @@ struct BackupFacts {
   std::uint64_t lag_seconds = 0;  // since archived_unix_ms or, without that, since on_time_unix_ms
   std::uint64_t lag_max_seconds = 0;
   // The last time at which the archiver was not behind. It is later than archived_unix_ms while no
-  // save is due, and while a missing base backup makes progress. Releases up to 0.6.0 send zero.
+  // save is due, and while a missing base backup makes progress.
   std::uint64_t on_time_unix_ms = 0;
   // The number of attempts at a missing base backup, and the id of the last one.
   std::uint64_t base_attempts = 0;
@@ -241,22 +243,6 @@ struct ShardFacts {
   std::uint64_t lost_slots = 0;
   std::string move_trouble = {};  // why the move of slots is stuck; empty if it is not
 };
-template <class AnyShardFacts, class Visit>
-void for_each_shard_field(AnyShardFacts& facts, const Visit& visit) {
-  visit("shard", facts.shard);
-  visit("address", facts.address);
-  visit("slots", facts.slots);
-  visit("keys", facts.keys);
-  visit("memory_used_bytes", facts.memory_bytes);
-  visit("nodes", facts.nodes);
-  visit("nodes_up", facts.nodes_up);
-  visit("up", facts.is_up);
-  visit("behind_ms", facts.behind_ms);
-  visit("clock_ahead_ms", facts.clock_ahead_ms);
-  visit("moving_slots", facts.moving_slots);
-  visit("lost_slots", facts.lost_slots);
-  visit("move_trouble", facts.move_trouble);
-}
 
 // Counts the client requests that span slots, which a store with several shards would reject. Only
 // nodes with --shard-listen keep this count. It is reset after a day without such a request.
@@ -339,10 +325,39 @@ struct Facts {
   std::uint64_t whole_data_bytes() const { return load.data_bytes + tiering.cold_bytes; }
 };
 
-// Calls visit(name, field) for each field. The names are those in JSON. The order is that of the
-// encoding, which other versions read, so a new field must come last.
-template <class AnyFacts, class Visit>
-void for_each_field(AnyFacts& facts, const Visit& visit) {
+template <class Any, class T>
+concept Is = std::same_as<std::remove_const_t<Any>, T>;
+template <class Any>
+concept Row = Is<Any, ShardFacts> || Is<Any, ScriptFacts> || Is<Any, Drift>;
+
+// These call visit(name, field) for each field. The names are those in JSON. The order is that of
+// the encoding, which other versions read. So only Facts can get a new field, which must come last.
+void for_each_field(Is<ShardFacts> auto& facts, const auto& visit) {
+  visit("shard", facts.shard);
+  visit("address", facts.address);
+  visit("slots", facts.slots);
+  visit("keys", facts.keys);
+  visit("memory_used_bytes", facts.memory_bytes);
+  visit("nodes", facts.nodes);
+  visit("nodes_up", facts.nodes_up);
+  visit("up", facts.is_up);
+  visit("behind_ms", facts.behind_ms);
+  visit("clock_ahead_ms", facts.clock_ahead_ms);
+  visit("moving_slots", facts.moving_slots);
+  visit("lost_slots", facts.lost_slots);
+  visit("move_trouble", facts.move_trouble);
+}
+void for_each_field(Is<ScriptFacts> auto& facts, const auto& visit) {
+  visit("script", facts.script);
+  visit("user", facts.user);
+  visit("throttled_ms", facts.throttled_ms);
+}
+void for_each_field(Is<Drift> auto& drift, const auto& visit) {
+  visit("text", drift.text);
+  visit("advice", drift.advice);
+  visit("is_problem", drift.is_problem);
+}
+void for_each_field(Is<Facts> auto& facts, const auto& visit) {
   visit("build", facts.build);
   visit("settings", facts.settings);
   visit("uptime_seconds", facts.uptime_seconds);
@@ -477,7 +492,7 @@ struct Member {
   bool is_connected = false;
   bool is_up = false;
   std::uint64_t silent_ms = 0;  // time since the member was last heard; zero if never
-  // The member's latest report. Nodes of older releases send none.
+  // The member's latest report, if any has arrived.
   std::optional<Facts> facts = {};
 
   bool is_voter() const { return votes || voted; }
@@ -491,7 +506,7 @@ struct View {
   NodeId observer;
   std::uint64_t cluster = 0;  // the cluster id; zero if the observer has no cluster yet
   std::vector<Member> members = {};
-  std::vector<ShardHealth> other_shards = {};  // not reported by release 0.4.0
+  std::vector<ShardHealth> other_shards = {};
 
   const Member* find(NodeId id) const;
   // REQUIRES: `observer` is not zero.

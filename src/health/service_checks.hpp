@@ -4,9 +4,8 @@
 
 namespace holdfast::health {
 
-// The part of examine() for problems that a cluster can have although its nodes are healthy:
-// imports, pauses or long requests that block clients, wrong advertised addresses, and overdue
-// backups.
+// Returns the problems that a cluster can have although its nodes are healthy: imports, pauses or
+// long requests that block clients, wrong advertised addresses, and overdue backups.
 std::vector<Problem> examine_service(const View& view);
 
 // Returns each script that a member has recently aborted for exceeding a limit. A script that

@@ -78,10 +78,8 @@ std::optional<ShardHealth> decode_shard_health(std::string_view bytes) {
     shard.nodes.push_back(
         {in.id<NodeId>(), text(), text(), in.u8() != 0, in.u64(), in.u64(), in.u64()});
   }
-  if (!in.at_end()) {
-    shard.keys = in.u64();
-    shard.data_bytes = in.u64();
-  }
+  shard.keys = in.u64();
+  shard.data_bytes = in.u64();
   return in.ok() ? std::optional(std::move(shard)) : std::nullopt;
 }
 

@@ -51,7 +51,7 @@ struct ShardHealth {
   std::string build = {};
   Settings settings = {};
   std::vector<Node> nodes = {};
-  // Totals over all databases. Release 0.5.0 does not send these two fields.
+  // These two are totals over all databases.
   std::uint64_t keys = 0;
   std::uint64_t data_bytes = 0;
 };

@@ -22,15 +22,8 @@ bool is_needed_by_store(const Facts& own) {
 // In shard 1, the home shard, the highest id stops first. In other shards the lowest id stops
 // first. Otherwise a recreated Kubernetes StatefulSet could not replace the stopped pod, because it
 // starts no pod while an old pod with a lower number exists.
-//
-// All members must use the same order, and release 0.4.0 always stops the highest id first. So that
-// order applies if any member runs 0.4.0. Such a member is recognized by reporting no shard port.
 bool stops_earlier(const View& view, NodeId other) {
-  const auto is_old = [](const Member& member) {
-    return member.current() != nullptr && member.facts->ports.shard.empty();
-  };
-  const bool ascends = view.own().shard > 1 && std::ranges::none_of(view.members, is_old);
-  return ascends ? other < view.observer : other > view.observer;
+  return view.own().shard > 1 ? other < view.observer : other > view.observer;
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ struct Verdict {
 
 // Judges only the view's own cluster.
 ShardHealth judge_cluster(const View& view);
-// Estimates the health of a shard that sends no report, because it is down or runs release 0.4.0.
+// Estimates the health of a shard from which no report has arrived.
 ShardHealth judge_from_outside(const ShardFacts& shard);
 
 // Returns an entry for each shard of the store except the view's own.

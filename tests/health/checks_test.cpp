@@ -22,6 +22,10 @@ using testing::IsEmpty;
 
 constexpr std::uint64_t kGiB = 1 << 30;
 
+std::vector<Problem> examine(const View& view) {
+  return judge(view).problems;
+}
+
 View well_cluster(std::uint64_t nodes, std::uint64_t observer = 1) {
   Facts facts{.build = "0.3.0", .settings = {{"databases", "16"}}, .uptime_seconds = 100};
   facts.raft.has_majority = facts.raft.is_caught_up = true;
@@ -314,13 +318,14 @@ TEST(Serving, AllNodesRefuseReadsOrWrites_ReadinessAndVerdictAgree) {
   expect(true, [](Facts& f) { f.disk.is_full = true; });
 }
 
-TEST(Checks, FactsWithoutDrift_AreReadAsOfAnEarlierVersion) {
-  const std::string bytes = encode(Facts{.build = "0.3.0"});
-  const std::string other = encode(Facts{.build = "0.3.0", .drift = {Drift()}});
+TEST(Encoding, FactsOfTheLastRelease_AreTheShortestThatAreRead) {
+  const std::string bytes = encode(Facts{.build = "0.7.0"});
+  const std::string other = encode(Facts{.build = "0.7.0", .obstacles = {.wrong_data = "differs"}});
   const auto end =
       static_cast<std::size_t>(std::ranges::mismatch(bytes, other).in1 - bytes.begin());
-  EXPECT_EQ(decode_facts(bytes.substr(0, end)).value().build, "0.3.0");
-  EXPECT_FALSE(decode_facts(bytes.substr(0, end - 1)));
+  EXPECT_EQ(decode_facts(bytes.substr(0, end)).value().build, "0.7.0");
+  for (std::size_t size = 0; size < end; ++size)
+    EXPECT_FALSE(decode_facts(bytes.substr(0, size))) << size;
 }
 
 TEST(Checks, MajorityLost_ComesFirstAndOldFactsAreIgnored) {
@@ -453,14 +458,6 @@ TEST(Rebuilding, OtherNode_WaitsBeforeItStopsUnlessItRebuildsToo) {
   EXPECT_THAT(awaited_before_stop(view), ElementsAre(NodeId(2)));
   view.members[0].facts->indexes.is_rebuilding = true;
   EXPECT_THAT(awaited_before_stop(view), IsEmpty());
-}
-
-TEST(Rebuilding, FactsOfAnOlderRelease_CountEachUnfinishedIndex) {
-  const std::string bytes =
-      encode(Facts{.indexes = {.count = 1, .percent = 40, .without_memory = "last"}});
-  EXPECT_FALSE(decode_facts(bytes).value().indexes.is_rebuilding);
-  const std::string older = bytes.substr(0, bytes.find("last") + 4);
-  EXPECT_TRUE(decode_facts(older).value().indexes.is_rebuilding);
 }
 
 }  // namespace

@@ -143,11 +143,8 @@ TEST_F(StoreVerdict, ReportIsShortenedOrOfALaterVersion_IsRefusedOrRead) {
   ShardHealth shard = judge_cluster(views_[1]);
   shard.problems.push_back({"new_check", Problem::Severity::kCritical, {}, "text", "advice"});
   const std::string bytes = encode(shard);
-  // Only one truncation is valid: the encoding of release 0.5.0, which lacks the key and byte
-  // counts.
-  const std::size_t of_release = bytes.size() - 16;
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    EXPECT_EQ(decode_shard_health(bytes.substr(0, size)).has_value(), size == of_release) << size;
+    EXPECT_FALSE(decode_shard_health(bytes.substr(0, size))) << size;
   EXPECT_EQ(decode_shard_health(bytes + "new").value().problems.at(0).check, "other");
 }
 

@@ -5,7 +5,6 @@
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 
-#include "base/overload.hpp"
 #include "health/text.hpp"
 #include "server/monitoring/history.hpp"
 #include "server/monitoring/key_survey.hpp"
@@ -21,44 +20,36 @@ json::value node_json(NodeId node) {
   return node ? json::value(node.value()) : json::value(nullptr);
 }
 
+// Converts a field of the facts.
+struct FieldJson {
+  static json::value of(std::integral auto number) { return number; }
+  static json::value of(NodeId node) { return node_json(node); }
+  static json::value of(const std::string& text) { return json::string(as_text(text)); }
+  static json::value of(const health::Drift& drift) { return of(drift.text); }
+  static json::value of(const health::Row auto& row) { return fields_of(row); }
+  template <class T>
+  static json::value of(const std::vector<T>& all) {
+    json::array list;
+    for (const T& one : all) list.push_back(of(one));
+    return list;
+  }
+  template <class T>
+  static json::value of(const std::map<std::string, T>& all) {
+    json::object object;
+    for (const auto& [name, value] : all) object[as_text(name)] = of(value);
+    return object;
+  }
+  static json::object fields_of(const auto& facts) {
+    json::object object;
+    for_each_field(facts, [&](const char* name, const auto& field) { object[name] = of(field); });
+    return object;
+  }
+};
+
 json::object facts_json(health::Facts facts) {
   // Between nodes, lost files also count as a full disk, but operators must see the true cause.
   if (!facts.disk.lost_files.empty()) facts.disk.is_full = false;
-  json::object object;
-  health::for_each_field(
-      facts,
-      Overload{[&](const char* name, const std::string& text) { object[name] = as_text(text); },
-               [&](const char* name, const std::vector<NodeId>& nodes) {
-                 json::array& ids = object[name].emplace_array();
-                 for (const NodeId node : nodes) ids.push_back(node_json(node));
-               },
-               [&](const char* name, const health::Settings& settings) {
-                 json::object& values = object[name].emplace_object();
-                 for (const auto& [key, value] : settings) values[as_text(key)] = as_text(value);
-               },
-               [&](const char* name, const std::vector<health::Drift>& all) {
-                 json::array& texts = object[name].emplace_array();
-                 for (const health::Drift& drift : all) texts.emplace_back(as_text(drift.text));
-               },
-               [&](const char* name, const std::vector<health::ShardFacts>& all) {
-                 json::array& rows = object[name].emplace_array();
-                 for (const health::ShardFacts& shard : all) {
-                   json::object& row = rows.emplace_back(nullptr).emplace_object();
-                   health::for_each_shard_field(
-                       shard, [&](const char* key, const auto& value) { row[key] = value; });
-                 }
-               },
-               [&](const char* name, const std::vector<health::ScriptFacts>& all) {
-                 json::array& rows = object[name].emplace_array();
-                 for (const health::ScriptFacts& one : all) {
-                   json::object& row = rows.emplace_back(nullptr).emplace_object();
-                   row["script"] = as_text(one.script);
-                   row["user"] = as_text(one.user);
-                   row["throttled_ms"] = one.throttled_ms;
-                 }
-               },
-               [&](const char* name, std::integral auto number) { object[name] = number; }});
-  return object;
+  return FieldJson::fields_of(facts);
 }
 
 json::object member_json(const health::Member& member) {
@@ -185,15 +176,15 @@ std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries,
 // Writes each point as an array of numbers, and the field names only once. This keeps the JSON
 // small, although there are thousands of points.
 std::string history_json(const History& history, Instant now) {
-  std::string points;
+  json::object object;
+  object["columns"] =
+      json::array{"age_ms", "reads_per_second", "writes_per_second", "read_p99_us", "write_p99_us"};
+  json::array& points = object["points"].emplace_array();
   for (const History::Point& point : history.points()) {
-    points += fmt::format("{}[{},{},{},{},{}]", points.empty() ? "" : ",",
-                          (now - point.at) / std::chrono::milliseconds(1), point.reads_per_second,
-                          point.writes_per_second, point.read_p99_us, point.write_p99_us);
+    points.push_back({(now - point.at) / std::chrono::milliseconds(1), point.reads_per_second,
+                      point.writes_per_second, point.read_p99_us, point.write_p99_us});
   }
-  return R"({"columns":["age_ms","reads_per_second","writes_per_second","read_p99_us",)"
-         R"("write_p99_us"],"points":[)" +
-         points + "]}\n";
+  return json::serialize(object) + "\n";
 }
 
 std::string events_json(const History& history, Instant now) {
