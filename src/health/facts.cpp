@@ -94,6 +94,15 @@ const char* BackupFacts::archive_status() const {
   return archived_unix_ms == 0 ? "none" : "ok";
 }
 
+void Facts::set_figures(NamedNumbers numbers) {
+  for_each_field(*this, [&]<class Field>(const char* name, Field& field) {
+    if constexpr (std::integral<Field>) {
+      if (const auto number = numbers.extract(name)) field = static_cast<Field>(number.mapped());
+    }
+  });
+  figures = std::move(numbers);
+}
+
 const Member* View::find(NodeId id) const {
   const auto member = std::ranges::find(members, id, &Member::id);
   return member == members.end() ? nullptr : &*member;

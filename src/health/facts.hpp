@@ -127,13 +127,6 @@ struct WaitingPops {
   std::string nodes = {};  // for example "node 2 and node 1 of shard 3"
 };
 
-// The counts of elements begin at the node's start; see kv::PopCounts.
-struct PopFacts {
-  std::uint64_t returned = 0;
-  std::uint64_t in_doubt = 0;
-  WaitingPops waiting = {};
-};
-
 // Totals over all search indexes. `most_failures` names the index with the most failures, and
 // `without_memory` an index that was dropped for lack of memory. Each is empty if there is none.
 struct IndexFacts {
@@ -289,6 +282,8 @@ struct Drift {
   auto operator<=>(const Drift&) const = default;
 };
 
+using NamedNumbers = std::map<std::string, std::uint64_t>;
+
 // The state of one node, as reported to the other members and to `holdfast doctor`.
 struct Facts {
   std::string build = {};  // version and commit
@@ -319,8 +314,12 @@ struct Facts {
   MoveFacts moves = {};
   IndexFacts indexes = {};
   TieringFacts tiering = {};
-  PopFacts pops = {};
+  WaitingPops waiting_pops = {};
+  NamedNumbers figures = {};  // these have no field of their own, because no check reads them
 
+  // Stores each number in the field that has its name in JSON, or else in `figures`. The numbers
+  // come from the rows in frontend/shared/figures.cpp.
+  void set_figures(NamedNumbers numbers);
   // The size of the data, including the cold values, which a snapshot does not contain.
   std::uint64_t whole_data_bytes() const { return load.data_bytes + tiering.cold_bytes; }
 };
@@ -476,10 +475,9 @@ void for_each_field(Is<Facts> auto& facts, const auto& visit) {
   visit("wrong_data", facts.obstacles.wrong_data);
   visit("cluster_time_ahead_ms", facts.cluster_time_ahead_ms);
   visit("blocking_suspects", facts.raft.blocking_suspects);
-  visit("pops_returned", facts.pops.returned);
-  visit("pops_in_doubt", facts.pops.in_doubt);
-  visit("pops_waiting", facts.pops.waiting.elements);
-  visit("pops_waiting_for", facts.pops.waiting.nodes);
+  visit("pops_waiting", facts.waiting_pops.elements);
+  visit("pops_waiting_for", facts.waiting_pops.nodes);
+  visit("figures", facts.figures);
 }
 
 struct Member {

@@ -2,18 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "health/text.hpp"
 
 namespace holdfast::health {
 namespace {
-
-std::string index_text(const IndexSample& index) {
-  constexpr std::size_t kShownBytes = 128;
-  return fmt::format("'{}' of database {}", as_text(index.name.substr(0, kShownBytes)),
-                     index.database);
-}
 
 void check_backlog(NodeId node, const IndexFacts& indexes, std::vector<Problem>& found) {
   constexpr std::uint64_t kBacklogMsMax = 2000;
@@ -29,26 +21,6 @@ void check_backlog(NodeId node, const IndexFacts& indexes, std::vector<Problem>&
 }
 
 }  // namespace
-
-IndexFacts sum_of_indexes(const std::vector<IndexSample>& indexes) {
-  IndexFacts facts{.count = indexes.size()};
-  for (const IndexSample& index : indexes) {
-    facts.documents += index.documents;
-    facts.failures += index.failures;
-    facts.bytes += index.bytes;
-    facts.backlog += index.backlog;
-    facts.backlog_ms = std::max(facts.backlog_ms, index.backlog_ms);
-    if (index.lacks_memory) {
-      facts.without_memory = index_text(index);
-    } else {
-      facts.percent = std::min(facts.percent, index.percent);
-    }
-  }
-  if (facts.failures > 0)
-    facts.most_failures =
-        index_text(*std::ranges::max_element(indexes, {}, &IndexSample::failures));
-  return facts;
-}
 
 void check_indexes(const View& view, std::vector<Problem>& found) {
   for (const Member& member : view.members) {

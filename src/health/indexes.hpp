@@ -3,11 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "health/metrics.hpp"
+#include "health/facts.hpp"
 
 namespace holdfast::health {
 
-IndexFacts sum_of_indexes(const std::vector<IndexSample>& indexes);
 // Adds a problem for each member that has abandoned a search index for lack of memory.
 void check_indexes(const View& view, std::vector<Problem>& found);
 // Adds notes for `holdfast doctor`: index sizes, build progress, and documents that failed to

@@ -102,8 +102,8 @@ void check_waiting_pops(const View& view, Problems& found) {
   for (const Member& member : view.members) {
     const Facts* facts = member.current();
     if (facts == nullptr || !facts->raft.is_caught_up || !facts->raft.has_majority) continue;
-    if (facts->pops.waiting.elements > (most == nullptr ? 0 : most->elements))
-      most = &facts->pops.waiting;
+    if (facts->waiting_pops.elements > (most == nullptr ? 0 : most->elements))
+      most = &facts->waiting_pops;
   }
   if (most == nullptr) return;
   found.push_back(

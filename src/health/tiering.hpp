@@ -11,10 +11,9 @@ namespace holdfast::health {
 
 // These counters begin at the node's start.
 struct ColdReadCounts {
-  std::uint64_t lookups = 0;         // values that commands have needed, hot or cold
-  std::uint64_t reads = 0;           // cold values read from the disk
-  std::uint64_t blocking_reads = 0;  // the reads for which the node's thread has waited
-  Duration read_time = {};           // the sum over all reads
+  std::uint64_t lookups = 0;  // values that commands have needed, hot or cold
+  std::uint64_t reads = 0;    // cold values read from the disk
+  Duration read_time = {};    // the sum over all reads
 };
 
 // Turns the counters of cold reads into the rates that the doctor and the status page show.

@@ -1,5 +1,7 @@
 #include "node/health_collector.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdlib>
@@ -9,11 +11,8 @@
 #include "config/setting.hpp"
 #include "frontend/core/login.hpp"
 #include "health/checks.hpp"
-#include "health/indexes.hpp"
 #include "health/text.hpp"
 #include "health/verdict.hpp"
-#include "kv/index/indexer.hpp"
-#include "kv/state/script_guard.hpp"
 #include "node/exchange/drift.hpp"
 #include "node/moves/move_facts.hpp"
 #include "node/pops/waiting_pops.hpp"
@@ -43,16 +42,13 @@ std::uint64_t whole_ms(Duration time) {
   return static_cast<std::uint64_t>(std::max(time, Duration()) / std::chrono::milliseconds(1));
 }
 
-health::Traffic traffic_of(const frontend::Statistics& statistics, const Clients& clients) {
-  health::Traffic traffic{
+Traffic traffic_of(const frontend::SharedState& shared, const Clients& clients) {
+  const frontend::Statistics& statistics = shared.statistics;
+  Traffic traffic{
       .commits = health::Buckets::of(statistics.times.commits, statistics.times.commits_us),
       .refusals = {{"max_clients", clients.refused()}},
-      .errors = statistics.errors_total(),
       .connections = clients.accepted(),
-      .received_bytes = statistics.bytes_in(),
-      .sent_bytes = statistics.bytes_out(),
-      .hits = statistics.keyspace_hits(),
-      .misses = statistics.keyspace_misses()};
+      .blocked_clients = shared.waiters.counted()};
   for (const auto& [name, command] : statistics.commands()) {
     if (command.calls == 0) continue;
     traffic.commands.emplace_back(name, health::Buckets::of(command.times, command.microseconds));
@@ -67,13 +63,38 @@ health::Traffic traffic_of(const frontend::Statistics& statistics, const Clients
   return traffic;
 }
 
-std::vector<health::IndexSample> index_samples(const kv::StateMachine& machine) {
-  std::vector<health::IndexSample> samples;
-  for (const kv::IndexStatus& index : machine.indexer().status()) {
-    samples.push_back({index.database, index.name, index.documents, index.failures, index.bytes,
-                       index.percent, index.lacks_memory, index.backlog, index.backlog_ms});
+std::string index_text(const kv::IndexStatus& index) {
+  constexpr std::size_t kShownBytes = 128;
+  return fmt::format("'{}' of database {}", health::as_text(index.name.substr(0, kShownBytes)),
+                     index.database);
+}
+
+health::IndexFacts sum_of_indexes(const std::vector<kv::IndexStatus>& indexes) {
+  health::IndexFacts facts{.count = indexes.size()};
+  for (const kv::IndexStatus& index : indexes) {
+    facts.documents += index.documents;
+    facts.failures += index.failures;
+    facts.bytes += index.bytes;
+    facts.backlog += index.backlog;
+    facts.backlog_ms = std::max(facts.backlog_ms, index.backlog_ms);
+    if (index.lacks_memory) {
+      facts.without_memory = index_text(index);
+    } else {
+      facts.percent = std::min(facts.percent, index.percent);
+    }
   }
-  return samples;
+  if (facts.failures > 0)
+    facts.most_failures =
+        index_text(*std::ranges::max_element(indexes, {}, &kv::IndexStatus::failures));
+  return facts;
+}
+
+health::NamedNumbers facts_among(const frontend::Figures& figures) {
+  health::NamedNumbers numbers;
+  for (const frontend::Figure& figure : figures) {
+    if (!figure.fact.empty()) numbers.emplace(figure.fact, std::get<std::uint64_t>(figure.value));
+  }
+  return numbers;
 }
 
 }  // namespace
@@ -175,7 +196,10 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                       .obstacles = obstacle_facts(now),
                       .backups = backups_.facts(),
                       .ports = port_facts(),
-                      .link_failures = host.link_failures};
+                      .link_failures = host.link_failures,
+                      .tiering = tiering_.facts(node_.replica.machine(), status.tiering),
+                      .waiting_pops = find_waiting_pops(node_, services_.cluster)};
+  facts.set_figures(facts_among(frontend::all_figures(status, statistics)));
   std::ranges::move(advise_for(services_.shared.libraries, node_), std::back_inserter(facts.drift));
   if (node_.raft().is_leader() && node_.replica.is_current())
     facts.cluster_time_ahead_ms = facts.clock_ahead_ms - status.wall_ahead_ms;
@@ -185,15 +209,10 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                     status.pending_writes + status.pending_reads > 0))
     facts.busy = host.busy->text();
   facts.waits_to_stop = shutdown_.is_waiting();
-  facts.disk.is_full = status.storage_stalled;
   facts.disk.lost_files = node_.lost_files;
   facts.disk.read_refusal = node_.replica.read_refusal();
   facts.disk.write_refusal = node_.replica.write_refusal();
   facts.disk.refuses_deletes = !node_.replica.can_log_reads();
-  facts.pops = {.returned = status.removals.pops_returned,
-                .in_doubt = status.removals.pops_in_doubt,
-                .waiting = find_waiting_pops(node_, services_.cluster)};
-  facts.caches.evicted_keys = status.removals.keys_evicted;
   for (const replica::CacheStatus& cache : status.caches) {
     facts.caches.bytes += cache.bytes;
     facts.caches.budget_bytes += cache.rule.budget_bytes;
@@ -204,12 +223,11 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
     facts.memory.buffer_bytes =
         facts.memory.used_bytes - std::min(facts.memory.used_bytes, status.data_memory);
   }
-  facts.indexes = health::sum_of_indexes(index_samples(node_.replica.machine()));
+  facts.indexes = sum_of_indexes(node_.replica.machine().indexer().status());
   if (facts.raft.is_caught_up) node_.replica.note_caught_up();
   // A follower's indexes can also fall behind because it is slower than the nodes of the writers.
   const bool lags = !node_.raft().is_leader() && facts.indexes.backlog_ms >= health::kBehindMsMax;
   facts.indexes.is_rebuilding = lags || node_.replica.machine().indexer().is_rebuilding();
-  facts.tiering = tiering_.facts(node_.replica.machine(), status.tiering);
   facts.load.keys = status.keys;
   facts.load.data_bytes = status.state_bytes;
   facts.load.clients = statistics.clients;
@@ -219,15 +237,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
 
 health::RaftFacts HealthCollector::raft_facts(Instant now, const replica::Status& status) {
   health::RaftFacts raft{.role = std::string(replica::to_string(status.role)),
-                         .term = status.term.value(),
-                         .commit_index = status.commit_index.value(),
-                         .applied_index = status.applied_index.value(),
-                         .snapshot_received_bytes = status.snapshot_received,
-                         .snapshot_total_bytes = status.snapshot_total,
                          .snapshot_trouble = status.snapshot_trouble,
-                         .rules = status.rules,
-                         .rules_known = status.rules_known,
-                         .has_lease = status.has_lease,
                          .lease_lost_ms = whole_ms(lease_.lost_for(now))};
   // A lagging follower's commit index is capped by its own log, and would hide the lag. So use the
   // highest index that any peer has applied, if that is higher.
@@ -436,41 +446,21 @@ health::View HealthCollector::view() {
   return with_other_shards(view_with(own_facts(node_.replica.status(), node_.environment.host())));
 }
 
-health::Sample HealthCollector::sample(const Clients& clients) {
+Sample HealthCollector::sample(const Clients& clients) {
   const replica::Status status = node_.replica.status();
   const health::Host host = node_.environment.host();
-  health::Sample sample{.view = with_other_shards(view_with(own_facts(status, host))),
-                        .host = host,
-                        .log = {.leader = status.leader,
-                                .last_index = status.last_index.value(),
-                                .bytes = status.log_bytes,
-                                .snapshot_index = status.snapshot_index.value(),
-                                .is_making_snapshot = status.making_snapshot,
-                                .snapshots_sending = status.snapshots_sending},
-                        .events = events_,
-                        .traffic = traffic_of(services_.shared.statistics, clients),
-                        .work_patience = node_.replica.work_patience()};
-  for (const replica::CacheStatus& cache : status.caches) {
-    const std::string name =
-        cache.rule.is_whole_store() ? std::string(kv::kPolicySetting) : cache.rule.scope_text();
-    sample.caches.push_back({name, cache.keys, cache.bytes, cache.budget_bytes});
-  }
-  for (const kv::ScriptGuard::Stops& one : node_.replica.machine().script_guard().stops())
-    sample.scripts.push_back({one.script, one.user, one.count});
-  sample.indexes = index_samples(node_.replica.machine());
-  sample.cold = {.counts = cold_read_counts(status.tiering),
-                 .file_bytes = status.tiering.file_bytes,
-                 .damaged_keys = status.tiering.damaged_keys,
-                 .repaired_keys = status.tiering.repaired_keys,
-                 .is_halted = status.tiering.halted_at != Index()};
-  const kv::ImportState& import = node_.replica.machine().import_state();
-  sample.is_restored = import.is_of_backup() && !import.is_active();
-  sample.traffic.keys_expired = status.removals.keys_expired;
-  sample.traffic.blocked_clients = services_.shared.waiters.counted();
-  sample.traffic.pending_writes = status.pending_writes;
-  sample.traffic.pending_reads = status.pending_reads;
-  sample.traffic.local_reads = status.local_reads;
-  return sample;
+  const kv::StateMachine& machine = node_.replica.machine();
+  const kv::ImportState& import = machine.import_state();
+  return {.view = with_other_shards(view_with(own_facts(status, host))),
+          .host = host,
+          .status = status,
+          .figures = frontend::all_figures(status, services_.shared.statistics),
+          .events = events_,
+          .traffic = traffic_of(services_.shared, clients),
+          .work_patience = node_.replica.work_patience(),
+          .scripts = {std::from_range, machine.script_guard().stops()},
+          .indexes = machine.indexer().status(),
+          .is_restored = import.is_of_backup() && !import.is_active()};
 }
 
 }  // namespace holdfast::node

@@ -1,11 +1,11 @@
 #pragma once
 
 #include "health/catch_up.hpp"
-#include "health/metrics.hpp"
 #include "node/exchange/backup_watch.hpp"
 #include "node/lease_watch.hpp"
 #include "node/lifecycle/shutdown.hpp"
 #include "node/memory_watch.hpp"
+#include "node/sample.hpp"
 #include "node/script_watch.hpp"
 #include "node/tiering_watch.hpp"
 
@@ -24,7 +24,7 @@ class HealthCollector {
   health::View view();
   // Appends the INFO fields about snapshots, backups and certificates, for process_info().
   void add_info(std::vector<std::pair<std::string, std::string>>& lines) const;
-  health::Sample sample(const Clients& clients);
+  Sample sample(const Clients& clients);
   BackupWatch& backups() { return backups_; }
   ScriptWatch& scripts() { return scripts_; }
 
@@ -59,7 +59,7 @@ class HealthCollector {
   Instant due_;
   Instant measured_at_ = node_.started;
   health::LoadFacts load_;  // only the request rates and latencies are filled in
-  health::Events events_;
+  EventCounts events_;
   // The last seen term, leader and snapshot. Each change is counted in events_.
   Term term_ = node_.raft().term();
   NodeId leader_;  // keeps the former leader during an election

@@ -98,7 +98,7 @@ class Node final : public PeerEvents {
   void close_clients();
 
   // For the HTTP port.
-  health::Sample sample() { return health_.sample(clients_); }
+  Sample sample() { return health_.sample(clients_); }
   HttpLogin log_in(HttpUser visitor);
   const frontend::SlowLog& slowlog() const { return shared_.statistics.slowlog; }
   // Changes settings that can change while the node runs.

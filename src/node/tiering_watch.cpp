@@ -36,10 +36,6 @@ kv::ColdRule rule_with_tiering(const kv::StateMachine& machine, std::uint32_t da
 
 }  // namespace
 
-health::ColdReadCounts cold_read_counts(const replica::TieringStatus& status) {
-  return {status.lookups, status.reads, status.blocking_reads, status.read_time};
-}
-
 // Each database gets its share of the picks: the keys of all databases are numbered in a row, and
 // the picks are evenly spaced in that row.
 void CoolableSample::step(const kv::StateMachine& machine) {
@@ -68,7 +64,8 @@ std::uint64_t CoolableSample::bytes(const kv::StateMachine& machine) const {
 
 void TieringWatch::update(Instant now, const kv::StateMachine& machine,
                           const replica::TieringStatus& status, const health::MemoryFacts& memory) {
-  reads_.add(now, cold_read_counts(status));
+  reads_.add(now,
+             {.lookups = status.lookups, .reads = status.reads, .read_time = status.read_time});
   const bool is_nearly_full = health::is_near(memory.lasting_bytes(), memory.max_bytes) ||
                               health::is_near(memory.resident_bytes, memory.machine_bytes);
   if (is_nearly_full && !status.is_on) {
@@ -80,20 +77,7 @@ void TieringWatch::update(Instant now, const kv::StateMachine& machine,
 
 health::TieringFacts TieringWatch::facts(const kv::StateMachine& machine,
                                          const replica::TieringStatus& status) const {
-  // Values may still be cold for a while after tiering was turned off.
-  if (!status.is_on) {
-    return {.cold_bytes = status.bytes,
-            .reads = reads_.facts(),
-            .coolable_bytes = sample_.bytes(machine)};
-  }
-  return {.is_on = true,
-          .hot_bytes = status.hot_bytes,
-          .cold_bytes = status.bytes,
-          .pinned_bytes = status.pinned_bytes,
-          .pinned_bytes_max = status.pinned_bytes_max,
-          .data_bytes = status.data_bytes,
-          .data_bytes_max = status.data_bytes_max,
-          .reads = reads_.facts()};
+  return {.reads = reads_.facts(), .coolable_bytes = status.is_on ? 0 : sample_.bytes(machine)};
 }
 
 }  // namespace holdfast::node

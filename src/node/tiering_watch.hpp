@@ -7,8 +7,6 @@
 
 namespace holdfast::node {
 
-health::ColdReadCounts cold_read_counts(const replica::TieringStatus& status);
-
 // Estimates how much memory data tiering would free, from random keys. Each step looks at a few
 // keys, and their number does not depend on the amount of data.
 class CoolableSample {
@@ -29,6 +27,7 @@ class TieringWatch {
   // This is meant to be called about twice a second.
   void update(Instant now, const kv::StateMachine& machine, const replica::TieringStatus& status,
               const health::MemoryFacts& memory);
+  // Leaves out the fields that are figures; see frontend::tiering_figures().
   health::TieringFacts facts(const kv::StateMachine& machine,
                              const replica::TieringStatus& status) const;
 

@@ -7,7 +7,6 @@
 #include <functional>
 #include <set>
 
-#include "health/metrics.hpp"
 #include "health/serving.hpp"
 #include "health/stopping.hpp"
 #include "health/text.hpp"
@@ -221,7 +220,7 @@ std::vector<Fault> faults_of_one_node() {
        "no space"},
       {"jobs_waiting",
        [](Member&, Facts& f) {
-         f.pops.waiting = {7, "node 2"};
+         f.waiting_pops = {7, "node 2"};
        },
        "Jobs wait for node 2"},
       {"lost_files", [](Member&, Facts& f) { f.disk.lost_files = "/data/log"; }, "/data/log"},
@@ -395,19 +394,13 @@ TEST(Text, BytesOfUsers_BecomePrintableUtf8) {
   EXPECT_EQ(as_text("\xc0\xaf\xed\xa0\x80\xe2\x82"), R"(\xc0\xaf\xed\xa0\x80\xe2\x82)");
 }
 
-TEST(Metrics, TimesAndAnOddName_AreCumulativeAndEscaped) {
-  Histogram<16> times;
-  for (const int us : {63, 64, 100'000'000}) times.add(Duration(us));
-  Sample sample{.view = well_cluster(1)};
-  sample.host.syncs = Buckets::of(times, 0);
-  sample.host.certificates = {{"a\"\n", 1'800'000'000}};
-  const std::string text = metrics_text(&sample, true, {});
-  for (const char* line : {R"(sync_duration_seconds_bucket{le="6.4e-05"} 1)",
-                           R"(sync_duration_seconds_bucket{le="16.777216"} 2)",
-                           R"(sync_duration_seconds_bucket{le="+Inf"} 3)",
-                           R"({depth="0",name="a\"\\x0a"} 1800000000)"}) {
-    EXPECT_THAT(text, HasSubstr(line + std::string("\n")));
-  }
+TEST(Encoding, FiguresWithAndWithoutAField_ReachTheOtherMembers) {
+  Facts facts;
+  facts.set_figures({{"term", 7}, {"disk_full", 1}, {"later", 9}});
+  const Facts received = decode_facts(encode(facts)).value();
+  EXPECT_EQ(received.raft.term, 7U);
+  EXPECT_TRUE(received.disk.is_full);
+  EXPECT_EQ(received.figures, (NamedNumbers{{"later", 9}}));
 }
 
 TEST(Stopping, NodeWaitsOnlyIfThatKeepsTheQuorum) {

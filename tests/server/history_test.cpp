@@ -18,7 +18,7 @@ class PageHistory : public ::testing::Test {
   PageHistory() {
     const health::Facts facts{.uptime_seconds = 100,
                               .raft = {.term = 1, .has_majority = true, .is_caught_up = true}};
-    sample_.view.observer = sample_.log.leader = NodeId(1);
+    sample_.view.observer = sample_.status.leader = NodeId(1);
     for (const NodeId id : {NodeId(1), NodeId(2)}) {
       members().push_back({.id = id, .is_connected = true, .is_up = true, .facts = facts});
     }
@@ -38,7 +38,7 @@ class PageHistory : public ::testing::Test {
   }
 
   History history_;
-  health::Sample sample_;
+  node::Sample sample_;
   Instant now_;
 };
 
@@ -58,14 +58,14 @@ TEST_F(PageHistory, SamplesOfTwoHours_KeepsOnePointASecondOfTheLastHour) {
 TEST_F(PageHistory, MajorityLostAndRegained_NotesEachChangeOnce) {
   after();
   members()[1].is_up = facts(1).raft.has_majority = false;
-  sample_.log.leader = NodeId();
+  sample_.status.leader = NodeId();
   facts(1).raft.term = 2;
   EXPECT_EQ(after(), (Texts{"Node 2 is frozen.",
                             "This node lost the majority, and refuses reads and writes."}));
   EXPECT_EQ(after(), Texts());
   members()[1].is_up = facts(1).raft.has_majority = true;
   facts(2).uptime_seconds = 0;
-  sample_.log.leader = NodeId(2);
+  sample_.status.leader = NodeId(2);
   EXPECT_EQ(after(), (Texts{"Node 2 is up, after a restart.", "Node 2 is the leader of term 2.",
                             "This node has a majority again, after 2 s."}));
   EXPECT_EQ(after(std::chrono::seconds(9)), Texts{"This node stood still for 9 s."});
@@ -120,7 +120,7 @@ TEST_F(PageHistory, RestoreRuns_NotesItsBeginAndEnd) {
 TEST_F(PageHistory, ManySnapshots_DoNotPushOutAnElection) {
   after();
   for (int i = 0; i < 100; ++i) {
-    sample_.log.snapshot_index = ++sample_.events.snapshots;
+    sample_.status.snapshot_index = Index(++sample_.events.snapshots);
     after();
   }
   ASSERT_EQ(history_.events().size(), 22U);

@@ -6,12 +6,14 @@
 
 #include "base/escape.hpp"
 #include "base/integer.hpp"
+#include "base/overload.hpp"
 #include "config/setting.hpp"
 #include "frontend/commands/info.hpp"
 #include "frontend/commands/info_numbers.hpp"
 #include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/cluster_view.hpp"
+#include "frontend/shared/figures.hpp"
 #include "kv/core/info_text.hpp"
 #include "kv/index/indexer.hpp"
 #include "kv/store/holds.hpp"
@@ -52,6 +54,16 @@ std::string_view section_of(std::string_view name) {
     if (name.starts_with(prefix)) return title;
   }
   return "Server";
+}
+
+void add_figures(const Figures& figures, Section& section) {
+  for (const Figure& figure : figures) {
+    if (figure.info.empty()) continue;
+    std::visit(
+        Overload{[&](Duration time) { section.add(figure.info, std::to_string(time.count())); },
+                 [&](const auto& value) { section.add(figure.info, value); }},
+        figure.value);
+  }
 }
 
 // Sums and maxima over the open connections.
@@ -123,27 +135,6 @@ void clients(const Facts& facts, Section& section) {
   add_pause(facts, section);
 }
 
-void add_tiering(const replica::TieringStatus& tiering, Section& section) {
-  section.add("data_tiering", tiering.is_on ? 1 : 0);
-  if (!tiering.is_on && tiering.files == 0) return;
-  section.add("hot_bytes", tiering.hot_bytes);
-  section.add("pinned_bytes", tiering.pinned_bytes);
-  section.add("pinned_bytes_max", tiering.pinned_bytes_max);
-  section.add("cold_keys", tiering.keys);
-  section.add("cold_bytes", tiering.bytes);
-  section.add("cold_files", tiering.files);
-  section.add("cold_file_bytes", tiering.file_bytes);
-  section.add("value_lookups", tiering.lookups);
-  section.add("cold_reads", tiering.reads);
-  section.add("cold_blocking_reads", tiering.blocking_reads);
-  section.add("cold_read_usec", static_cast<std::uint64_t>(tiering.read_time.count()));
-  section.add("cold_damaged_keys", tiering.damaged_keys);
-  section.add("cold_repaired_keys", tiering.repaired_keys);
-  section.add("cold_halted_at", tiering.halted_at.value());
-  section.add("tiered_data_bytes", tiering.data_bytes);
-  section.add("tiered_data_bytes_max", tiering.data_bytes_max);
-}
-
 void memory(const Facts& facts, Section& section) {
   const replica::Status& status = facts.cluster.status;
   const std::uint64_t used = facts.call.services.process.used_memory();
@@ -173,7 +164,11 @@ void memory(const Facts& facts, Section& section) {
   section.add("mem_clients_normal", client_totals(facts).bytes);
   section.add("lazyfree_pending_objects", 0);  // UNLINK frees the memory before it is answered
   section.add("lazyfreed_objects", 0);
-  add_tiering(status.tiering, section);
+  if (status.tiering.is_on || status.tiering.files > 0) {
+    add_figures(tiering_figures(status.tiering), section);
+  } else {
+    section.add("data_tiering", 0);
+  }
 }
 
 // Parsers split a field at its last '=', so those in a prefix are escaped.
@@ -262,25 +257,16 @@ void add_defragmentation(const Facts& facts, Section& section) {
 void stats(const Facts& facts, Section& section) {
   const Statistics& statistics = facts.call.services.shared.statistics;
   const Instant now = facts.call.now;
-  section.add("total_commands_processed", statistics.commands_total());
+  section.add("total_commands_processed", statistics.counts.commands);
   section.add("instantaneous_ops_per_sec", statistics.commands_per_second(now));
-  section.add("total_net_input_bytes", statistics.bytes_in());
-  section.add("total_net_output_bytes", statistics.bytes_out());
+  add_figures(traffic_figures(statistics), section);
   section.add("instantaneous_input_kbps", kilobytes(statistics.bytes_in_per_second(now)));
   section.add("instantaneous_output_kbps", kilobytes(statistics.bytes_out_per_second(now)));
-  section.add("total_error_replies", statistics.errors_total());
-  const kv::Removals removals = facts.cluster.status.removals - statistics.removals_at_reset();
-  section.add("expired_subkeys", removals.fields_expired);
-  section.add("expired_keys", removals.keys_expired);
-  section.add("evicted_keys", removals.keys_evicted);
-  section.add("evicted_scripts", removals.scripts_evicted);
-  section.add("pops_returned", removals.pops_returned);
-  section.add("pops_in_doubt", removals.pops_in_doubt);
+  add_figures(removal_figures(facts.cluster.status.removals - statistics.removals_at_reset()),
+              section);
   section.add("pops_held_bytes", facts.call.services.machine.holds().bytes());
   section.add("sync_full", facts.cluster.status.snapshots_accepted);
   add_defragmentation(facts, section);
-  section.add("keyspace_hits", statistics.keyspace_hits());
-  section.add("keyspace_misses", statistics.keyspace_misses());
   using enum Subscriptions::Kind;
   const Subscriptions& subscriptions = facts.call.services.shared.subscriptions;
   section.add("pubsub_channels", subscriptions.topics(kChannel).size());
@@ -449,34 +435,7 @@ void keyspace(const Facts& facts, Section& section) {
 }
 
 void raft(const Facts& facts, Section& section) {
-  const replica::Status& status = facts.cluster.status;
-  section.add("raft_node_id", status.id.value());
-  section.add("raft_role", replica::to_string(status.role));
-  section.add("raft_term", status.term.value());
-  section.add("raft_leader", status.leader.value());
-  section.add("raft_last_index", status.last_index.value());
-  section.add("raft_commit_index", status.commit_index.value());
-  section.add("raft_applied_index", status.applied_index.value());
-  section.add("raft_voters", status.voters.size());
-  section.add("raft_sessions", status.sessions);
-  section.add("raft_session_reply_bytes", status.session_reply_bytes);
-  section.add("raft_pending_writes", status.pending_writes);
-  section.add("raft_pending_reads", status.pending_reads);
-  section.add("raft_pending_bytes", status.pending_bytes);
-  section.add("raft_has_lease", status.has_lease ? 1 : 0);
-  section.add("raft_local_reads", status.local_reads);
-  section.add("raft_cluster_time_ms", status.cluster_time_ms);
-  section.add("raft_wall_clock_ahead_ms", std::to_string(status.wall_ahead_ms));
-  section.add("raft_storage_stalled", status.storage_stalled ? 1 : 0);
-  section.add("raft_membership", raft::to_string(status.membership));
-  section.add("raft_membership_settled", status.membership_settled ? 1 : 0);
-  section.add("raft_first_index", status.first_index.value());
-  section.add("raft_snapshot_index", status.snapshot_index.value());
-  section.add("raft_log_bytes", status.log_bytes);
-  section.add("raft_making_snapshot", status.making_snapshot ? 1 : 0);
-  section.add("raft_snapshots_sending", status.snapshots_sending);
-  section.add("raft_snapshot_received", status.snapshot_received);
-  section.add("raft_snapshot_total", status.snapshot_total);
+  add_figures(raft_figures(facts.cluster.status), section);
 }
 
 void module_lines(const Facts& facts, Section& section) {

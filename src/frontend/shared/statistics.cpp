@@ -62,19 +62,19 @@ void Statistics::answered(Instant now, const kv::Command& row, Duration took,
     }
   }
   if (row.has(kv::flag::kCountsHits)) count_keys(reply);
-  ++total_;
+  ++counts.commands;
   commands_rate_.add(now, 1);
 }
 
 void Statistics::received(Instant now, std::size_t bytes) {
   ++counts.reads;
-  bytes_in_ += bytes;
+  counts.bytes_in += bytes;
   bytes_in_rate_.add(now, bytes);
 }
 
 void Statistics::sent(Instant now, std::size_t bytes) {
   if (bytes > 0) ++counts.writes;
-  bytes_out_ += bytes;
+  counts.bytes_out += bytes;
   bytes_out_rate_.add(now, bytes);
 }
 
@@ -87,7 +87,7 @@ void Statistics::count_keys(const kv::Reply& reply) {
   if (const auto* all = std::get_if<kv::Reply::Array>(&reply.value)) {
     for (const kv::Reply& one : *all) count_keys(one);
   } else if (!reply.is_error()) {
-    ++(std::holds_alternative<kv::Reply::Null>(reply.value) ? misses_ : hits_);
+    ++(std::holds_alternative<kv::Reply::Null>(reply.value) ? counts.misses : counts.hits);
   }
 }
 
@@ -138,7 +138,6 @@ void Statistics::reset(const kv::Removals& removals) {
   errors_.clear();
   counts = {};
   acl_log.reset_counts();
-  total_ = hits_ = misses_ = bytes_in_ = bytes_out_ = 0;
 }
 
 }  // namespace holdfast::frontend

@@ -62,6 +62,11 @@ class Statistics {
 
   // These events are only counted.
   struct Counts {
+    std::uint64_t commands = 0;
+    std::uint64_t hits = 0;  // the keys that GET, GETEX and MGET found
+    std::uint64_t misses = 0;
+    std::uint64_t bytes_in = 0;
+    std::uint64_t bytes_out = 0;
     std::uint64_t reads = 0;  // of a client's bytes
     std::uint64_t writes = 0;
     std::uint64_t evicted_clients = 0;  // because of maxmemory-clients
@@ -93,17 +98,11 @@ class Statistics {
   const std::map<std::string_view, CommandCounters>& commands() const { return commands_; }
   // The number of error replies, by their code, such as WRONGTYPE. Those without one count as ERR.
   const std::map<std::string, std::uint64_t>& errors() const { return errors_; }
-  std::uint64_t commands_total() const { return total_; }
   std::uint64_t errors_total() const;
   std::uint64_t commands_per_second(Instant now) const { return commands_rate_.at(now); }
   std::uint64_t bytes_in_per_second(Instant now) const { return bytes_in_rate_.at(now); }
   std::uint64_t bytes_out_per_second(Instant now) const { return bytes_out_rate_.at(now); }
-  // How many keys GET, GETEX and MGET found, and how many they did not find.
-  std::uint64_t keyspace_hits() const { return hits_; }
-  std::uint64_t keyspace_misses() const { return misses_; }
   const kv::Removals& removals_at_reset() const { return removals_at_reset_; }
-  std::uint64_t bytes_in() const { return bytes_in_; }
-  std::uint64_t bytes_out() const { return bytes_out_; }
   std::map<std::string, Event, std::less<>>& latency() { return latency_; }
 
   std::size_t clients = 0;           // open connections
@@ -124,11 +123,6 @@ class Statistics {
   boost::unordered_flat_map<const void*, CommandCounters*> by_address_;
   std::map<std::string, std::uint64_t> errors_;
   std::map<std::string, Event, std::less<>> latency_;
-  std::uint64_t total_ = 0;
-  std::uint64_t hits_ = 0;
-  std::uint64_t misses_ = 0;
-  std::uint64_t bytes_in_ = 0;
-  std::uint64_t bytes_out_ = 0;
   kv::Removals removals_at_reset_;
   PerSecond commands_rate_;
   PerSecond bytes_in_rate_;

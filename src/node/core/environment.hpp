@@ -16,7 +16,7 @@
 #include "base/time.hpp"
 #include "config/options.hpp"
 #include "frontend/core/audit_entry.hpp"
-#include "health/metrics.hpp"
+#include "health/host.hpp"
 #include "raft/effects.hpp"
 #include "replica/core/output.hpp"
 #include "storage/count_file.hpp"

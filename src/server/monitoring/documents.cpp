@@ -49,7 +49,10 @@ struct FieldJson {
 json::object facts_json(health::Facts facts) {
   // Between nodes, lost files also count as a full disk, but operators must see the true cause.
   if (!facts.disk.lost_files.empty()) facts.disk.is_full = false;
-  return FieldJson::fields_of(facts);
+  json::object object = FieldJson::fields_of(facts);
+  object.erase("figures");
+  for (const auto& [name, number] : facts.figures) object[as_text(name)] = number;
+  return object;
 }
 
 json::object member_json(const health::Member& member) {

@@ -43,7 +43,7 @@ bool is_new_shard(const health::Facts& before, const health::Facts& after, std::
 
 }  // namespace
 
-void History::add(Instant at, std::uint64_t unix_ms, const health::Sample& sample) {
+void History::add(Instant at, std::uint64_t unix_ms, const node::Sample& sample) {
   const Duration pause = at - std::exchange(at_, at);
   unix_ms_ = unix_ms;
   add_point(sample.view);
@@ -65,8 +65,8 @@ void History::add(Instant at, std::uint64_t unix_ms, const health::Sample& sampl
   compare_leader(sample);
   if (view_) compare_majority(*view_, sample.view);
   if (std::exchange(snapshots_, sample.events.snapshots) < sample.events.snapshots) {
-    note("snapshot",
-         fmt::format("This node has a new snapshot, up to entry {}.", sample.log.snapshot_index));
+    note("snapshot", fmt::format("This node has a new snapshot, up to entry {}.",
+                                 sample.status.snapshot_index.value()));
   }
   has_caught_up_ |= sample.view.own().raft.is_caught_up;
   is_restored_ = sample.is_restored;
@@ -88,11 +88,11 @@ void History::add_point(const health::View& view) {
   while (at_ - points_.front().at > kHistorySpan) points_.pop_front();
 }
 
-void History::compare_leader(const health::Sample& sample) {
+void History::compare_leader(const node::Sample& sample) {
   const std::uint64_t term = sample.view.own().raft.term;
-  if (!sample.log.leader || std::exchange(led_term_, term) == term) return;
+  if (!sample.status.leader || std::exchange(led_term_, term) == term) return;
   note("election",
-       fmt::format("Node {} is the leader of term {}.", sample.log.leader.value(), term));
+       fmt::format("Node {} is the leader of term {}.", sample.status.leader.value(), term));
 }
 
 void History::compare_majority(const health::View& before, const health::View& after) {
@@ -210,7 +210,7 @@ void History::compare_moves(const health::Facts& before, const health::Facts& af
                               : fmt::format("Slots have moved: {}.", fmt::join(shares, ", ")));
 }
 
-void History::compare_restore(const health::View& before, const health::Sample& after) {
+void History::compare_restore(const health::View& before, const node::Sample& after) {
   if (before.cluster == 0 && replica::is_restored_cluster(after.view.cluster))
     note("restore", "This node now belongs to a cluster that began with a backup.");
   if (!has_caught_up_) return;

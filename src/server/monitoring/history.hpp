@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "health/metrics.hpp"
+#include "node/sample.hpp"
 
 namespace holdfast::server {
 
@@ -34,21 +34,21 @@ class History {
   };
 
   // REQUIRES: `at` never decreases.
-  void add(Instant at, std::uint64_t unix_ms, const health::Sample& sample);
+  void add(Instant at, std::uint64_t unix_ms, const node::Sample& sample);
   // Both lists are ordered oldest first.
   const std::deque<Point>& points() const { return points_; }
   const std::deque<Event>& events() const { return events_; }
 
  private:
   void add_point(const health::View& view);
-  void compare_leader(const health::Sample& sample);
+  void compare_leader(const node::Sample& sample);
   void compare_majority(const health::View& before, const health::View& after);
   void compare_membership(const health::View& before, const health::View& after);
   void compare_member(const health::Member& before, const health::Member& after);
   void compare_shards(const health::Facts& before, const health::Facts& after);
   void compare_shard(const health::ShardFacts& before, const health::ShardFacts& after);
   void compare_moves(const health::Facts& before, const health::Facts& after);
-  void compare_restore(const health::View& before, const health::Sample& after);
+  void compare_restore(const health::View& before, const node::Sample& after);
   void note(std::string_view kind, std::string text, bool is_fault = false);
 
   std::deque<Point> points_;

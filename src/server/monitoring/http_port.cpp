@@ -11,6 +11,7 @@
 #include "health/store_checks.hpp"
 #include "node/node.hpp"
 #include "server/monitoring/documents.hpp"
+#include "server/monitoring/metrics.hpp"
 #include "server/net/listener.hpp"
 
 namespace holdfast::server {
@@ -137,7 +138,7 @@ std::string HttpPort::silence_text() const {
 // succeeds while the node loads its data, applies its log or lacks a majority. It also succeeds
 // during a long request, which the node would only execute again after a restart.
 HttpResponse HttpPort::livez() const {
-  const health::Sample* sample = sampler_.newest();
+  const node::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
   if (sample != nullptr && busy > sample->work_patience && !work_())
     return {503, silence_text() + "\n"};
@@ -146,7 +147,7 @@ HttpResponse HttpPort::livez() const {
 
 std::vector<health::Condition> HttpPort::readiness(
     std::vector<health::Condition> (*conditions_of)(const health::View&)) const {
-  const health::Sample* sample = sampler_.newest();
+  const node::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
   if (sample == nullptr || busy > stretched(kReadyBusyMax)) return {{"running", silence_text()}};
   return conditions_of(sample->view);
@@ -161,14 +162,14 @@ HttpResponse HttpPort::servez() const {
 }
 
 HttpResponse HttpPort::metrics() const {
-  return {200,
-          health::metrics_text(sampler_.newest(), health::is_ready(readiness()),
-                               sampler_.busy_for(), work_()),
-          "text/plain; version=0.0.4; charset=utf-8"};
+  return {
+      200,
+      metrics_text(sampler_.newest(), health::is_ready(readiness()), sampler_.busy_for(), work_()),
+      "text/plain; version=0.0.4; charset=utf-8"};
 }
 
 HttpResponse HttpPort::status() const {
-  const health::Sample* sample = sampler_.newest();
+  const node::Sample* sample = sampler_.newest();
   const Duration busy = sampler_.busy_for();
   if (sample == nullptr || busy >= stretched(std::chrono::seconds(2)))
     return {503, silence_text() + "\n"};

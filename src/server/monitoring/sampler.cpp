@@ -19,7 +19,7 @@ constexpr Duration kSampleWaitMax = std::chrono::milliseconds(500);
 
 // The HTTP port shows its samples without a login, so they must not name a key. The examples of
 // requests that span slots do, also those that other members have reported.
-health::Sample without_keys(health::Sample sample) {
+node::Sample without_keys(node::Sample sample) {
   for (health::Member& member : sample.view.members) {
     if (!member.facts) continue;
     member.facts->spans.examples.clear();
@@ -41,7 +41,7 @@ void Sampler::refresh(std::function<void()> then) {
   step();
 }
 
-const health::Sample* Sampler::newest() const {
+const node::Sample* Sampler::newest() const {
   return sample_ && sampled_at_ >= mailbox_.open_since() ? &*sample_ : nullptr;
 }
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <optional>
 
-#include "health/metrics.hpp"
+#include "node/sample.hpp"
 #include "server/monitoring/history.hpp"
 #include "server/monitoring/mailbox.hpp"
 
@@ -24,7 +24,7 @@ class Sampler {
   // `then` is called without a new sample, within half a second.
   void refresh(std::function<void()> then);
   // Null while the node starts.
-  const health::Sample* newest() const;
+  const node::Sample* newest() const;
   // How long the Sampler has been waiting for a sample from the node's thread. Zero if it is not
   // waiting, or while the node is starting.
   Duration busy_for() const;
@@ -45,7 +45,7 @@ class Sampler {
   std::deque<Waiter> waiters_;  // the oldest first
   bool is_asking_ = false;
   Instant asked_at_;
-  std::optional<health::Sample> sample_;
+  std::optional<node::Sample> sample_;
   Instant sampled_at_;
   History history_;
 };

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "health/metrics.hpp"
+#include "health/host.hpp"
 #include "server/net/periodic_thread.hpp"
 #include "tls/context.hpp"
 

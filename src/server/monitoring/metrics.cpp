@@ -1,4 +1,4 @@
-#include "health/metrics.hpp"
+#include "server/monitoring/metrics.hpp"
 
 #include <fmt/format.h>
 
@@ -10,9 +10,17 @@
 #include "health/text.hpp"
 #include "health/verdict.hpp"
 
-namespace holdfast::health {
+namespace holdfast::server {
 
 namespace {
+
+using health::Buckets;
+using health::Facts;
+using health::Member;
+using health::ShardFacts;
+using health::View;
+using kv::IndexStatus;
+using node::Sample;
 
 // A value of a metric, from a number of any type.
 struct Number {
@@ -31,7 +39,7 @@ double seconds_of_ms(Number ms) {
 
 std::string label(std::string_view name, std::string_view value) {
   std::string text = std::string(name) + "=\"";
-  for (const char c : as_text(value)) {
+  for (const char c : health::as_text(value)) {
     if (c == '"' || c == '\\') text += '\\';
     text += c;
   }
@@ -76,6 +84,17 @@ class Exposition {
   std::string text_;
 };
 
+void write_figures(Exposition& out, const frontend::Figures& figures) {
+  for (const frontend::Figure& figure : figures) {
+    if (figure.metric.empty()) continue;
+    if (const auto* time = std::get_if<Duration>(&figure.value)) {
+      out.one(figure.metric, figure.help, seconds_of_us(time->count()));
+    } else {
+      out.one(figure.metric, figure.help, std::get<std::uint64_t>(figure.value));
+    }
+  }
+}
+
 void write_state(Exposition& out, const Sample& sample) {
   const View& view = sample.view;
   const Facts& own = view.own();
@@ -89,7 +108,7 @@ void write_state(Exposition& out, const Sample& sample) {
           seconds_of_ms(own.clock_ahead_ms));
   out.begin("certificate_expiry_timestamp_seconds",
             "When this node's certificate (depth 0) and those of its authorities end.");
-  for (std::size_t depth = 0; const CertificateEnd& end : sample.host.certificates) {
+  for (std::size_t depth = 0; const health::CertificateEnd& end : sample.host.certificates) {
     out.add(fmt::format("depth=\"{}\",{}", depth++, label("name", end.name)), end.unix_seconds);
   }
 }
@@ -98,17 +117,18 @@ void write_state(Exposition& out, const Sample& sample) {
 // shards, so that one problem does not fire an alert in every shard. The metric `shard_problems`
 // includes them.
 void write_verdict(Exposition& out, const View& view) {
-  const Verdict verdict = judge(view);
+  const health::Verdict verdict = judge(view);
   std::map<std::string_view, int> here;
   std::map<std::string, int> by_shard;
-  for (const Problem& problem : verdict.problems) {
+  for (const health::Problem& problem : verdict.problems) {
     if (problem.shard == 0 || problem.shard == view.own().shard) ++here[problem.check];
     if (problem.shard == 0) continue;
     ++by_shard[fmt::format(R"(of="{}",check="{}",severity="{}")", problem.shard, problem.check,
                            problem.severity_name())];
   }
   out.begin("problems", "Problems that this node sees in its cluster, and between the shards.");
-  for (const std::string_view check : kCheckNames) out.add(label("check", check), here[check]);
+  for (const std::string_view check : health::kCheckNames)
+    out.add(label("check", check), here[check]);
   out.one("store_problems", "Problems in the whole store, as in /status.", verdict.problems.size());
   out.one("store_serves", "1 if all keys of the store can be used.", verdict.serves);
   out.one("store_spare_voters", "How many further voters the weakest shard may lose.",
@@ -121,23 +141,13 @@ void write_verdict(Exposition& out, const View& view) {
 }
 
 void write_raft(Exposition& out, const Sample& sample) {
-  const RaftFacts& raft = sample.view.own().raft;
-  const LogSample& log = sample.log;
-  out.one("raft_is_leader", "1 if this node is the leader.", log.leader == sample.view.observer);
-  out.one("raft_leader_id", "The id of the leader, or 0 if none is known.", log.leader.value());
+  const health::RaftFacts& raft = sample.view.own().raft;
   out.one("raft_has_majority", "1 if this node reaches a majority with a leader.",
           raft.has_majority);
   out.one("raft_caught_up", "1 if this node has applied the log, but for the last seconds.",
           raft.is_caught_up);
   out.one("raft_behind_seconds", "How long the oldest committed entry has waited to be applied.",
           seconds_of_ms(raft.behind_ms));
-  out.one("raft_has_lease", "1 if this node may answer reads without a round trip.",
-          raft.has_lease);
-  out.one("raft_term", "The current term.", raft.term);
-  out.one("raft_last_index", "The last entry of this node's log.", log.last_index);
-  out.one("raft_commit_index", "The last entry that is known to be committed.", raft.commit_index);
-  out.one("raft_applied_index", "The last entry that this node has applied.", raft.applied_index);
-  out.one("raft_rules", "The version of the rules by which entries are executed.", raft.rules);
   out.one("raft_voters", "The number of voters.",
           std::ranges::count_if(sample.view.members, &Member::is_voter));
   out.one("raft_elections_total", "New terms that this node has seen.", sample.events.elections);
@@ -165,14 +175,15 @@ void write_peers(Exposition& out, const View& view) {
   each("peer_lag_entries", "Committed entries that the other member has not applied.",
        [&](const Member& member) -> std::optional<Number> {
          if (!member.facts) return std::nullopt;
-         const RaftFacts& raft = member.facts->raft;
+         const health::RaftFacts& raft = member.facts->raft;
          if (member.is_up) return Number(raft.lag_entries);
          return Number(std::max(view.own().raft.commit_index, raft.applied_index) -
                        raft.applied_index);
        });
 }
 
-void write_shards(Exposition& out, const std::vector<ShardFacts>& shards, const MoveFacts& moves) {
+void write_shards(Exposition& out, const std::vector<ShardFacts>& shards,
+                  const health::MoveFacts& moves) {
   if (shards.empty()) return;
   const auto each = [&](const char* name, const char* help, auto ShardFacts::*field) {
     out.begin(name, help);
@@ -205,7 +216,6 @@ void write_storage(Exposition& out, const Sample& sample) {
           own.disk.audit.lost_lines);
   out.one("audit_failing", "1 if writes to the audit log fail or hang.",
           !own.disk.audit.trouble.empty());
-  out.one("log_bytes", "The size of the entries in the log.", sample.log.bytes);
   out.begin("log_sync_duration_seconds", "Time to write and sync a group of log entries.",
             "histogram");
   out.add_buckets("", sample.host.syncs);
@@ -213,11 +223,6 @@ void write_storage(Exposition& out, const Sample& sample) {
           seconds_of_ms(own.disk.syncing_ms));
   out.one("snapshots_total", "Snapshots that this node has made or received.",
           sample.events.snapshots);
-  out.one("snapshot_index", "The last entry in the newest snapshot.", sample.log.snapshot_index);
-  out.one("snapshot_in_progress", "1 while this node makes a snapshot.",
-          sample.log.is_making_snapshot);
-  out.one("snapshots_sending", "Snapshots that this node is sending.",
-          sample.log.snapshots_sending);
   out.one("snapshot_remaining_bytes", "The rest of the snapshot that this node is receiving.",
           own.raft.snapshot_total_bytes -
               std::min(own.raft.snapshot_received_bytes, own.raft.snapshot_total_bytes));
@@ -225,7 +230,7 @@ void write_storage(Exposition& out, const Sample& sample) {
           !own.raft.snapshot_trouble.empty());
 }
 
-void write_backups(Exposition& out, const BackupFacts& backups) {
+void write_backups(Exposition& out, const health::BackupFacts& backups) {
   out.one("backup_timestamp_seconds", "When the last whole backup was saved; 0 means never.",
           seconds_of_ms(backups.saved_unix_ms));
   out.one("backup_max_age_seconds", "The setting backup-max-age; 0 means no limit.",
@@ -255,76 +260,39 @@ void write_memory(Exposition& out, const Sample& sample) {
           sample.host.started_unix_seconds);
 }
 
-void write_tiering(Exposition& out, const TieringFacts& tiering, const ColdSample& cold) {
-  out.one("data_tiering", "1 while data tiering is in effect.", tiering.is_on);
-  out.one("hot_bytes", "The memory of the values that may be cold, but are in memory.",
-          tiering.hot_bytes);
-  out.one("cold_bytes", "The memory that the cold values would take.", tiering.cold_bytes);
-  out.one("pinned_bytes", "With tiering, the memory of the data that can't be cold.",
-          tiering.pinned_bytes);
-  out.one("pinned_max_bytes", "The limit for that memory; 0 means none.", tiering.pinned_bytes_max);
-  out.one("tiered_data_bytes", "With tiering, the size of all data.", tiering.data_bytes);
-  out.one("tiered_data_max_bytes", "Its limit on the smallest disk; 0 means none.",
-          tiering.data_bytes_max);
-  out.one("cold_file_bytes", "The size of the cold files, with their garbage.", cold.file_bytes);
-  out.one("value_lookups_total", "With tiering, the values that commands have needed.",
-          cold.counts.lookups);
-  out.one("cold_reads_total", "Cold values that were read from the disk.", cold.counts.reads);
-  out.one("cold_blocking_reads_total", "Cold reads for which the node's thread has waited.",
-          cold.counts.blocking_reads);
-  out.one("cold_read_seconds_total", "The time of all cold reads.",
-          seconds_of_us(cold.counts.read_time.count()));
-  out.one("cold_damaged_keys", "Keys whose damaged values wait for a copy from another node.",
-          cold.damaged_keys);
-  out.one("cold_repaired_keys_total", "Keys whose damaged values were repaired.",
-          cold.repaired_keys);
-  out.one("cold_halted", "1 while this node applies no entries, because one needs a damaged value.",
-          cold.is_halted);
-}
-
-void write_pops(Exposition& out, const PopFacts& pops) {
-  out.one("pops_returned_total",
-          "Popped elements that went back, because their replies were never sent. All nodes count "
-          "the same.",
-          pops.returned);
-  out.one("pops_in_doubt_total",
-          "Popped elements that stayed popped, although their replies may never have been sent.",
-          pops.in_doubt);
-  out.one("pops_waiting", "Popped elements that may go back, but wait for a node that is down.",
-          pops.waiting.elements);
-}
-
-void write_caches(Exposition& out, const Sample& sample) {
-  out.one("evicted_keys_total", "Evicted keys. All nodes count the same.",
-          sample.view.own().caches.evicted_keys);
-  const auto each = [&](const char* name, const char* help, std::uint64_t CacheSample::*field) {
+void write_caches(Exposition& out, const std::vector<replica::CacheStatus>& caches) {
+  using Cache = replica::CacheStatus;
+  const auto each = [&](const char* name, const char* help, std::uint64_t Cache::*field) {
     out.begin(name, help);
-    for (const CacheSample& cache : sample.caches)
-      out.add(label("cache", cache.name), cache.*field);
+    for (const Cache& cache : caches) {
+      const kv::CacheRule& rule = cache.rule;
+      out.add(label("cache", rule.is_whole_store() ? kv::kPolicySetting : rule.scope_text()),
+              cache.*field);
+    }
   };
-  each("cache_keys", "The keys in each declared cache.", &CacheSample::keys);
-  each("cache_bytes", "The estimated memory of these keys.", &CacheSample::bytes);
-  each("cache_budget_bytes", "The budget of each cache; 0 means none.", &CacheSample::budget_bytes);
+  each("cache_keys", "The keys in each declared cache.", &Cache::keys);
+  each("cache_bytes", "The estimated memory of these keys.", &Cache::bytes);
+  each("cache_budget_bytes", "The budget of each cache; 0 means none.", &Cache::budget_bytes);
 }
 
 void write_indexes(Exposition& out, const Sample& sample) {
   const auto each = [&](const char* name, const char* help, const auto& value_of) {
     out.begin(name, help);
-    for (const IndexSample& index : sample.indexes) {
+    for (const IndexStatus& index : sample.indexes) {
       out.add(fmt::format("db=\"{}\",{}", index.database, label("index", index.name)),
               std::invoke(value_of, index));
     }
   };
-  each("index_documents", "The documents in each search index.", &IndexSample::documents);
+  each("index_documents", "The documents in each search index.", &IndexStatus::documents);
   each("index_failed_documents", "The documents that could not be indexed.",
-       &IndexSample::failures);
-  each("index_bytes", "The estimated memory of each index.", &IndexSample::bytes);
+       &IndexStatus::failures);
+  each("index_bytes", "The estimated memory of each index.", &IndexStatus::bytes);
   each("index_built_ratio", "How much of each index is built. Searches need 1.",
-       [](const IndexSample& index) { return static_cast<double>(index.percent) / 100; });
+       [](const IndexStatus& index) { return static_cast<double>(index.percent) / 100; });
   each("index_backlog_keys", "The changed keys that each index has yet to read.",
-       &IndexSample::backlog);
+       &IndexStatus::backlog);
   each("index_backlog_seconds", "How long the oldest of these changes has waited.",
-       [](const IndexSample& index) { return seconds_of_ms(index.backlog_ms); });
+       [](const IndexStatus& index) { return seconds_of_ms(index.backlog_ms); });
 }
 
 std::string script_labels(const auto& named) {
@@ -333,27 +301,19 @@ std::string script_labels(const auto& named) {
 
 void write_scripts(Exposition& out, const Sample& sample) {
   out.begin("script_stops_total", "Runs that a limit has stopped, for the latest scripts.");
-  for (const ScriptSample& one : sample.scripts) out.add(script_labels(one), one.stops);
+  for (const kv::ScriptGuard::Stops& one : sample.scripts) out.add(script_labels(one), one.count);
   out.begin("script_throttled_seconds", "The time until a script has its full limit again.");
-  for (const ScriptFacts& one : sample.view.own().stopped_scripts)
+  for (const health::ScriptFacts& one : sample.view.own().stopped_scripts)
     out.add(script_labels(one), seconds_of_ms(one.throttled_ms));
 }
 
-void write_traffic(Exposition& out, const Traffic& traffic, const LoadFacts& load) {
-  out.one("clients", "Connected clients.", load.clients);
-  out.one("clients_max", "The setting max-clients.", load.clients_max);
+void write_traffic(Exposition& out, const node::Traffic& traffic, const Facts& own) {
+  out.one("clients", "Connected clients.", own.load.clients);
+  out.one("clients_max", "The setting max-clients.", own.load.clients_max);
   out.one("clients_blocked", "Clients that wait in BLPOP and the like.", traffic.blocked_clients);
   out.one("connections_total", "Connections of clients.", traffic.connections);
-  out.one("pending_writes", "Writes that wait for their reply.", traffic.pending_writes);
-  out.one("pending_reads", "Reads that wait for their reply.", traffic.pending_reads);
-  out.one("local_reads_total", "Reads that read-mode local has answered without a round trip.",
-          traffic.local_reads);
-  out.one("received_bytes_total", "Bytes from clients.", traffic.received_bytes);
-  out.one("sent_bytes_total", "Bytes to clients.", traffic.sent_bytes);
-  out.one("keyspace_hits_total", "Keys that GET, GETEX and MGET have found.", traffic.hits);
-  out.one("keyspace_misses_total", "Keys that they have not found.", traffic.misses);
-  out.one("expired_keys_total", "Expired keys. All nodes count the same.", traffic.keys_expired);
-  out.one("error_replies_total", "Error replies of all kinds.", traffic.errors);
+  out.one("pops_waiting", "Popped elements that may go back, but wait for a node that is down.",
+          own.waiting_pops.elements);
   out.begin("refusals_total", "Requests and connections that this node has refused.");
   for (const auto& [cause, count] : traffic.refusals) out.add(label("cause", cause), count);
   out.begin("command_duration_seconds", "Time from a request until its reply is ready.",
@@ -364,7 +324,7 @@ void write_traffic(Exposition& out, const Traffic& traffic, const LoadFacts& loa
 }  // namespace
 
 std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
-                         const std::optional<Busy>& work) {
+                         const std::optional<health::Busy>& work) {
   Exposition out;
   out.one("ready", "1 if /readyz answers 200.", is_ready);
   out.one("starting", "1 while this node reads its data or asks to join.", sample == nullptr);
@@ -384,13 +344,12 @@ std::string metrics_text(const Sample* sample, bool is_ready, Duration busy,
   write_storage(out, *sample);
   write_backups(out, sample->view.own().backups);
   write_memory(out, *sample);
-  write_tiering(out, sample->view.own().tiering, sample->cold);
-  write_caches(out, *sample);
-  write_pops(out, sample->view.own().pops);
+  write_figures(out, sample->figures);
+  write_caches(out, sample->status.caches);
   write_indexes(out, *sample);
   write_scripts(out, *sample);
-  write_traffic(out, sample->traffic, sample->view.own().load);
+  write_traffic(out, sample->traffic, sample->view.own());
   return out.take();
 }
 
-}  // namespace holdfast::health
+}  // namespace holdfast::server
