@@ -326,8 +326,6 @@ struct Facts {
 
 template <class Any, class T>
 concept Is = std::same_as<std::remove_const_t<Any>, T>;
-template <class Any>
-concept Row = Is<Any, ShardFacts> || Is<Any, ScriptFacts> || Is<Any, Drift>;
 
 // These call visit(name, field) for each field. The names are those in JSON. The order is that of
 // the encoding, which other versions read. So only Facts can get a new field, which must come last.

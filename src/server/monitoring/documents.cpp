@@ -22,11 +22,11 @@ json::value node_json(NodeId node) {
 
 // Converts a field of the facts.
 struct FieldJson {
-  static json::value of(std::integral auto number) { return number; }
+  static json::value of(const std::integral auto& number) { return number; }
   static json::value of(NodeId node) { return node_json(node); }
   static json::value of(const std::string& text) { return json::string(as_text(text)); }
   static json::value of(const health::Drift& drift) { return of(drift.text); }
-  static json::value of(const health::Row auto& row) { return fields_of(row); }
+  static json::value of(const auto& row) { return fields_of(row); }
   template <class T>
   static json::value of(const std::vector<T>& all) {
     json::array list;
