@@ -1,9 +1,7 @@
 #pragma once
 
-#include <condition_variable>
+#include <boost/asio/thread_pool.hpp>
 #include <functional>
-#include <mutex>
-#include <thread>
 #include <vector>
 
 #include "replica/worker/snapshot_worker.hpp"
@@ -19,7 +17,6 @@ class SnapshotThread {
 
   // REQUIRES: the Disk that `worker` uses outlives this object.
   SnapshotThread(replica::SnapshotWorker worker, Report report);
-  ~SnapshotThread() { close(); }
 
   void run(std::vector<replica::SnapshotJob> jobs);
   // Ends the thread after the job that is in progress. The remaining jobs are dropped, since a
@@ -27,16 +24,9 @@ class SnapshotThread {
   void close();
 
  private:
-  void work();
-
   replica::SnapshotWorker worker_;
   Report report_;
-
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::vector<replica::SnapshotJob> jobs_;
-  bool is_closing_ = false;
-  std::thread thread_;
+  boost::asio::thread_pool thread_{1};  // comes last, because it uses the other members
 };
 
 }  // namespace holdfast::server
