@@ -19,9 +19,7 @@ constexpr std::size_t kSpareInboxes = 256;
 bool is_bulk(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::Forward>(message)) return true;
   if (std::holds_alternative<wire::SnapshotChunk>(message)) return true;
-  const auto* older = std::get_if<wire::OlderReport>(&message);
-  const auto* report = older != nullptr ? &older->report : std::get_if<wire::Report>(&message);
-  if (report != nullptr) return report->waiters.has_value();
+  if (const auto* report = std::get_if<wire::Report>(&message)) return report->waiters.has_value();
   if (std::holds_alternative<wire::Answer>(message)) return true;
   if (std::holds_alternative<wire::ChannelFrame>(message)) return true;
   const auto* raft = std::get_if<raft::Message>(&message);

@@ -31,16 +31,15 @@ function shardNote(facts, status) {
   return shard ? element("small", "", ` Shard ${shard.shard}: ${shard.summary}`) : "";
 }
 
-// Describes the number and size of the keys in the whole store. For a shard whose release does not report its total
-// yet, only the keys of database 0 are counted.
+// Describes the number and size of the keys in the whole store.
 function dataText(facts, status) {
   const amount = (keys, bytes) => `${count(keys)} ${keys === 1 ? "key" : "keys"}, ${size(bytes)}`;
   if (status.shards.length === 0) return amount(facts.keys, facts.data_bytes + facts.cold_bytes);
   const up = status.shards.filter((shard) => shard.state !== "down");
   const sum = (part) => up.reduce((total, shard) => total + part(shard), 0);
-  const keysOf = (shard) => shard.keys || (facts.shards.find((row) => row.shard === shard.shard)?.keys ?? 0);
   const all = status.shards.length;
-  return `${amount(sum(keysOf), sum((shard) => shard.data_bytes))} in ${up.length < all ? `${up.length} of ` : ""}${all} shards`;
+  const total = amount(sum((shard) => shard.keys), sum((shard) => shard.data_bytes));
+  return `${total} in ${up.length < all ? `${up.length} of ` : ""}${all} shards`;
 }
 
 // `facts` are those of the node that serves the page.

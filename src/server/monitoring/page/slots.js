@@ -40,7 +40,7 @@ function movesText(facts) {
 // Draws a bar for each shard, which marks the slots that the shard owns and those that are moving to it.
 function showSlots(facts, status) {
   const section = document.getElementById("slots");
-  const owners = Object.entries(facts.slots_owned ?? {});
+  const owners = Object.entries(facts.slots_owned);
   section.hidden = owners.length === 0;
   fill(section.querySelector("p"), movesText(facts));
   const isDown = (shard) => status.shards.some((one) => String(one.shard) === shard && one.state === "down");
