@@ -1,7 +1,6 @@
 #include <CLI/CLI.hpp>
 #include <exception>
 #include <iostream>
-#include <string_view>
 
 #include "commands/commands.hpp"
 
@@ -16,25 +15,19 @@ constexpr const char* kExitCodes =
     "  2  wrong arguments, or a file that can't be read or written\n"
     "  3  a limit was reached before the end; no check has failed so far";
 
-// `holdfast check` runs this program under its own name, and has 2 and 3 the other way round.
-constexpr const char* kExitCodesOfHoldfastCheck =
-    "Exit codes:\n"
-    "  0  all histories are linearizable\n"
-    "  1  a history is not linearizable\n"
-    "  2  a limit was reached before the end; no check has failed so far\n"
-    "  3  wrong arguments, or a file that can't be read or written";
-
 std::string explain(const CLI::App*, const CLI::Error& error) {
   return "holdfast-lab: " + std::string(error.what()) + "\nRun with --help for more information.\n";
 }
 
-int parse_and_run(int argc, char** argv, const char* exit_codes) {
+}  // namespace
+
+int run(int argc, char** argv) {
   CLI::App app(
       "Tools that test Holdfast: a simulator, a linearizability checker and a Raft explorer.",
       "holdfast-lab");
   app.set_version_flag("--version", "holdfast-lab " HOLDFAST_VERSION);
   app.failure_message(explain);
-  app.footer(exit_codes);  // the subcommands inherit it
+  app.footer(kExitCodes);  // the subcommands inherit it
   int exit_code = 0;
   add_sim_command(app, exit_code);
   add_check_command(app, exit_code);
@@ -50,17 +43,6 @@ int parse_and_run(int argc, char** argv, const char* exit_codes) {
     return kError;
   }
   return exit_code;
-}
-
-}  // namespace
-
-int run(int argc, char** argv) {
-  const bool is_holdfast_check =
-      argc > 1 && argv[0] == std::string_view("holdfast") && argv[1] == std::string_view("check");
-  if (!is_holdfast_check) return parse_and_run(argc, argv, kExitCodes);
-  const int code = parse_and_run(argc, argv, kExitCodesOfHoldfastCheck);
-  if (code == kError) return kUndecided;
-  return code == kUndecided ? kError : code;
 }
 
 }  // namespace holdfast::lab

@@ -1,20 +1,13 @@
 #include "cli/cli.hpp"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <cstdlib>
 #include <exception>
-#include <filesystem>
 #include <iostream>
-#include <optional>
 #include <string>
-#include <string_view>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -47,48 +40,6 @@ std::string version_text() {
       storage::kSnapshotVersion, kv::kRules, wire::kVersion);
 }
 
-// The program holdfast-lab executes these subcommands.
-struct LabCommand {
-  std::string_view name;
-  std::string_view summary;
-};
-constexpr std::array kLabCommands = {
-    LabCommand{"sim", "Simulate clusters with faults"},
-    LabCommand{"check", "Check a history for linearizability"},
-    LabCommand{"explore", "Explore the states of a small cluster"},
-};
-
-// Lists them in the help of `app`.
-void add_lab_commands(CLI::App& app) {
-  for (const auto& [name, summary] : kLabCommands) {
-    app.add_subcommand(std::string(name), std::string(summary) + ".\nRuns holdfast-lab")
-        ->callback([] { throw CLI::ValidationError("The subcommand must be the first argument"); });
-  }
-}
-
-// If the arguments name one of them, replaces this process by holdfast-lab with the same arguments.
-// Returns an exit code if that fails, and nothing for all other arguments.
-std::optional<int> maybe_run_lab(int argc, char** argv) {
-  const auto is_named = [&](const LabCommand& command) { return command.name == argv[1]; };
-  if (argc < 2 || std::ranges::none_of(kLabCommands, is_named)) return std::nullopt;
-
-  const std::string name = "holdfast-lab";
-  std::string called = "holdfast";  // holdfast-lab then uses the exit codes of this program
-  std::vector<char*> args(argv, argv + argc + 1);  // includes the null pointer at the end
-  args[0] = called.data();
-  // The program beside this one is of the same version, so it is tried first.
-  std::error_code unknown;
-  const auto self = std::filesystem::read_symlink("/proc/self/exe", unknown);
-  if (!unknown) ::execv((self.parent_path() / name).c_str(), args.data());
-  if (unknown || errno == ENOENT) ::execvp(name.c_str(), args.data());
-  const std::string reason = std::generic_category().message(errno);
-  std::cerr << "holdfast: `holdfast " << argv[1]
-            << "` needs the program holdfast-lab, beside holdfast or in PATH: " << reason
-            << ".\nBuild it in Holdfast's source tree with: scripts/build release holdfast-lab\n";
-  // These are the codes for wrong input. 1 would mean that a check has failed.
-  return argv[1] == std::string_view("check") ? 3 : 2;
-}
-
 void read_patience_factor() {
   const char* text = std::getenv(kPatienceVariable);
   if (text == nullptr) return;
@@ -106,7 +57,6 @@ constexpr int kUsageError = 2;
 }  // namespace
 
 int run(int argc, char** argv) {
-  if (const auto failure = maybe_run_lab(argc, argv)) return *failure;
   read_patience_factor();
   CLI::App app(
       "Holdfast: a replicated key/value store that speaks the Redis protocol and never\n"
@@ -133,7 +83,6 @@ int run(int argc, char** argv) {
   add_certs_command(app);
   add_commands_command(app);
   add_settings_command(app, exit_code);
-  add_lab_commands(app);
   add_manual_command(app);
   add_completion_command(app);
   // After the command, the name of another one is an ordinary argument, such as a file or a key.

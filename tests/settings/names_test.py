@@ -23,8 +23,6 @@ UNLISTED = ["help", "version"]
 def commands_of(program, *path):
     """Maps each complete command, such as ("member", "add"), to the names of its positional arguments."""
     done = program.run(*path, "--help")
-    if "needs the program holdfast-lab" in done.stderr:
-        return {}
     assert done.returncode == 0, done
     if listed := re.search(r"(?ms)^Subcommands:\n(.*?)(\n\n|\Z)", done.stdout):
         return {words: arguments for name in re.findall(r"(?m)^  (\w[-\w]*)", listed[1])
