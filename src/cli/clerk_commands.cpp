@@ -12,6 +12,7 @@
 #include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
 #include "client/clerk.hpp"
+#include "client/replies.hpp"
 #include "kv/core/call.hpp"
 
 namespace holdfast::cli {
@@ -23,9 +24,9 @@ using client::ClerkError;
 
 // Called with the reason of each failed attempt. After a second, prints the reason once.
 Clerk::Report delay_notice() {
-  const auto due = client::Clock::now() + std::chrono::seconds(1);
+  const auto due = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   return [due, is_printed = false](const std::string& reason) mutable {
-    if (client::Clock::now() < due || std::exchange(is_printed, true)) return;
+    if (std::chrono::steady_clock::now() < due || std::exchange(is_printed, true)) return;
     std::cerr << "holdfast: no node answers yet, trying again: " << reason << std::endl;
   };
 }

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <concepts>
 #include <memory>
 #include <string>
 #include <vector>
@@ -22,10 +21,5 @@ struct Access {
     return {"AUTH", user, password};
   }
 };
-
-// The first release took a password where functions now take an Access. The overloads for it are
-// templates, so that the argument `{}` stays unambiguous.
-template <class T>
-concept Password = std::convertible_to<const T&, std::string>;
 
 }  // namespace holdfast::client

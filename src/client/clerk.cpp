@@ -1,11 +1,14 @@
 #include "client/clerk.hpp"
 
+#include <map>
 #include <random>
 #include <thread>
 #include <utility>
 
 #include "base/overload.hpp"
 #include "base/patience.hpp"
+#include "client/connection.hpp"
+#include "client/shard_router.hpp"
 
 namespace holdfast::client {
 
@@ -30,18 +33,36 @@ ClerkError unexpected_type(const std::string& command) {
 
 }  // namespace
 
+// Carries out the actions of a ShardRouter with blocking sockets.
+class Clerk::Driver {
+ public:
+  Driver(std::vector<Address> endpoints, ClerkOptions options, Report report)
+      : tls_(options.access.tls),
+        core_(std::move(endpoints), with_seed(std::move(options))),
+        report_(std::move(report)) {}
+
+  ClerkResult run(ClerkCore::Kind kind, std::vector<std::string> args);
+  void close_sessions();
+
+ private:
+  Action carry_out(const ClerkCore::Connect& connect);
+  Action carry_out(const ClerkCore::Send& send);
+  Action carry_out(const ClerkCore::Pause& pause);
+  Action disconnected(const std::string& reason);
+
+  std::shared_ptr<const tls::Context> tls_;
+  ShardRouter core_;
+  Report report_;
+  Address address_;
+  std::map<std::uint64_t, Connection> connections_;  // by ShardRouter::link()
+};
+
 Clerk::Clerk(std::vector<Address> endpoints, ClerkOptions options, Report report)
-    : tls_(options.access.tls),
-      core_(std::move(endpoints), with_seed(std::move(options))),
-      report_(std::move(report)) {}
+    : driver_(
+          std::make_unique<Driver>(std::move(endpoints), std::move(options), std::move(report))) {}
 
 Clerk::~Clerk() {
-  for (auto& [link, connection] : connections_) {
-    const auto session = core_.session_of(link);
-    if (!session) continue;
-    const std::vector<std::string> close{"SESSION", "CLOSE", std::to_string(*session)};
-    static_cast<void>(connection.call(close, stretched(kCloseTimeout)));
-  }
+  driver_->close_sessions();
 }
 
 Clerk::Result<void> Clerk::put(const std::string& key, const std::string& value) {
@@ -68,14 +89,23 @@ Clerk::Result<std::int64_t> Clerk::append(const std::string& key, const std::str
 }
 
 Clerk::Result<resp::Value> Clerk::write(std::vector<std::string> args) {
-  return run(ClerkCore::Kind::kWrite, std::move(args));
+  return driver_->run(ClerkCore::Kind::kWrite, std::move(args));
 }
 
 Clerk::Result<resp::Value> Clerk::read(std::vector<std::string> args) {
-  return run(ClerkCore::Kind::kRead, std::move(args));
+  return driver_->run(ClerkCore::Kind::kRead, std::move(args));
 }
 
-ClerkResult Clerk::run(ClerkCore::Kind kind, std::vector<std::string> args) {
+void Clerk::Driver::close_sessions() {
+  for (auto& [link, connection] : connections_) {
+    const auto session = core_.session_of(link);
+    if (!session) continue;
+    const std::vector<std::string> close{"SESSION", "CLOSE", std::to_string(*session)};
+    static_cast<void>(connection.call(close, stretched(kCloseTimeout)));
+  }
+}
+
+ClerkResult Clerk::Driver::run(ClerkCore::Kind kind, std::vector<std::string> args) {
   Action action = core_.start(now(), kind, std::move(args));
   while (!std::holds_alternative<ClerkCore::Done>(action)) {
     action = std::visit(Overload{[](ClerkCore::Done& done) -> Action { return std::move(done); },
@@ -85,12 +115,12 @@ ClerkResult Clerk::run(ClerkCore::Kind kind, std::vector<std::string> args) {
   return std::get<ClerkCore::Done>(std::move(action)).result;
 }
 
-Action Clerk::disconnected(const std::string& reason) {
+Action Clerk::Driver::disconnected(const std::string& reason) {
   if (report_) report_(address_.to_string() + ": " + reason);
   return core_.disconnected(now(), reason);
 }
 
-Action Clerk::carry_out(const ClerkCore::Connect& connect) {
+Action Clerk::Driver::carry_out(const ClerkCore::Connect& connect) {
   connections_.erase(core_.link());
   address_ = connect.address;
   auto connection = Connection::connect(connect.address, time_point_of(connect.until), tls_.get());
@@ -99,7 +129,7 @@ Action Clerk::carry_out(const ClerkCore::Connect& connect) {
   return core_.connected(now());
 }
 
-Action Clerk::carry_out(const ClerkCore::Send& send) {
+Action Clerk::Driver::carry_out(const ClerkCore::Send& send) {
   const auto until = time_point_of(send.until);
   Connection& connection = connections_.at(core_.link());
   const auto sent = connection.send(send.args, until);
@@ -109,7 +139,7 @@ Action Clerk::carry_out(const ClerkCore::Send& send) {
   return core_.received(now(), std::move(*reply));
 }
 
-Action Clerk::carry_out(const ClerkCore::Pause& pause) {
+Action Clerk::Driver::carry_out(const ClerkCore::Pause& pause) {
   std::this_thread::sleep_until(time_point_of(pause.until));
   return core_.timed_out(now());
 }

@@ -3,13 +3,13 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
-#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "client/connection.hpp"
-#include "client/shard_router.hpp"
+#include "base/address.hpp"
+#include "client/clerk_types.hpp"
 
 namespace holdfast::client {
 
@@ -48,18 +48,9 @@ class Clerk {
   Result<resp::Value> read(std::vector<std::string> args);
 
  private:
-  ClerkResult run(ClerkCore::Kind kind, std::vector<std::string> args);
-  ClerkCore::Action carry_out(const ClerkCore::Connect& connect);
-  ClerkCore::Action carry_out(const ClerkCore::Send& send);
-  ClerkCore::Action carry_out(const ClerkCore::Pause& pause);
-
-  ClerkCore::Action disconnected(const std::string& reason);
-
-  std::shared_ptr<const tls::Context> tls_;
-  ShardRouter core_;
-  Report report_;
-  Address address_;
-  std::map<std::uint64_t, Connection> connections_;  // by ShardRouter::link()
+  // Only clerk.cpp defines this class, so that few headers need to be installed.
+  class Driver;
+  std::unique_ptr<Driver> driver_;
 };
 
 }  // namespace holdfast::client

@@ -24,9 +24,7 @@ ClerkCore::ClerkCore(std::vector<Address> endpoints, ClerkOptions options)
                          .pause_max = options_.pause_max,
                          .seed = options_.seed,
                          .begins_anywhere = true,
-                         .follows_restore = options_.follows_restore}) {
-  if (options_.access.password.empty()) options_.access.password = options_.password;
-}
+                         .follows_restore = options_.follows_restore}) {}
 
 void ClerkCore::follow(Route& route, const ShardMap::Shard* shard) {
   route_ = &route;
@@ -132,9 +130,15 @@ ClerkCore::Action ClerkCore::connected(Instant now) {
   return send(now, Stage::kRaftId, {"RAFT", "ID"});
 }
 
-// Before 0.4.0, a node replies with an error. It is trusted only at the given endpoints.
 ClerkCore::Action ClerkCore::identified(Instant now, const resp::Value& reply) {
-  const Group::Verdict verdict = group_.admit(group_.target(), cluster_id_in(reply));
+  const auto cluster = cluster_id_in(reply);
+  if (!cluster) {
+    const std::string reason = why_no_cluster_id(reply);
+    // An address that the user has not named may lead to any server.
+    if (!group_.is_given(group_.target())) return try_next_node(now, reason);
+    return fail_before_request(reason);
+  }
+  const Group::Verdict verdict = group_.admit(group_.target(), *cluster);
   if (verdict != Group::Verdict::kMember) return try_next_node(now, Group::describe(verdict));
   is_connected_ = true;
   is_at_shard_ = route_ != nullptr && shard_in(reply);

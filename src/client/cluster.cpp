@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/patience.hpp"
+#include "base/version.hpp"
+
 namespace holdfast::client {
 namespace {
 
@@ -15,10 +18,19 @@ constexpr Duration kHangTimeMax = std::chrono::seconds(16);
 constexpr Duration kQuietTime = std::chrono::seconds(2);
 constexpr Duration kNoticeInterval = std::chrono::seconds(30);
 constexpr Duration kMembersInterval = std::chrono::minutes(1);
+constexpr Duration kTimeToRaiseRules = std::chrono::seconds(5);
+
+bool is_served(std::uint64_t version) {
+  return version >= kOldestServedRules;
+}
 
 }  // namespace
 
-void Cluster::admit(Node& node, std::optional<std::uint64_t> cluster) {
+void refuse_old_node(const Link& link, std::uint64_t known) {
+  if (!is_served(known)) throw TooOld(link.name() + ": " + old_node_refusal());
+}
+
+void Cluster::admit(Node& node, std::uint64_t cluster) {
   const Address& address = node.link.address();
   const Group::Verdict verdict = group_.admit(address, cluster);
   node.is_unborn = verdict == Group::Verdict::kUnborn;
@@ -36,8 +48,12 @@ void Cluster::ask_about_cluster(Node& node) {
       continue;
     }
     node.link.throw_if_error(reply, "RAFT " + question);
-    if (question == "STATUS") node.status = NodeStatus::of_pairs(reply);
-    if (question == "MEMBERS") node.members = NodeStatus::of_rows(reply);
+    if (question == "STATUS") {
+      node.status = NodeStatus::of_pairs(reply);
+      refuse_old_node(node.link, node.status.number("rules_known"));
+    } else {
+      node.members = NodeStatus::of_rows(reply);
+    }
   }
   members_due_ = environment_.now() + kMembersInterval;
 }
@@ -45,14 +61,14 @@ void Cluster::ask_about_cluster(Node& node) {
 Cluster::Node Cluster::open(const Address& address, bool asks) {
   Node node{Link(environment_, {address, {.tls = access_.tls}}, hang_time_)};
   const resp::Value reply = node.link.call({"RAFT", "ID"}, hang_time_);
-  if (is_error(reply, ErrorCode::kUnknownCommand)) {
-    const std::string cause = resp::error_text(
-        ErrorCode::kUnknownCommand, {"'RAFT': it is not the client port of a Holdfast node"});
-    throw LinkLost(node.link.name() + ": " + cause, cause);
+  const auto cluster = cluster_id_in(reply);
+  if (!cluster) {
+    const std::string cause = why_no_cluster_id(reply);
+    const std::string text = node.link.name() + ": " + cause;
+    if (cause == old_node_refusal() && group_.is_given(address)) throw TooOld(text);
+    throw LinkLost(text, cause);
   }
-  if (is_error(reply, ErrorCode::kTooManyClients)) node.link.throw_if_error(reply, "RAFT ID");
-  std::optional<std::uint64_t> cluster = cluster_id_in(reply);
-  if (cluster) admit(node, cluster);
+  admit(node, *cluster);
   const ShardId shard = shard_in(reply);
   if (shard && !group_.accepts_shards) {
     throw HasShards(node.link.name() +
@@ -60,28 +76,37 @@ Cluster::Node Cluster::open(const Address& address, bool asks) {
   }
   if (shard) group_.shard = shard;
   node.link.notice_hangs(hang_time_, {});
-  try {
-    node.link.log_in(access_);
-    // SHARD ONLY stops the node from forwarding our requests to other shards. Test `group_.shard`
-    // rather than `shard`, because a node that is starting may not report its shard yet.
-    if (group_.shard) node.link.call({"SHARD", "ONLY"});
-    if (asks || !cluster) ask_about_cluster(node);
-  } catch (const Failure& failure) {
-    const bool may_be_foreign = !cluster && !group_.is_given(address);
-    if (may_be_foreign && failure.error().refuses_login()) throw LinkLost(failure.what());
-    throw;
-  }
-  // Nodes before 0.4.0 report their cluster id only in RAFT STATUS.
-  if (node.status.fields.contains("cluster"))
-    cluster = cluster_id_in(node.status.fields["cluster"]);
-  admit(node, cluster);
+  node.link.log_in(access_);
+  // SHARD ONLY stops the node from forwarding our requests to other shards. Test `group_.shard`
+  // rather than `shard`, because a node that is starting may not report its shard yet.
+  if (group_.shard) node.link.call({"SHARD", "ONLY"});
+  if (asks) ask_about_cluster(node);
+  // A starting node may have learned of its cluster since it answered RAFT ID.
+  if (node.is_unborn && node.status.fields.contains("cluster"))
+    admit(node, cluster_id_in(node.status.fields["cluster"]).value_or(0));
   if (node.is_unborn) return node;
   if (!node.members.empty()) group_.learn_members(node.members);
   if (!node.status.fields.empty()) group_.learn_status(address, node.status);
   return node;
 }
 
-// Nodes before 0.5.0 have no field `shard` in RAFT STATUS, and count as shard 1.
+std::uint64_t Cluster::await_served_rules() {
+  return run({}, [this](Node& node) {
+    const Instant end = environment_.now() + stretched(kTimeToRaiseRules);
+    for (;; environment_.pause(std::chrono::milliseconds(20))) {
+      const auto status = NodeStatus::of_pairs(node.link.demand({"RAFT", "STATUS"}));
+      if (is_served(status.number("rules"))) return status.number("rules");
+      if (environment_.now() < end) continue;
+      // A node without a leader, or one that lags, may not know the cluster's present rules.
+      if (status.number("leader") == 0 ||
+          status.number("applied_index") < status.number("commit_index"))
+        throw LinkLost(node.link.name() + ": it has not caught up with a leader yet");
+      throw TooOld(node.link.name() + ": " + old_rules_refusal());
+    }
+  });
+}
+
+// If the ACL forbids RAFT STATUS, a cluster that is in no store with shards counts as shard 1.
 ShardId Cluster::shard_of(const Node& node) const {
   return shard() ? shard() : ShardId(node.status.maybe_number("shard").value_or(1));
 }
@@ -155,11 +180,8 @@ resp::Value Cluster::call(const Words& words, Attempts attempts) {
   return run(attempts, [&](Node& node) {
     group_.sent();
     resp::Value reply = node.link.call(words);
-    if (const std::string* error = error_in(reply)) {
-      const resp::ErrorRow& row = resp::classify_error(*error);
-      group_.answered(row);
-      if (row.is_passing()) node.link.throw_if_error(reply, words[0]);
-    }
+    if (const std::string* error = error_in(reply)) group_.answered(resp::classify_error(*error));
+    node.link.throw_if_passing(reply);
     return reply;
   });
 }

@@ -28,6 +28,9 @@ struct Attempts {
   bool is_deadline = false;
 };
 
+// Throws TooOld unless the node at `link` runs 0.7.0 or later. `known` is its field `rules_known`.
+void refuse_old_node(const Link& link, std::uint64_t known);
+
 // The blocking client of one cluster, which all tools use. It does the I/O, and its Group chooses
 // the nodes. It fails over between nodes, and gives up on a hung node within seconds. It never
 // sends a password or request to a node of another cluster. Not thread-safe: give each thread its
@@ -78,12 +81,15 @@ class Cluster {
   resp::Value demand(const Words& words, Attempts attempts = {});
 
   // Opens a connection to one node, separate from the connection that run() uses. If `asks` is
-  // false, Node::status and Node::members may stay empty.
+  // false, Node::status and Node::members stay empty. Otherwise an old node is refused with TooOld.
   //
   // Throws LinkLost if connecting fails, or if the node is neither of these:
   // - A member of this cluster.
   // - A node that has no cluster yet, at an address that the user named.
   Node open(const Address& address, bool asks = true);
+  // Waits until the rules of 0.7.0 or later are in force, and returns their version. A
+  // new cluster needs a moment for that. Throws TooOld if an old member prevents it.
+  std::uint64_t await_served_rules();
   // Gives the caller ownership of the current connection. The next run() chooses a node again.
   std::optional<Node> take_node();
 
@@ -116,7 +122,7 @@ class Cluster {
   Search begin_search(Attempts attempts);
   Node& find_node(Choice choice);
   void ask_about_cluster(Node& node);
-  void admit(Node& node, std::optional<std::uint64_t> cluster);
+  void admit(Node& node, std::uint64_t cluster);
   // Drops the connection and moves on to the next node. Throws if no further attempt is allowed.
   void leave_node(const LinkLost& lost, Search& search);
   void pause(Search& search);

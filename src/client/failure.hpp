@@ -11,7 +11,7 @@
 namespace holdfast::client {
 
 // The exception that aborts an operation of Link, Cluster or a tool. Its text is for the user.
-// Clerk and LeaderCall never throw it.
+// Clerk never throws it.
 struct Failure : std::runtime_error {
   // These are the exit codes of the tools.
   enum class Kind : std::uint8_t {
@@ -27,6 +27,8 @@ struct Failure : std::runtime_error {
       : runtime_error(text), reply(std::move(error_reply)) {}
 
   const resp::ErrorRow& error() const { return resp::classify_error(reply); }
+  // Whether the cause is an error reply that a retry would get again.
+  bool is_refusal() const { return !reply.empty() && !error().is_passing(); }
   // Returns the cause without the server's address, for a message that already names the server.
   std::string cause_at(const Address& server) const {
     const std::string name = server.to_string() + ": ";
@@ -47,6 +49,11 @@ struct LinkLost : Failure {
 // Thrown if the server is part of a store with several shards, and the caller has not allowed that
 // with Cluster::accept_shards().
 struct HasShards : Failure {
+  using Failure::Failure;
+};
+
+// A node runs a release before 0.7.0, or the cluster still has the rules of such a release.
+struct TooOld : Failure {
   using Failure::Failure;
 };
 

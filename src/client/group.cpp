@@ -28,17 +28,15 @@ void Group::forget(Condition is_obsolete) {
   target_ = find_or_add(kept, Node::Origin::kRedirect);
 }
 
-Group::Verdict Group::admit(const Address& address, std::optional<std::uint64_t> cluster) {
+Group::Verdict Group::admit(const Address& address, std::uint64_t cluster) {
   Node& node = nodes_[find_or_add(address, Node::Origin::kRedirect)];
   const bool is_named = node.origin == Node::Origin::kGiven;
-  if (cluster_ == 0 && is_named) cluster_ = cluster.value_or(0);
-  if (!cluster || (cluster_ == 0 && !is_named)) {
-    return node.verdict.emplace(is_named ? Verdict::kMember : Verdict::kUnproven);
-  }
-  if (*cluster == 0) return node.verdict.emplace(Verdict::kUnborn);
-  if (*cluster == cluster_) foreign_rounds_ = 0;
-  if (*cluster != cluster_ && is_named) foreign_cluster_ = *cluster;
-  const bool is_member = *cluster == cluster_;
+  if (cluster_ == 0 && !is_named) return node.verdict.emplace(Verdict::kUnproven);
+  if (cluster == 0) return node.verdict.emplace(Verdict::kUnborn);
+  if (cluster_ == 0) cluster_ = cluster;
+  if (cluster == cluster_) foreign_rounds_ = 0;
+  if (cluster != cluster_ && is_named) foreign_cluster_ = cluster;
+  const bool is_member = cluster == cluster_;
   return node.verdict.emplace(is_member ? Verdict::kMember : Verdict::kForeign);
 }
 

@@ -46,7 +46,7 @@ class Group {
     kMember,
     kUnborn,    // the node belongs to no cluster yet
     kForeign,   // the node belongs to another cluster
-    kUnproven,  // the node's cluster can't be verified, and the user did not name its address
+    kUnproven,  // no cluster id is pinned yet, and the user did not name the node's address
   };
 
   // `given` has the addresses that the user named. REQUIRES: it is not empty.
@@ -55,8 +55,8 @@ class Group {
   // The id of the only cluster that is accepted, or zero if none is pinned yet.
   std::uint64_t cluster() const { return cluster_; }
   void pin(std::uint64_t cluster) { cluster_ = cluster; }
-  // Decides whether a node belongs to this cluster. `cluster` is the id that it reported, if any.
-  Verdict admit(const Address& address, std::optional<std::uint64_t> cluster);
+  // Decides whether a node belongs to this cluster. `cluster` is the id that it reported.
+  Verdict admit(const Address& address, std::uint64_t cluster);
   static std::string describe(Verdict verdict);
 
   // These record the node ids and addresses in a reply to RAFT STATUS or RAFT MEMBERS. The reply

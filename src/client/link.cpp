@@ -120,10 +120,16 @@ resp::Value Link::demand(const Words& words, Duration silence_max) {
   return reply;
 }
 
+void Link::throw_if_passing(const resp::Value& reply) const {
+  const std::string* error = error_in(reply);
+  if (error != nullptr && resp::classify_error(*error).is_passing())
+    throw LinkLost(name() + ": " + *error, *error);
+}
+
 void Link::throw_if_error(const resp::Value& reply, std::string_view command) const {
   const std::string* error = error_in(reply);
   if (error == nullptr) return;
-  if (resp::classify_error(*error).is_passing()) throw LinkLost(name() + ": " + *error, *error);
+  throw_if_passing(reply);
   // Cut off the arguments that an "unknown command" error quotes: for AUTH, they are the password.
   const std::string cause = error->substr(0, error->find(", with args beginning with"));
   throw Failure(name() + " refuses " + std::string(command) + ": " + cause, cause);

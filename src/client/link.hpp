@@ -46,6 +46,8 @@ class Link {
   resp::Value demand(const Words& words, Duration silence_max = kSilenceMax);
   // Throws as demand() does if `reply` is an error.
   void throw_if_error(const resp::Value& reply, std::string_view command) const;
+  // Throws LinkLost if `reply` is a transient error.
+  void throw_if_passing(const resp::Value& reply) const;
   // Waits up to `time` for raw bytes, such as a replication stream, and returns the first that
   // arrive. Returns an empty string on timeout.
   std::string receive_bytes(Duration time);

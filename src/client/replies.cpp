@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/integer.hpp"
+#include "base/version.hpp"
 
 namespace holdfast::client {
 
@@ -36,9 +37,32 @@ const std::vector<resp::Value>& items_in(const resp::Value& reply) {
   return array == nullptr ? kNone : array->items;
 }
 
+Words texts_in(const resp::Value& reply) {
+  Words texts(items_in(reply).size());
+  std::ranges::transform(items_in(reply), texts.begin(), text_in);
+  return texts;
+}
+
 std::optional<std::uint64_t> cluster_id_in(const resp::Value& reply) {
   const std::string text = text_in(reply);
   return parse_unsigned<std::uint64_t>(text.substr(0, text.find('/')), 16);
+}
+
+std::string why_no_cluster_id(const resp::Value& reply) {
+  using enum resp::ErrorCode;
+  // Every release that has RAFT ID answers it without a login.
+  if (is_error(reply, kUnknownSubcommand) || is_error(reply, kNoAuth)) return old_node_refusal();
+  if (reply.is_error() && !is_error(reply, kUnknownCommand)) return *error_in(reply);
+  return resp::error_text(kUnknownCommand,
+                          {"'RAFT': it is not the client port of a Holdfast node"});
+}
+
+std::string old_node_refusal() {
+  return std::string("it runs a release before 0.7.0. ") + kHowToUpgrade;
+}
+
+std::string old_rules_refusal() {
+  return std::string("the rules of a release before 0.7.0 are in force. ") + kHowToUpgrade;
 }
 
 ShardId shard_in(const resp::Value& reply) {
@@ -88,6 +112,12 @@ std::uint64_t NodeStatus::number(const std::string& name) const {
 std::string NodeStatus::text(const std::string& name) const {
   const auto found = fields.find(name);
   return found == fields.end() ? "" : text_in(found->second);
+}
+
+const std::vector<resp::Value>& NodeStatus::items(const std::string& name) const {
+  static const resp::Value kMissing;
+  const auto found = fields.find(name);
+  return items_in(found == fields.end() ? kMissing : found->second);
 }
 
 }  // namespace holdfast::client

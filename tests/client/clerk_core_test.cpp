@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "base/version.hpp"
+
 namespace holdfast::client {
 namespace {
 
@@ -154,9 +156,10 @@ TEST_F(Clerk, MovedToAnotherCluster_AnotherNodeForwardsTheCommand) {
   }
 }
 
-TEST_F(Clerk, NodeOfAnEarlierRelease_IsUsed) {
+TEST_F(Clerk, NodeWithoutRaftId_IsRefusedWithTheWayToUpgrade) {
   start(Kind::kRead, {"GET", "k"});
-  EXPECT_EQ(connected(error("ERR unknown subcommand 'ID'")), "send CLUSTER SLOTS");
+  EXPECT_TRUE(connected(error("ERR unknown subcommand 'ID'")).ends_with(kHowToUpgrade));
+  EXPECT_EQ(failure(), ClerkError::Kind::kRefused);
 }
 
 TEST_F(Clerk, RestoredClusterAtTheEndpoints_GetsANewSession) {
@@ -325,16 +328,6 @@ TEST_F(ClerkWithPassword, EachConnection_BeginsWithAuth) {
   EXPECT_EQ(connected(), "send AUTH secret");
   EXPECT_EQ(received({Value::Status{"OK"}}), "send CLUSTER SLOTS");
   disconnected();
-  EXPECT_EQ(connected(), "send AUTH secret");
-}
-
-class ClerkOfTheFirstRelease : public Script {
- protected:
-  ClerkOfTheFirstRelease() : Script({.password = "secret", .seed = 1}) {}
-};
-
-TEST_F(ClerkOfTheFirstRelease, PasswordInTheOptions_IsSent) {
-  start(Kind::kRead, {"GET", "k"});
   EXPECT_EQ(connected(), "send AUTH secret");
 }
 

@@ -41,10 +41,8 @@ TEST(Group, FirstAnswer_PinsTheCluster) {
   EXPECT_EQ(group.admit(kLearned, 7), Verdict::kMember);
 }
 
-TEST(Group, NodeThatNamesNoCluster_IsTrustedOnlyAtAGivenAddress) {
+TEST(Group, AnswerAtALearnedAddress_PinsNoCluster) {
   Group group({kFirst});
-  EXPECT_EQ(group.admit(kFirst, std::nullopt), Verdict::kMember);
-  EXPECT_EQ(group.admit(kLearned, std::nullopt), Verdict::kUnproven);
   EXPECT_EQ(group.admit(kLearned, 8), Verdict::kUnproven);
   EXPECT_EQ(group.cluster(), 0U);
 }

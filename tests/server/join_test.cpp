@@ -6,6 +6,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/version.hpp"
 #include "resp/reply_writer.hpp"
 #include "resp/request_parser.hpp"
 #include "server/net/asio.hpp"
@@ -18,6 +19,7 @@ using resp::ReplyWriter;
 struct Standing {
   std::string_view role;
   std::int64_t term = 0, commit_index = 0;
+  std::int64_t rules_known = kOldestServedRules;
 };
 
 // Imitates the client port of a cluster member, in a thread of its own. Its list of members is
@@ -67,10 +69,13 @@ class Member {
       for (const std::int64_t number : {standing_.term, id_, standing_.commit_index}) {
         out.integer(number);
       }
+    } else if (subcommand == "ID") {
+      out.bulk("a1");
     } else if (subcommand == "MEMBERS") {
       out.array(0);
     } else {
-      out.map(5);
+      out.map(6);
+      out.bulk("rules_known"), out.integer(standing_.rules_known);
       out.bulk("id"), out.integer(id_);
       out.bulk("role"), out.bulk(standing_.role);
       out.bulk("term"), out.integer(standing_.term);
@@ -108,6 +113,16 @@ TEST(JoinCluster, Reply_IsTheStateThatTheNodeStartsWith) {
   EXPECT_EQ(state->term, Term(7));
   EXPECT_EQ(state->voted_for, NodeId(2));
   EXPECT_EQ(state->votes_from, (raft::Position{Index(30), Term(7)}));
+}
+
+TEST(JoinCluster, LeaderOfAnOldRelease_IsRefusedForGood) {
+  const Member leader(1, {"leader", 7, 30, kOldestServedRules - 1});
+  const Options options = joining({leader.address()});
+  node::Joiner joiner = make_joiner(options, false);
+  const auto state = joiner.add(kOwnAddress, 4711);
+  ASSERT_FALSE(state);
+  EXPECT_TRUE(state.error().ends_with(kHowToUpgrade)) << state.error();
+  EXPECT_FALSE(joiner.has_timed_out());
 }
 
 // The log of such a leader may end before the entry that added the node.

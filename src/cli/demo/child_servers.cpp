@@ -16,6 +16,7 @@
 #include <system_error>
 
 #include "base/patience.hpp"
+#include "client/cluster.hpp"
 
 namespace holdfast::cli {
 
@@ -75,16 +76,15 @@ class ChildServers::ReservedPort {
   std::uint16_t port_ = 0;
 };
 
-ChildServers::ChildServers(int count, std::vector<std::string> args, std::string program)
-    : ChildServers(count, Home(), std::move(args), {}, std::move(program)) {
+ChildServers::ChildServers(int count, std::vector<std::string> args)
+    : ChildServers(count, Home(), std::move(args), {}) {
   args_.insert(args_.begin(), "--enable-fault-injection");
 }
 
 ChildServers::ChildServers(int count, const Home& home, std::vector<std::string> args,
-                           std::vector<std::string> variables, std::string program)
+                           std::vector<std::string> variables)
     : args_(std::move(args)),
       environment_(std::move(variables)),
-      program_(std::move(program)),
       is_temporary_(home.folder.empty()),
       first_port_(home.first_port),
       has_sentinels_(home.has_sentinels) {
@@ -117,14 +117,7 @@ ChildServers::Node ChildServers::make_node(int id) {
     node.http = reserve(id - 1 + kHttpPortDistance);
   }
   if (shards() > 1) node.shard_port = reserve(id - 1 + kShardPortDistance);
-  node.id_in_shard = id;
   return node;
-}
-
-int ChildServers::add() {
-  const int id = count() + 1;
-  nodes_[id] = make_node(id);
-  return id;
 }
 
 ChildServers::~ChildServers() {
@@ -138,10 +131,6 @@ void ChildServers::remove_temporary_folder() {
 }
 
 void ChildServers::start(int id) {
-  start(id, {"--cluster=" + clusters_[static_cast<std::size_t>(shard_of(id) - 1)]});
-}
-
-void ChildServers::start(int id, const std::vector<std::string>& cluster_options) {
   const std::lock_guard lock(mutex_);
   Node& node = nodes_.at(id);
   std::vector<std::string> args = {"holdfast",
@@ -159,7 +148,7 @@ void ChildServers::start(int id, const std::vector<std::string>& cluster_options
     args.push_back("--shard=" + std::to_string(node.shard));
     args.push_back("--shard-listen=" + node.shard_port.to_string());
   }
-  args.insert(args.end(), cluster_options.begin(), cluster_options.end());
+  args.push_back("--cluster=" + clusters_[static_cast<std::size_t>(node.shard - 1)]);
   args.insert(args.end(), args_.begin(), args_.end());
   const std::vector<char*> argv = pointers_to(args);
   const std::vector<char*> environment = pointers_to(environment_);
@@ -179,7 +168,7 @@ void ChildServers::start(int id, const std::vector<std::string>& cluster_options
     sigset_t none;
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    ::execve(program_.c_str(), argv.data(), environment.data());
+    ::execve("/proc/self/exe", argv.data(), environment.data());
     ::_exit(127);
   }
   node.pid = pid;
@@ -232,6 +221,19 @@ void ChildServers::abandon() {
     ::waitpid(node.pid, nullptr, 0);
   }
   remove_temporary_folder();
+}
+
+ChildServers::Status ChildServers::status(int id, const client::Access& access,
+                                          bool with_digest) const {
+  client::Words words{"RAFT", "STATUS"};
+  if (with_digest) words.emplace_back("DIGEST");
+  client::Cluster cluster(client::system_environment(), {{client_address(id)}, access});
+  cluster.accept_shards();
+  try {
+    return client::NodeStatus::of_pairs(cluster.open(client_address(id), false).link.demand(words));
+  } catch (const client::Failure& failure) {
+    return std::unexpected(failure);
+  }
 }
 
 std::vector<Address> ChildServers::endpoints() const {

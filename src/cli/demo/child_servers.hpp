@@ -3,6 +3,7 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <expected>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -11,10 +12,13 @@
 #include <vector>
 
 #include "base/address.hpp"
+#include "client/access.hpp"
+#include "client/failure.hpp"
+#include "client/replies.hpp"
 
 namespace holdfast::cli {
 
-// Runs server processes on loopback for `holdfast local`, the demo and the tests. One folder holds
+// Runs server processes on loopback for `holdfast local` and the demo. One folder holds
 // everything that they write. They get none of this process's HOLDFAST_… variables, and no signals
 // from its terminal. A server is killed when the thread that started it ends, for whatever reason.
 // System errors are thrown.
@@ -39,29 +43,22 @@ class ChildServers {
   static constexpr int kShardPortDistance = 500;
 
   // For a trial: the home is temporary, and faults may be injected. `args` are added to the command
-  // line of every server. `program` is the holdfast binary, by default the one that is running.
-  explicit ChildServers(int count, std::vector<std::string> args = {},
-                        std::string program = "/proc/self/exe");
+  // line of every server.
+  explicit ChildServers(int count, std::vector<std::string> args = {});
   // `variables` are NAME=VALUE, and are added to the environment of every server.
   ChildServers(int count, const Home& home, std::vector<std::string> args,
-               std::vector<std::string> variables, std::string program = "/proc/self/exe");
+               std::vector<std::string> variables);
   ~ChildServers();
   ChildServers(const ChildServers&) = delete;
   ChildServers& operator=(const ChildServers&) = delete;
 
   void start(int id);
-  // Passes these options instead of --cluster, for example --join.
-  void start(int id, const std::vector<std::string>& cluster_options);
-  // Adds a server that --cluster does not list, and returns its id. It is not started yet.
-  int add();
   void start_all();
   void kill9(int id);
   void signal(int id, int number);
   // Sends SIGTERM and waits for the end. Returns the exit code, or -1 if a signal killed the
   // server.
   int terminate(int id);
-  // Waits until the server ends by itself. Returns the same as terminate().
-  int wait_for_exit(int id);
   bool is_running(int id);
   // The status, as from waitpid(), with which the server has last ended.
   int end_status(int id) const { return nodes_.at(id).end_status; }
@@ -70,12 +67,15 @@ class ChildServers {
   // the process exits right afterwards: a thread that then starts or ends a server blocks for ever.
   void abandon();
 
+  // Asks a server for RAFT STATUS, over a new connection.
+  using Status = std::expected<client::NodeStatus, client::Failure>;
+  Status status(int id, const client::Access& access = {}, bool with_digest = false) const;
+
   int count() const { return static_cast<int>(nodes_.size()); }
   int shards() const { return static_cast<int>(clusters_.size()); }
   int shard_of(int id) const { return nodes_.at(id).shard; }
   std::string name_of(int id) const;  // for example "2", or "2 of shard 3"
   Address client_address(int id) const { return nodes_.at(id).client; }
-  Address peer_address(int id) const { return nodes_.at(id).peer; }
   Address sentinel_address(int id) const { return nodes_.at(id).sentinel; }
   Address http_address(int id) const { return nodes_.at(id).http; }
   std::vector<Address> endpoints() const;
@@ -104,11 +104,12 @@ class ChildServers {
   class ReservedPort;
 
   Node make_node(int id);
+  // Waits until the server has ended. Returns the same as terminate().
+  int wait_for_exit(int id);
   void remove_temporary_folder();
 
   std::vector<std::string> args_;
   std::vector<std::string> environment_;
-  std::string program_;
   bool is_temporary_;
   std::uint16_t first_port_;
   bool has_sentinels_;

@@ -87,9 +87,8 @@ void restart_dead_node(LocalCluster& cluster) {
     if (cluster.servers().is_running(id)) continue;
     const auto begin = Clock::now();
     cluster.servers().start(id);
-    wait_until(fmt::format("node {} to answer", id), std::chrono::seconds(10), [&] {
-      return client::ask_status(cluster.servers().client_address(id)).has_value();
-    });
+    wait_until(fmt::format("node {} to answer", id), std::chrono::seconds(10),
+               [&] { return cluster.servers().status(id).has_value(); });
     cluster.wait_until_equal();
     say(fmt::format("node {} recovered its data from disk and caught up {} after its start", id,
                     milliseconds_since(begin)));

@@ -43,8 +43,8 @@ std::string milliseconds_since(LocalCluster::Time begin) {
                      std::chrono::duration_cast<std::chrono::milliseconds>(passed).count());
 }
 
-LocalCluster::LocalCluster(int count, std::vector<std::string> args, std::string program)
-    : servers_(count, std::move(args), std::move(program)) {}
+LocalCluster::LocalCluster(int count, std::vector<std::string> args)
+    : servers_(count, std::move(args)) {}
 
 int LocalCluster::start() {
   servers_.start_all();
@@ -52,8 +52,9 @@ int LocalCluster::start() {
 }
 
 client::NodeStatus LocalCluster::status(int id) const {
-  auto status = client::ask_status_and_digest(servers_.client_address(id));
-  expect(status.has_value(), fmt::format("node {} to answer", id), status ? "" : status.error());
+  auto status = servers_.status(id, {}, true);
+  expect(status.has_value(), fmt::format("node {} to answer", id),
+         status ? "" : status.error().what());
   return std::move(*status);
 }
 
@@ -81,7 +82,7 @@ int LocalCluster::wait_for_leader() {
     int leading = 0;
     for (int id = 1; id <= servers_.count(); ++id) {
       if (!servers_.is_running(id)) continue;
-      const auto status = client::ask_status(servers_.client_address(id));
+      const auto status = servers_.status(id);
       if (!status) return false;
       seen.insert(status->number("leader"));
       if (status->leads()) leading = id;
@@ -100,7 +101,7 @@ void LocalCluster::wait_until_equal() {
     seen.clear();
     for (int id = 1; id <= servers_.count(); ++id) {
       if (!servers_.is_running(id)) continue;
-      const auto status = client::ask_status_and_digest(servers_.client_address(id));
+      const auto status = servers_.status(id, {}, true);
       if (!status) return false;
       applied.insert(status->number("applied_index"));
       digests.insert(status->text("digest"));

@@ -8,7 +8,6 @@
 
 #include "cli/demo/child_servers.hpp"
 #include "client/clerk.hpp"
-#include "client/node_status.hpp"
 
 namespace holdfast::cli {
 
@@ -18,15 +17,14 @@ struct NotAsExpected : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// A cluster of server processes on loopback, for the demo and the tests. A function that waits
+// A cluster of server processes on loopback, for the demo. A function that waits
 // throws NotAsExpected if it has waited too long.
 class LocalCluster {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
   // Passes its arguments to ChildServers.
-  explicit LocalCluster(int count, std::vector<std::string> args = {},
-                        std::string program = "/proc/self/exe");
+  explicit LocalCluster(int count, std::vector<std::string> args = {});
 
   ChildServers& servers() { return servers_; }
   // Starts all servers, waits for a leader and returns its id.

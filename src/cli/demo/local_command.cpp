@@ -20,7 +20,6 @@
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/settings.hpp"
 #include "client/access.hpp"
-#include "client/node_status.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "tools/admin/shards.hpp"
 
@@ -94,13 +93,13 @@ class Supervisor {
   }
 
   bool serves(int id) const {
-    const auto status = client::ask_status(servers_.client_address(id), access_);
+    const auto status = servers_.status(id, access_);
     if (status) return status->number("leader") != 0;
     // ACL users or TLS may keep us from reading the status. A refusal still shows that the node is
     // up.
-    const resp::ErrorRow& error = resp::classify_error(status.error());
+    const resp::ErrorRow& error = status.error().error();
     return error.refuses_login() || error.code == resp::ErrorCode::kNoPermission ||
-           status.error().contains("TLS");
+           std::string_view(status.error().what()).contains("TLS");
   }
 
   // Joins the shards into one store. If they were joined in an earlier run, this only tells each

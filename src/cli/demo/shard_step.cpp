@@ -28,7 +28,7 @@ std::vector<Address> shard_endpoints(const ChildServers& servers, int shard) {
 int receiving_leader(const ChildServers& servers) {
   for (int id = 1; id <= servers.count(); ++id) {
     if (servers.shard_of(id) != 2) continue;
-    const auto status = client::ask_status(servers.client_address(id));
+    const auto status = servers.status(id);
     if (status && status->leads() && status->number("keys") > 0) return id;
   }
   return 0;

@@ -11,6 +11,12 @@ namespace holdfast::node {
 
 namespace {
 
+constexpr client::Attempts kJoinAttempts{client::Choice::kLeader, std::chrono::minutes(1), true};
+
+struct WrongShard : client::Failure {
+  using Failure::Failure;
+};
+
 // The reply to RAFT JOIN: term, id of the leader, commit index.
 std::optional<raft::HardState> parse_start(const resp::Value& reply) {
   const auto* fields = std::get_if<resp::Value::Array>(&reply.value);
@@ -28,63 +34,67 @@ std::optional<raft::HardState> parse_start(const resp::Value& reply) {
 
 }  // namespace
 
-std::expected<Address, JoinError> find_own_leader(client::LeaderCall& call,
-                                                  const Options& options) {
-  auto leader = call.find_leader();
-  const std::uint64_t own = std::max<std::uint64_t>(options.shard, 1);
-  if (!leader || call.shard().value() == own) return leader;
-  return std::unexpected(JoinError{
-      .text = fmt::format("{0} belongs to shard {1}, but this node has --shard {2}. Start it with "
-                          "--shard {1}, or name only nodes of shard {2} in --join",
-                          leader->to_string(), call.shard().value(), own)});
-}
-
-client::LeaderCall Joiner::begin_call() const {
-  constexpr auto kTimeToJoin = std::chrono::minutes(1);
-  return {environment_, options_.join, *access_, environment_.now() + kTimeToJoin};
-}
-
-std::expected<void, std::string> Joiner::wait_for_leader() {
-  if (!access_) return fail({.text = access_.error()});
-  client::LeaderCall call = begin_call();
-  std::string reported;
-  call.set_wait_callback([&](const Address*) {
-    if (reported == call.last_reason()) return true;
-    reported = call.last_reason();
-    log_(LogLevel::kWarning, "can't join the cluster yet: " + reported);
-    return true;
+void find_own_leader(client::Cluster& cluster, const Options& options, client::Attempts attempts) {
+  cluster.accept_shards();
+  cluster.run(attempts, [&](const client::Cluster::Node& leader) {
+    const std::uint64_t found = cluster.shard_of(leader).value();
+    const std::uint64_t own = std::max<std::uint64_t>(options.shard, 1);
+    if (found == own) return;
+    throw WrongShard(
+        fmt::format("{0} belongs to shard {1}, but this node has --shard {2}. Start it with "
+                    "--shard {1}, or name only nodes of shard {2} in --join",
+                    leader.link.name(), found, own));
   });
-  if (const auto leader = find_own_leader(call, options_); !leader) return fail(leader.error());
-  return {};
+}
+
+std::expected<void, std::string> Joiner::with_leader(
+    const std::function<void(client::Cluster&)>& work) {
+  has_timed_out_ = false;
+  if (!access_) return std::unexpected(access_.error());
+  client::Cluster cluster(environment_, {options_.join, *access_});
+  cluster.while_waiting([&, reported = std::string()](const Address*) mutable {
+    const std::string reasons = cluster.group().reasons();
+    if (reasons.empty() || std::exchange(reported, reasons) == reasons) return;
+    log_(LogLevel::kWarning, "can't join the cluster yet: " + reasons);
+  });
+  try {
+    find_own_leader(cluster, options_, kJoinAttempts);
+    cluster.while_waiting({});
+    work(cluster);
+    return {};
+  } catch (const WrongShard& failure) {
+    return std::unexpected(failure.what());
+  } catch (const client::TooOld& failure) {
+    return std::unexpected(failure.what());
+  } catch (const client::Failure& failure) {
+    if (failure.is_refusal()) return std::unexpected(failure.reply);
+    has_timed_out_ = true;
+    const std::string outcome = cluster.group().may_be_executed() ? "" : "no leader was found: ";
+    return std::unexpected(outcome + failure.what());
+  }
 }
 
 std::expected<void, std::string> Joiner::find() {
   if (has_met_member_) return {};
-  return wait_for_leader();
+  return with_leader([](client::Cluster&) {});
 }
 
 std::expected<raft::HardState, std::string> Joiner::add(const Address& peer_address,
                                                         std::uint64_t directory) {
-  if (const auto found = wait_for_leader(); !found) return std::unexpected(found.error());
   const std::string id = std::to_string(options_.id.value());
   std::vector<std::string> command{"RAFT", "JOIN", id, peer_address.to_string(),
                                    std::to_string(directory)};
   if (options_.join_as_learner) command.emplace_back("LEARNER");
-  log_(LogLevel::kInfo, fmt::format("asking the cluster to add this node: id {}, peer address {}",
-                                    id, peer_address.to_string()));
-  client::LeaderCall call = begin_call();
-  if (const auto leader = find_own_leader(call, options_); !leader) return fail(leader.error());
-  const auto reply = call.run(command);
-  if (!reply) return fail(reply.error());
-  const auto start = parse_start(*reply);
-  if (!start) return fail({.text = "the leader sent an unexpected reply to RAFT JOIN"});
+  std::optional<raft::HardState> start;
+  const auto asked = with_leader([&](client::Cluster& cluster) {
+    log_(LogLevel::kInfo, fmt::format("asking the cluster to add this node: id {}, peer address {}",
+                                      id, peer_address.to_string()));
+    start = parse_start(cluster.demand(command, kJoinAttempts));
+  });
+  if (!asked) return std::unexpected(asked.error());
+  if (!start) return std::unexpected("the leader sent an unexpected reply to RAFT JOIN");
   log_(LogLevel::kInfo, fmt::format("added to the cluster, in term {}", start->term.value()));
   return *start;
-}
-
-std::unexpected<std::string> Joiner::fail(const JoinError& error) {
-  has_timed_out_ = error.kind != JoinError::Kind::kRefused;
-  return std::unexpected(error.text);
 }
 
 }  // namespace holdfast::node

@@ -5,19 +5,16 @@
 #include <functional>
 #include <string>
 
-#include "client/leader_call.hpp"
+#include "client/cluster.hpp"
 #include "node/core/environment.hpp"
 #include "node/lifecycle/recovery.hpp"
 
 namespace holdfast::node {
 
-using JoinError = client::LeaderCall::Error;
-
-// Finds the leader, and fails unless it belongs to the shard given by --shard. All shards use the
-// same node ids, so joining the wrong shard could displace a member there. Afterwards, `call` talks
-// only to the leader's cluster.
-[[nodiscard]] std::expected<Address, JoinError> find_own_leader(client::LeaderCall& call,
-                                                                const Options& options);
+// Connects `cluster` to its leader, and throws client::Failure unless that belongs to the shard
+// given by --shard. All shards use the same node ids, so joining the wrong shard could displace a
+// member there. Afterwards, `cluster` talks only to the leader's cluster.
+void find_own_leader(client::Cluster& cluster, const Options& options, client::Attempts attempts);
 
 // Asks the members named by --join to add this node. The node becomes a learner, and then a voter
 // when it has caught up, unless --join-as learner is given.
@@ -54,9 +51,8 @@ class Joiner final : public ClusterToJoin {
   bool has_timed_out() const { return has_timed_out_; }
 
  private:
-  client::LeaderCall begin_call() const;
-  std::expected<void, std::string> wait_for_leader();
-  std::unexpected<std::string> fail(const JoinError& error);
+  // Waits for the leader, and then calls `work`. Turns a client::Failure into its text.
+  std::expected<void, std::string> with_leader(const std::function<void(client::Cluster&)>& work);
 
   client::Environment& environment_;
   const Options& options_;
