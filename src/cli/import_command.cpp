@@ -108,7 +108,6 @@ struct ImportSettings {
   bool switches = false;
   bool ends = false;
   bool takes_all_masters = false;
-  bool skips_both = false;
   bool only_missing = false;
   bool overwrites = false;
   std::shared_ptr<Endpoints> endpoints;
@@ -130,8 +129,6 @@ void imply_source_database(importing::DatabaseChoice& databases) {
 
 int run_import(tools::Environment& environment, ImportSettings& settings) {
   imply_source_database(settings.options.databases);
-  settings.options.skips_unsupported |= settings.skips_both;
-  settings.options.skips_failed_writes |= settings.skips_both;
   client::Cluster cluster(environment, *settings.endpoints);
   cluster.accept_shards();
   if (tools::bucket::is_url(settings.input)) {
@@ -238,7 +235,6 @@ void add_import_command(CLI::App& app, int& exit_code) {
   command->add_flag(
       "--skip-failed-writes", options.skips_failed_writes,
       "With --follow: list a write of the source that\nfails in the cluster, and go on");
-  command->add_flag("--skip-unsupported", settings->skips_both, "Both of the two options above");
   auto* only_missing = command->add_flag(
       "--only-missing", settings->only_missing,
       "Import only the keys that the cluster lacks, from a\nsnapshot, an export or a "

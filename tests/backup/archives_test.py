@@ -220,5 +220,5 @@ class Archives:
     @shapeless("the server is a Redis")
     def test_ServerWithoutTheCommandOrFolderInUse_IsRefused(self, tool, redis_server):
         server = f"--endpoints={redis_server.address}"
-        assert "needs Holdfast 0.3.0" in tool.run("backup", "--follow", "archive", server, code=1).stderr
+        assert "not the client port" in tool.run("backup", "--follow", "archive", server, code=1).stderr
         assert "is no archive" in tool.run("backup", "--follow", ".", server, code=1).stderr

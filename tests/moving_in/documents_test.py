@@ -138,7 +138,7 @@ def test_IndexesOfAFile_AreNamedAsLeftBehind(one_node):
     ("MBbloomCF", b"\7\3odd" + module_data("MBbloomCF", 4, 1))], ids=["filter", "document", "cuckoo"])
 def test_OtherEncoding_IsRefusedByNameOrSkipped(one_node, word, value):
     content = snapshot(GREETING, value)
-    for output in (one_node.refused(content), one_node.load(content, "--skip-unsupported")):
+    for output in (one_node.refused(content), one_node.load(content, "--leave-out-unsupported")):
         assert word in output and "'odd'" in output
     assert one_node.keys() == [b"greeting"]
 

@@ -85,7 +85,7 @@ def test_UnsupportedIndex_IsRefusedByNameOrSkipped(source, one_node, word, index
     source.indexes["odd"] = index
     assert word in one_node.run("import", source.url, code=1)
     assert names_in(one_node) == []
-    assert word in one_node.run("import", source.url, "--skip-unsupported")
+    assert word in one_node.run("import", source.url, "--leave-out-unsupported")
     assert names_in(one_node) == ["books", "current", "shelves"]
     assert word in one_node.run("compare", source.url, code=1)
 
@@ -93,7 +93,7 @@ def test_UnsupportedIndex_IsRefusedByNameOrSkipped(source, one_node, word, index
 @at_one_node
 def test_SourceRefusesCommands_ImportSaysWhatIsMissing(source, one_node):
     source.refused = {"FT.INFO"}
-    assert "+ft.info" in one_node.run("import", source.url, "--skip-unsupported")
+    assert "+ft.info" in one_node.run("import", source.url, "--leave-out-unsupported")
     assert names_in(one_node) == []
     source.refused = {"PSYNC"}
     assert "FT.ALIASADD" in one_node.run("import", source.url)

@@ -74,7 +74,7 @@ class Formats:
         data = snapshot(b"\xf7" + module_id("searching") + b"\2\1\2\7\0",
                         b"\7" + string(b"document") + module_id("ReJSON-RL") + b"\5\2{}\4" + bytes(8) + b"\0",
                         b"\x1c" + string(b"vector") + b"\1\0\0\0\1x", GREETING) + encoded("CF.ADD filter x", "INCR n")
-        for output in (target.refused(data), target.load(data, "--skip-unsupported")):
+        for output in (target.refused(data), target.load(data, "--leave-out-unsupported")):
             for name in ("searching", "ReJSON-RL", "'document'", "array in the key 'vector'", "'CF.ADD' for 'filter'"):
                 assert name in output
         assert sorted(client.do("KEYS", "*")) == [b"greeting", b"n"]
@@ -87,7 +87,7 @@ class Formats:
 
     def test_CountOfWordsIsTooSmall_TheRestIsNotTakenForCommands(self, target):
         damaged = encoded("SET a 1", "SADD words del dbsize").replace(b"*4", b"*3")
-        assert "malformed" in target.refused(damaged, "--skip-unsupported")
+        assert "malformed" in target.refused(damaged, "--leave-out-unsupported")
 
     def test_FolderWithAMissingOrCutFile_ImportsNothing(self, target, client, tmp_path):
         files = {"a.manifest": b'file old seq 1 type h\nfile "the base" seq 2 type b\n'
@@ -120,7 +120,7 @@ class Damage:
             for old, new in ((b"*2", b"+2"), (b"*2", b"#2"), (b"*2", b"*0"), (b"*4", b"*5"), (b"*4", b"*3"),
                              (b"$5", b"$14"), (b"*3", b"*4")):
                 damaged = head + self.COMMANDS.replace(old, new, 1)
-                self.assert_unharmed(client, target.load(damaged, "--skip-unsupported", code=1))
+                self.assert_unharmed(client, target.load(damaged, "--leave-out-unsupported", code=1))
         self.assert_unharmed(client, target.load(b"?TS:1\r\n" + self.COMMANDS, code=1))
 
     def test_LengthBeyondTheEndOfAWholeFile_IsNotTakenForACut(self, target, client):

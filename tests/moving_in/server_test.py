@@ -67,7 +67,8 @@ class Following:
 
     def test_WriteAboveALimit_StopsBeforeItAndResumesThere(self, new_target, source):
         small = new_target(*LIMITS)
-        with small.start("import", source.url, "--follow", "--skip-unsupported") as follower:
+        with small.start("import", source.url, "--follow", "--leave-out-unsupported",
+                         "--skip-failed-writes") as follower:
             follower.await_log("following at offset")
             source.client.must_all(["INCR n", "SETBIT wide 1000000 1", "INCR n"])
             assert re.search("SETBIT 'wide' .*--max-value-bytes", follower.finish(1))
@@ -96,8 +97,9 @@ class Following:
             # Holdfast lacks PFDEBUG and ARSET. If the source has ARSET (Redis 8.8), the key `a` exists only there, so
             # the import can't apply the RENAME either.
             source.client.do_all(["PFADD p a", "PFDEBUG TODENSE p", "ARSET a 0 x", "RENAME a b", "INCR n"])
-            assert re.search("PFDEBUG.* --skip-unsupported", follower.finish(1))
-        output = target.run("import", source.url, "--follow", "--switch-over", "--skip-unsupported")
+            assert re.search("PFDEBUG.* --leave-out-unsupported", follower.finish(1))
+        output = target.run("import", source.url, "--follow", "--switch-over", "--leave-out-unsupported",
+                            "--skip-failed-writes")
         assert "skipped the command 'PFDEBUG'" in output
         assert ("RENAME 'a'" in output) == source.has("ARSET")
         assert client.do("GET", "n") == b"1"

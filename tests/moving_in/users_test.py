@@ -41,7 +41,7 @@ class Messages:
 
     def test_RefusedCommands_AreShownWithoutPasswords(self, one_node):
         text = b"PING\nuser a >tulip\nrequirepass tulip\ntulip-7\nACL SETUSER a on tulip\nAUHT tulip\nHELLO 2 tulip\n"
-        for options in ([], ["--skip-unsupported"]):
+        for options in ([], ["--leave-out-unsupported"]):
             output = one_node.load(text, *options, code=1)
             assert "'AUHT'" in output and "tulip" not in output, output
 

@@ -23,9 +23,7 @@ auto at_leader(Environment& environment, Cluster& cluster, Instant deadline, con
   } catch (const HasShards&) {
     throw;
   } catch (const Failure& failure) {
-    if (!failure.reply.empty() && !failure.error().is_passing()) {
-      throw Failure("refused: " + failure.reply, failure.reply);
-    }
+    if (failure.is_refusal()) throw Failure("refused: " + failure.reply, failure.reply);
     if (cluster.group().may_be_executed()) {
       throw Failure(fmt::format("not finished in time, but it may still be carried out: {}\nIt is "
                                 "safe to run the same command again.",
@@ -55,9 +53,8 @@ std::string progress_of(Cluster& cluster, const Address& leader, std::uint64_t i
     }
   } catch (const LinkLost&) {  // NOLINT(bugprone-empty-catch): the leader's view is enough
   }
-  const std::uint64_t has = member->number("match");
-  return fmt::format("{}, has {} of {} log entries", member->text("standing"), has,
-                     member->maybe_number("last_index").value_or(has + member->number("lag")));
+  return fmt::format("{}, has {} of {} log entries", member->text("standing"),
+                     member->number("match"), member->number("last_index"));
 }
 
 // Makes `cluster` report, while it waits for a reply, how far node `id` has caught up. The leader

@@ -33,8 +33,8 @@ struct Patient {
 using AddressesByShard = std::map<std::uint64_t, std::vector<Address>>;
 
 // Whether the node at `address` belongs to `shard`. Compares their cluster ids, and falls back to
-// addresses if an id is unknown: release 0.4.0 does not report the ids of other shards, and a
-// starting node has no id yet.
+// addresses if an id is unknown: a starting node has no id yet, and the store may not know that of
+// a shard.
 bool is_node_of(const health::ShardHealth& shard, const Address& address, const Testimony& view) {
   const auto has = [&](const std::string& text) {
     return std::ranges::count(shard.nodes, text, &health::ShardHealth::Node::address) > 0;
@@ -136,8 +136,9 @@ class Round {
 
  private:
   Problem endpoint_problem(const std::string& address, const NoView& failure) const {
-    const char* hint =
-        failure.refuses_user() ? "" : " --endpoints needs the client port of a running node.";
+    const char* hint = failure.refuses_user() || failure.is_too_old
+                           ? ""
+                           : " --endpoints needs the client port of a running node.";
     return {.check = "no_answer",
             .severity = views_.empty() ? Problem::Severity::kCritical : Problem::Severity::kWarning,
             .node = {},

@@ -14,12 +14,10 @@ namespace holdfast::tools {
 namespace {
 
 // Whether the error in this row of SHARD MOVES has stopped the plan or has lasted a few seconds.
-// Releases before 0.6.0 report no duration, so their errors always count as lasting.
 bool has_lasting_trouble(const client::Fields& row) {
   constexpr Duration kPassingTroubleMax = std::chrono::seconds(3);
-  const auto ms = row.maybe_number("trouble_ms");
-  return !ms || row.number("stopped") != 0 ||
-         std::chrono::milliseconds(*ms) >= stretched(kPassingTroubleMax);
+  return row.number("stopped") != 0 ||
+         std::chrono::milliseconds(row.number("trouble_ms")) >= stretched(kPassingTroubleMax);
 }
 
 }  // namespace
@@ -40,7 +38,7 @@ MoveProgress::MoveProgress(std::vector<client::Fields> rows) {
       is_trouble_lasting |= is_lasting;
       is_stopped = row.number("stopped") != 0;
     }
-    for (const resp::Value& stay : client::items_in(row.fields["stays"])) {
+    for (const resp::Value& stay : row.items("stays")) {
       const auto& pair = client::items_in(stay);
       const auto slot = static_cast<std::uint16_t>(client::number_in(pair.at(0)).value_or(0));
       stays[slot] = client::text_in(pair.at(1));

@@ -5,30 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/core/rules.hpp"
-#include "tools/admin/visit.hpp"
-
 namespace holdfast::tools {
-namespace {
-
-bool may_have_relays(Cluster& cluster) {
-  return cluster.run({Choice::kAny}, [](const Cluster::Node& node) {
-    return !kv::has(node.status.number("rules"), kv::feature::kForwarding);
-  });
-}
-
-// Returns the members whose health::Facts are known, or none if no node answers.
-std::vector<health::Member> members_with_facts(Cluster& cluster) {
-  for (const Address& address : std::vector(cluster.group().addresses())) {
-    Testimony view = ask_for_view(cluster, address);
-    if (!view) continue;
-    std::erase_if(view->members, [](const health::Member& member) { return !member.facts; });
-    return std::move(view->members);
-  }
-  return {};
-}
-
-}  // namespace
 
 Words meeting_with(const ListedShard& shard) {
   Words words{"SHARD", "MEET", std::to_string(shard.id.value()), shard.fields.text("cluster"),
@@ -107,36 +84,12 @@ void Newcomer::check_loyalty(const ListedShard& home) const {
       "lost, see `holdfast shard replace`");
 }
 
-// Rejects a mix of release 0.4.0 with 0.6.0 or later, because their shards forward requests in
-// incompatible ways. Release 0.5.0 works with either; see node::StoreRules.
-void Newcomer::check_versions(Cluster& store) {
-  if (!may_have_relays(store) && !may_have_relays(cluster())) return;
-  std::string relaying;
-  bool has_later_node = false;
-  for (Cluster* asked : {&store, &cluster()}) {
-    for (const health::Member& member : members_with_facts(*asked)) {
-      const std::string& build = member.facts.value().build;
-      if (build.starts_with("0.4.")) {
-        relaying = member.address;
-      } else if (!build.starts_with("0.5.")) {
-        has_later_node = true;
-      }
-    }
-  }
-  if (relaying.empty() || !has_later_node) return;
-  throw Failure(
-      fmt::format("the node at {} runs 0.4.0, whose shards can't work with those of 0.6.0 or "
-                  "later. Upgrade it first. The store is unchanged",
-                  relaying));
-}
-
 // Waits until the new cluster has had an answer from the shard `other`, according to SHARD STATUS.
-// Release 0.4.0 lacks the field `answered`, so an answer is assumed there.
 void Newcomer::await_answer_of(ShardId other) {
   shards_.await([&]() -> std::string {
     const client::ShardMap map = look();
     const ListedShard* known = map.find(other);
-    if (known != nullptr && known->fields.maybe_number("answered").value_or(1) != 0) return "";
+    if (known != nullptr && known->fields.number("answered") != 0) return "";
     return fmt::format(
         "the new cluster can't connect to the peer ports of shard {}. The nodes' logs tell why. "
         "All shards need the same cluster secret or certificates. The store is unchanged",

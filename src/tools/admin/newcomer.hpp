@@ -31,8 +31,6 @@ class Newcomer {
   // Throws if this cluster already belongs to a store with another home shard than `home`. Also
   // throws if this cluster was replaced with `holdfast shard replace`.
   void check_loyalty(const ListedShard& home) const;
-  // Throws if this cluster and `store` run releases that can't work together as shards.
-  void check_versions(Cluster& store);
   // Waits until a node of shard `other` has answered this cluster, which shows that the cluster
   // secret and the network work.
   void await_answer_of(ShardId other);

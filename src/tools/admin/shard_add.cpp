@@ -102,10 +102,7 @@ void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home
   const ListedShard& shard = added.shard();
   const Words readmission{"SHARD", "READMIT", std::to_string(shard.id.value()),
                           fmt::format("{:x}", shard.cluster)};
-  const bool can_readmit = home.fields.fields.contains("answered");  // false for release 0.4.0
   if (added.was_removed()) {
-    if (!can_readmit)
-      throw Failure("that cluster was removed from a store. Start it with empty folders");
     added.await_answer_of(kHomeShard);
     shards.demand(kHomeShard, readmission);
     return;
@@ -121,7 +118,7 @@ void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home
     // A shard that was down during its removal does not know of it, so was_removed() is false.
     // SHARD MEET fails for such a shard, but SHARD READMIT succeeds.
     const bool may_be_removed = known == nullptr && added.map().find(kHomeShard) != nullptr;
-    if (failure.kind != Failure::Kind::kFailed || !can_readmit || !may_be_removed ||
+    if (failure.kind != Failure::Kind::kFailed || !may_be_removed ||
         number_in(shards.demand(kHomeShard, readmission)) != 1U)
       throw;
   }
@@ -139,7 +136,6 @@ int add_shard(Environment& environment, Cluster& store, const Addition& addition
   const ListedShard* known = before.find(shard.id);
   check_new_shard(before, shard);
   added.check_loyalty(home);
-  added.check_versions(store);
   if (known != nullptr && known->cluster == 0)
     check_same_backup(environment, shards, shard, addition.is_forced);
   if (before.shards.size() == 1 && !addition.is_forced) check_requests(store, home);

@@ -37,7 +37,6 @@ class Moving {
   void carry_out(const Shares& shares) {
     if (options_.is_dry_run) environment_.print(sizes().describe(shares));
     if (map_.shards.size() == 1) return;
-    check_versions();
     if (!missing(shares).empty()) check_room(shares);
     if (!options_.is_dry_run) await(submit(shares), shares);
   }
@@ -103,16 +102,6 @@ class Moving {
           text.empty() ? "" : "\n", slot, in_quotes(key), time_as_text(options_.pause_max));
     }
     return text;
-  }
-
-  void check_versions() const {
-    for (const Fields& row : rows_) {
-      const auto* shard = map_.find(ShardId(row.number("shard")));
-      const bool is_up = shard != nullptr && shard->fields.number("leader") != 0;
-      if (!options_.may_evict || !is_up || row.fields.contains("room_limit")) continue;
-      throw Failure(fmt::format("--allow-eviction needs a newer version on all nodes of shard {}",
-                                shard->id.value()));
-    }
   }
 
   // Throws if a shard lacks the memory for its slots. Checks twice, because a memory limit that was

@@ -34,7 +34,6 @@ class Replacing {
     const ListedShard* lost = before_.find(id_);
     if (lost == nullptr) throw Failure(fmt::format("the store has no shard {}", id_.value()));
     added_.check_loyalty(*before_.find(kHomeShard));
-    added_.check_versions(store_);
     check_data(*lost);
     if (id_ == kHomeShard) {
       replace_home();
@@ -119,13 +118,12 @@ class Replacing {
     const ListedShard* own = map.find(id);
     if (own == nullptr || is_stopped_as(*own, kv::StopReason::kReplaced)) return;
     check_gone(*map.find(kHomeShard));
-    const auto version = own->fields.maybe_number("catalog_version");
-    if (!version) throw Failure(fmt::format("upgrade the nodes of shard {} first", id.value()));
+    const std::uint64_t version = own->fields.number("catalog_version");
     std::string catalog = text_in(survivor.demand(cluster, {"SHARD", "CATALOG"}));
     survivors.ids.push_back(id);
-    if (*version <= survivors.version) return;
+    if (version <= survivors.version) return;
     survivors.catalog = std::move(catalog);
-    survivors.version = *version;
+    survivors.version = version;
     survivors.lists_newcomer = map.find(kHomeShard)->cluster == added_.shard().cluster;
   }
 

@@ -14,7 +14,7 @@ namespace holdfast::tools {
 namespace {
 
 void take_slot_bytes(const Fields& told, const std::string& field, StoreBytes& bytes) {
-  const auto& pairs = client::items_in(told.fields.at(field));
+  const auto& pairs = told.items(field);
   for (std::size_t at = 0; at + 1 < pairs.size(); at += 2) {
     const std::uint64_t slot = client::number_in(pairs[at]).value_or(kSlotCount);
     if (slot < kSlotCount) bytes.of_slot[slot] = client::number_in(pairs[at + 1]).value_or(0);
@@ -42,12 +42,13 @@ ShardSizes::ShardSizes(Environment& environment, Cluster& entry, client::ShardMa
     Fields& told = told_[shard.id] = row == moves.end() ? Fields() : *row;
     try {
       told = Fields::of_pairs(store.at(shard.id).demand({"SHARD", "SIZES"}, briefly));
+    } catch (const TooOld&) {
+      throw;
     } catch (const Interrupted&) {
       throw;
     } catch (const Failure& failure) {
-      doubt_ = fmt::format(
-          "shard {} does not tell the sizes of its slots: {}", shard.id.value(),
-          told.fields.contains("room_limit") ? failure.what() : "it needs a newer version");
+      doubt_ = fmt::format("shard {} does not tell the sizes of its slots: {}", shard.id.value(),
+                           failure.what());
     }
     take_slots(shard, told);
   }

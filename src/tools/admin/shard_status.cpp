@@ -97,21 +97,15 @@ std::string refusal_of_entry(Cluster& store, Duration timeout) {
 }  // namespace
 
 int show_shards(Environment& environment, Cluster& store, bool json, Duration timeout) {
-  client::ShardMap map = ShardedStore(environment, store, timeout).look();
-  // `rows` is empty if the user lacks the permission for SHARD MOVES.
-  std::vector<Fields> rows = Fields::of_rows(store.call({"SHARD", "MOVES"}, {.patience = timeout}));
-  MoveProgress moves(rows);
+  const client::ShardMap map = ShardedStore(environment, store, timeout).look();
+  // There are no moves to show if the user lacks the permission for SHARD MOVES.
+  MoveProgress moves(Fields::of_rows(store.call({"SHARD", "MOVES"}, {.patience = timeout})));
   const std::string moving = moves.text();
   boost::json::array array;
   std::string table =
       fmt::format(kShardColumns, "SHARD", "SLOTS", "UP", "LEADER", "KEYS", "MEMORY", "RANGES");
   std::string losses;
-  for (ListedShard& shard : map.shards) {
-    // Release 0.4.0 reports `lost_slots` only in SHARD MOVES, so copy the field from there.
-    for (Fields& row : rows) {
-      if (row.number("shard") == shard.id.value())
-        shard.fields.fields["lost_slots"] = row.fields["lost_slots"];
-    }
+  for (const ListedShard& shard : map.shards) {
     array.push_back(shard_as_json(shard, moves));
     table += shard_as_line(shard);
     losses += losses_of(shard);

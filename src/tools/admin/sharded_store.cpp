@@ -110,7 +110,7 @@ resp::Value ShardedStore::demand(Cluster& cluster, const Words& words) const {
       throw Failure(*error_in(reply), *error_in(reply));
     environment_.pause(std::chrono::milliseconds(30));
   }
-  throw Failure("a node runs a version of Holdfast that is too old for this; upgrade all nodes");
+  throw TooOld(client::old_rules_refusal());
 }
 
 client::ShardMap ShardedStore::await_agreement(const std::function<bool(const ShardMap&)>& is_done,

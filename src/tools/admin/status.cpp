@@ -171,8 +171,10 @@ std::vector<Row> ask_all(Environment& environment, const Endpoints& endpoints, b
     try {
       Cluster cluster(environment, {{address}, endpoints.access});
       cluster.accept_shards();
-      rows.push_back({address, Fields::of_pairs(cluster.open(address, false).link.demand(question)),
-                      cluster.shard()});
+      Link link = cluster.open(address, false).link;
+      const Fields status = Fields::of_pairs(link.demand(question));
+      client::refuse_old_node(link, status.number("rules_known"));
+      rows.push_back({address, status, cluster.shard()});
     } catch (const Failure& failure) {
       rows.push_back({address,
                       std::unexpected(failure.cause_at(address)),

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <iterator>
 
+#include "base/version.hpp"
 #include "health/busy.hpp"
 
 namespace holdfast::tools {
@@ -36,14 +37,17 @@ std::string advice_for(const Failure& failure) {
 
 Testimony view_at(Link& link) {
   auto view = health::decode_view(text_in(link.demand({"RAFT", "HEALTH", "RAW"}, kDoctorPatience)));
-  if (view) return std::move(*view);
-  return std::unexpected(NoView{"its reply to RAFT HEALTH is malformed", "Upgrade this program."});
+  if (!view)
+    return std::unexpected(
+        NoView{"its reply to RAFT HEALTH is malformed", "Upgrade this program."});
+  client::refuse_old_node(link, view->own().raft.rules_known);
+  return std::move(*view);
 }
 
 NoView no_view(const Failure& failure, const Address& address) {
-  if (failure.error().code == ErrorCode::kUnknownSubcommand) {
-    return {.cause = "it runs an earlier version, which only `holdfast status` can ask",
-            .advice = "Upgrade it.",
+  if (dynamic_cast<const TooOld*>(&failure) != nullptr) {
+    return {.cause = "it runs a release before 0.7.0",
+            .advice = std::string(kHowToUpgrade) + ".",
             .has_replied = true,
             .is_too_old = true};
   }
@@ -133,8 +137,6 @@ class MemberVisit {
 
   void cannot_ask(const Address& address, const NoView& failure, std::string_view setting) {
     const std::uint64_t id = member_.id.value();
-    if (failure.is_too_old)
-      return note(fmt::format("Node {} was not asked: {}.", id, failure.cause));
     // Report a refused login as a difference in settings. The usual comparison of settings can't
     // find it, because nodes tell each other nothing about their passwords.
     if (failure.refuses_login) {
@@ -146,7 +148,7 @@ class MemberVisit {
     add("no_answer",
         fmt::format("Node {} runs, but a client here can't use it at {}: {}.", id,
                     address.to_string(), failure.cause),
-        with_setting(failure.advice, setting));
+        failure.is_too_old ? failure.advice : with_setting(failure.advice, setting));
   }
 
   void leads_elsewhere(const Address& address, NodeId other, std::string_view setting) {

@@ -16,11 +16,10 @@ namespace {
 constexpr auto kWaitPause = std::chrono::milliseconds(100);
 constexpr auto kWaitProgressPause = std::chrono::seconds(2);
 
-// Describes a running rebuild of the node's search indexes. Empty if there is none, or if the node
-// is too old for RAFT HEALTH.
+// Describes a running rebuild of the node's search indexes. Empty if there is none, or if the user
+// may not run RAFT HEALTH.
 std::string trouble_of_indexes(Link& link) {
   const resp::Value reply = link.call({"RAFT", "HEALTH", "RAW"});
-  if (std::holds_alternative<resp::Value::Error>(reply.value)) return {};
   const auto view = health::decode_view(text_in(reply));
   if (!view || !view->own().indexes.is_rebuilding) return {};
   return health::rebuilding_text(view->own().indexes);
@@ -34,8 +33,8 @@ bool is_changing_vote(const Fields& member) {
   return member.text("standing") == "becoming-voter" || member.text("standing") == "leaving";
 }
 
-// Finds out which members have caught up. Each member is asked directly, which works with every
-// server version and avoids stale reports about a process that has since exited.
+// Finds out which members have caught up. Each member is asked directly, which avoids stale reports
+// about a process that has since exited.
 class Readiness {
  public:
   Readiness(Cluster& cluster, std::string label) : cluster_(cluster), label_(std::move(label)) {}

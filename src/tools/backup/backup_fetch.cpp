@@ -242,8 +242,10 @@ std::string download_snapshot(Environment& environment, Cluster& cluster,
 // dropped from the buffer.
 class PassingFile final : public ReadOnlyFile {
  public:
-  PassingFile(SnapshotDownload& download, const std::function<void(std::string_view)>& out)
-      : download_(download), out_(out) {}
+  explicit PassingFile(
+      SnapshotDownload& download,
+      std::function<void(std::string_view)> out = [](std::string_view) {})
+      : download_(download), out_(std::move(out)) {}
 
   storage::IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
     constexpr std::uint64_t kPassedAtOnceMin = 256 << 10;
@@ -264,7 +266,7 @@ class PassingFile final : public ReadOnlyFile {
 
  private:
   SnapshotDownload& download_;
-  const std::function<void(std::string_view)>& out_;
+  std::function<void(std::string_view)> out_;
   std::uint64_t passed_ = 0;
   std::string held_;
 };
@@ -272,8 +274,7 @@ class PassingFile final : public ReadOnlyFile {
 // Compresses the download into `draft`. A node with cold values sends uncompressed blocks, because
 // it must know the file's size in advance.
 void save_compressed(SnapshotDownload& download, storage::SnapshotDraft& draft) {
-  const std::function<void(std::string_view)> drop = [](std::string_view) {};
-  PassingFile file(download, drop);
+  PassingFile file(download);
   const std::string name = "the snapshot";
   storage::SnapshotEncoder encoder(or_throw(storage::read_snapshot_header(file, name)).header);
   written(draft.append(encoder.header()));
@@ -328,13 +329,11 @@ DraftedBackup fetch_backup(Environment& environment, Cluster& cluster,
 void read_newest_snapshot(Environment& environment, Cluster& cluster, Link& link,
                           const std::function<void(storage::File&)>& read) {
   SnapshotDownload download(environment, cluster, link);
-  const std::function<void(std::string_view)> drop = [](std::string_view) {};
-  PassingFile file(download, drop);
+  PassingFile file(download);
   read(file);
 }
 
-// Tells the cluster that a backup was saved, for its health checks. The reply is ignored, because
-// releases that don't know this request answer with an error.
+// Tells the cluster that a backup was saved, for its health checks. An error reply is ignored.
 void report_saved(Environment& environment, Cluster& cluster) {
   constexpr auto kReportTime = std::chrono::seconds(5);
   try {
@@ -353,11 +352,10 @@ std::pair<std::string, BackupSummary> stream_backup(
     Environment& environment, Cluster& cluster, const std::function<void(std::string_view)>& out) {
   BackupSummary summary;
   std::string source = download_snapshot(environment, cluster, [&](SnapshotDownload& download) {
-    const std::function<void(std::string_view)> write = [&](std::string_view bytes) {
+    PassingFile file(download, [&](std::string_view bytes) {
       download.insist();
       out(bytes);
-    };
-    PassingFile file(download, write);
+    });
     try {
       summary = verify_arrival(environment, download.link(), file, "the snapshot");
     } catch (const LinkLost& lost) {

@@ -129,9 +129,7 @@ class DraftSink final : public StoreSink {
 // no slot changes its owner meanwhile.
 SlotHold hold_moves(Environment& environment, Store& store, const std::vector<ShardId>& shards,
                     bool is_needed) {
-  const auto is_planned = [](Fields row) {
-    return !client::items_in(row.fields["coming"]).empty();
-  };
+  const auto is_planned = [](const Fields& row) { return !row.items("coming").empty(); };
   const auto has_plan = [&] {
     try {
       const auto moves =

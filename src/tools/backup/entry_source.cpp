@@ -6,7 +6,6 @@
 #include <ranges>
 
 #include "kv/core/batch.hpp"
-#include "kv/core/rules.hpp"
 
 namespace holdfast::tools {
 
@@ -33,29 +32,12 @@ struct Refusal : LinkLost {
   using LinkLost::LinkLost;
 };
 
-resp::Value accept_reply(resp::Value reply) {
+resp::Value ask_node(Link& link, const Words& words, Duration time = Link::kSilenceMax) {
   using enum resp::ErrorCode;
-  if (is_error(reply, kUnknownSubcommand)) {
-    throw Refusal("it has no command RAFT ENTRIES; --follow needs Holdfast 0.3.0 or later");
-  }
+  resp::Value reply = link.call(words, time);
   if (is_error(reply, kNoPermission) || is_error(reply, kNoAuth)) throw Refusal(*error_in(reply));
   if (reply.is_error()) throw LinkLost(*error_in(reply));
   return reply;
-}
-
-resp::Value ask_node(Link& link, const Words& words, Duration time = Link::kSilenceMax) {
-  return accept_reply(link.call(words, time));
-}
-
-// Releases up to 0.6.0 don't know the words of `caveat`, so they are asked again without them.
-resp::Value ask_with_caveat(Link& link, const Words& words, const Words& caveat) {
-  Words all = words;
-  all.insert(all.end(), caveat.begin(), caveat.end());
-  resp::Value reply = link.call(all, Link::kSilenceMax);
-  const std::string* error = error_in(reply);
-  if (error != nullptr && (error->contains("syntax error") || error->contains("wrong number")))
-    return ask_node(link, words);
-  return accept_reply(std::move(reply));
 }
 
 std::string describe_owner(const ArchivePosition& head) {
@@ -72,8 +54,9 @@ bool has_unknown_header(const replica::EntryView& entry) {
 
 NodeEntries ask_entries(Link& link, Index first, const ArchivePosition& head) {
   constexpr std::size_t kEntriesAt = 4;
-  const resp::Value reply =
-      ask_with_caveat(link, {"RAFT", "ENTRIES", std::to_string(first.value())}, head.caveat);
+  Words words{"RAFT", "ENTRIES", std::to_string(first.value())};
+  words.insert(words.end(), head.caveat.begin(), head.caveat.end());
+  const resp::Value reply = ask_node(link, words);
   const auto& items = items_in(reply);
   if (items.size() <= kEntriesAt) throw LinkLost("unexpected reply to RAFT ENTRIES");
   NodeEntries answer{.cluster = client::cluster_id_in(items[0]).value_or(0),
@@ -93,12 +76,6 @@ NodeEntries ask_entries(Link& link, Index first, const ArchivePosition& head) {
       throw Refusal("its log has an unknown format; --follow needs a newer version of Holdfast");
   }
   return answer;
-}
-
-// Whether the node's reply to RAFT ENTRIES has the cluster time. Before release 0.4.0, it had
-// wall-clock time.
-bool tells_cluster_time(const Cluster::Node& node) {
-  return kv::has(node.status.number("rules_known"), kv::feature::kEntryTimes);
 }
 
 Refusal was_set_back(std::string_view sign) {
@@ -125,6 +102,17 @@ void check_history(Link& link, const ArchivePosition& head) {
       fmt::format("its entry {} differs from that in the archive", head.last.value()));
 }
 
+// Returns a cluster time up to which the node's log is complete:
+// 1. A linearizable read (DBSIZE) brings the node's cluster time up to date.
+// 2. That time is fetched.
+// 3. A second read ensures that the node has all entries committed before that time.
+std::uint64_t confirm_time(Link& link, const ArchivePosition& head) {
+  ask_node(link, {"DBSIZE"}, kBarrierTime);
+  const std::uint64_t time_ms = ask_entries(link, Index(), head).unix_ms;
+  ask_node(link, {"DBSIZE"}, kBarrierTime);
+  return time_ms;
+}
+
 }  // namespace
 
 EntrySource::Delivery EntrySource::poll(const ArchivePosition& head, bool confirms) {
@@ -139,13 +127,13 @@ EntrySource::Delivery EntrySource::poll(const ArchivePosition& head, bool confir
           is_caught_up_ = false;
           check_history(node.link, head);
         }
-        Delivery delivery = read(node, head, confirms);
+        Delivery delivery = read(node.link, head, confirms);
         // If a newly chosen node has no new entries, it may be partitioned. So read again, this
         // time linearizably. If that fails, the next node is tried at once. Otherwise the archiver
         // could alternate between two partitioned nodes forever, without noticing that the majority
         // has compacted the missing entries.
         if (is_new && delivery.entries.empty() && !delivery.skip_to)
-          delivery = read(node, head, true);
+          delivery = read(node.link, head, true);
         checked_ = node.link.address();
         delivery.offset = {node.status.number("cluster_time_ms"),
                            node.status.number("clock_offset_ms")};
@@ -164,42 +152,15 @@ EntrySource::Delivery EntrySource::poll(const ArchivePosition& head, bool confir
   }
 }
 
-// Returns a cluster time up to which the node's log is complete:
-// 1. A linearizable read (DBSIZE) brings the node's cluster time up to date.
-// 2. That time is fetched.
-// 3. A second read ensures that the node has all entries committed before that time.
-std::uint64_t EntrySource::confirm(Cluster::Node& node, const ArchivePosition& head) {
-  ask_node(node.link, {"DBSIZE"}, kBarrierTime);
-  std::uint64_t time_ms = ask_entries(node.link, Index(), head).unix_ms;
-  if (!tells_cluster_time(node)) {
-    // This old node reports its wall clock, which may be ahead of the cluster time. Apply two caps:
-    // 1. Our own wall clock.
-    // 2. The last confirmed timestamp plus 110% of the interval since that confirmation.
-    // The second holds because cluster time runs at most 10% faster than real time.
-    time_ms = std::min(time_ms, environment_.unix_ms());
-    if (confirmed_) {
-      const auto passed_ms =
-          (environment_.now() - confirmed_->first) / std::chrono::milliseconds(1);
-      time_ms = std::min(time_ms, std::max(confirmed_->second, head.last_ms) +
-                                      static_cast<std::uint64_t>(passed_ms + passed_ms / 10));
-    }
-  }
-  confirmed_ = {environment_.now(), time_ms};
-  ask_node(node.link, {"DBSIZE"}, kBarrierTime);
-  return time_ms;
-}
-
-EntrySource::Delivery EntrySource::read(Cluster::Node& node, const ArchivePosition& head,
-                                        bool confirms) {
-  Link& link = node.link;
+EntrySource::Delivery EntrySource::read(Link& link, const ArchivePosition& head, bool confirms) {
   // Ask for the shard number again, because the cluster may have become a shard since this
   // connection was opened.
   if (confirms && !cluster_.shard())
     cluster_.group().shard = client::shard_in(link.call({"RAFT", "ID"}, kBarrierTime));
   const Index next = head.log ? head.last.next() : Index();
-  const std::uint64_t confirmed_ms = confirms && is_caught_up_ ? confirm(node, head) : 0;
+  const std::uint64_t confirmed_ms = confirms && is_caught_up_ ? confirm_time(link, head) : 0;
   NodeEntries answer = ask_entries(link, next, head);
-  if (tells_cluster_time(node)) cluster_ms_ = answer.unix_ms;
+  cluster_ms_ = answer.unix_ms;
   if (next < answer.first_in_log) {
     // The node's log does not reach back to `next`, so the archive may have to skip ahead. Only an
     // up-to-date node may decide how far. This linearizable read throws if the node has no quorum.
@@ -238,9 +199,8 @@ void EntrySource::note_success(const Link& link, const ArchivePosition& head) {
 
 EntrySource::Delivery EntrySource::end_round(const LinkLost& lost) {
   const bool may_pass = round_.refusals + round_.gaps < cluster_.group().addresses().size();
-  if (!has_worked_ && lost.error().code == resp::ErrorCode::kUnknownCommand) {
-    throw Failure(fmt::format("{}; --follow needs Holdfast 0.3.0 or later", lost.what()));
-  }
+  if (!has_worked_ && lost.error().code == resp::ErrorCode::kUnknownCommand)
+    throw Failure(lost.what());
   if (round_.gaps == 0 && round_.refusals > 0 && !(may_pass && has_worked_)) {
     throw Failure(fmt::format("no node can continue the archive: {}", lost.what()));
   }

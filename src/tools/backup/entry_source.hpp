@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "tools/backup/archive_format.hpp"
 #include "tools/common/environment.hpp"
@@ -40,7 +39,7 @@ class EntrySource {
   // Delivery if all fail. With `confirms`, it also tries to set Delivery::complete_ms. Throws
   // Failure if retrying can't help.
   Delivery poll(const ArchivePosition& head, bool confirms);
-  // A time that the cluster has reached; zero if no node has reported a reliable time.
+  // A time that the cluster has reached; zero if no node has answered yet.
   std::uint64_t cluster_ms() const { return cluster_ms_; }
 
  private:
@@ -51,10 +50,7 @@ class EntrySource {
     Delivery after_gap = {};
   };
 
-  // Waits until the node is up to date. Returns a cluster time T such that the node knows all
-  // entries committed before T.
-  std::uint64_t confirm(Cluster::Node& node, const ArchivePosition& head);
-  Delivery read(Cluster::Node& node, const ArchivePosition& head, bool confirms);
+  Delivery read(Link& link, const ArchivePosition& head, bool confirms);
   void note_success(const Link& link, const ArchivePosition& head);
   Delivery end_round(const LinkLost& lost);
 
@@ -68,8 +64,6 @@ class EntrySource {
   std::string reported_;  // the last notice
   std::optional<Instant> gap_since_;
   std::uint64_t cluster_ms_ = 0;
-  // When confirm() last ran, and the cluster time that it found.
-  std::optional<std::pair<Instant, std::uint64_t>> confirmed_;
 };
 
 }  // namespace holdfast::tools

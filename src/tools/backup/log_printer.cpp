@@ -62,9 +62,7 @@ void add_commands(const kv::CommandBatch& batch, Content& content, boost::json::
       content.text += fmt::format(" \"{}\"", readable(arg));
       words.emplace_back(readable(arg));
     }
-    // The first release called the source "origin".
     commands.emplace_back(boost::json::object{{"source", batch.source.value()},
-                                              {"origin", batch.source.value()},
                                               {"epoch", batch.epoch.value()},
                                               {"seq", batch.first_seq + i},
                                               {"database", placed.database},
@@ -103,9 +101,7 @@ Content describe_batch(std::string_view payload) {
                  [&](const kv::OpenEpoch& open) {
                    content.text +=
                        fmt::format("\n           node {} opens an epoch", open.source.value());
-                   commands.push_back({{"source", open.source.value()},
-                                       {"origin", open.source.value()},
-                                       {"opens_epoch", true}});
+                   commands.push_back({{"source", open.source.value()}, {"opens_epoch", true}});
                  },
                  [&](const kv::RaiseRules& raise) {
                    content.text +=

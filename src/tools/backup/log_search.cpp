@@ -1,7 +1,8 @@
 #include "tools/backup/log_search.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
-#include <cctype>
 
 #include "kv/index/index_commands.hpp"
 #include "kv/request/transaction.hpp"
@@ -18,7 +19,7 @@ constexpr kv::Categories kDangerousForKeys = kv::categories({"keyspace", "danger
 bool has_word(std::string_view text, std::string_view word) {
   const auto is_in_word = [&](std::size_t at) {
     return at < text.size() &&
-           (std::isalnum(static_cast<unsigned char>(text[at])) != 0 || text[at] == '_');
+           (absl::ascii_isalnum(static_cast<unsigned char>(text[at])) || text[at] == '_');
   };
   for (auto at = text.find(word); at != std::string_view::npos; at = text.find(word, at + 1)) {
     if ((at == 0 || !is_in_word(at - 1)) && !is_in_word(at + word.size())) return true;

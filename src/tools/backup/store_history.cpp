@@ -1,6 +1,7 @@
 #include "tools/backup/store_history.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -130,10 +131,8 @@ std::string StoreHistory::describe() const {
 }
 
 std::string name_shards(const std::set<ShardId>& shards) {
-  std::string numbers;
-  for (const ShardId shard : shards)
-    numbers += (numbers.empty() ? "" : ", ") + std::to_string(shard.value());
-  return (shards.size() == 1 ? "shard " : "shards ") + numbers;
+  return fmt::format("{} {}", shards.size() == 1 ? "shard" : "shards",
+                     fmt::join(shards | std::views::transform(&ShardId::value), ", "));
 }
 
 }  // namespace holdfast::tools

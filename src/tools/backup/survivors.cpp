@@ -41,6 +41,8 @@ std::optional<std::string> failure_of(const Work& work) {
     return std::nullopt;
   } catch (const TooNew&) {
     throw;
+  } catch (const TooOld&) {
+    throw;
   } catch (const Interrupted&) {
     throw;
   } catch (const Failure& failure) {
@@ -52,12 +54,7 @@ Survivor examine_survivor(Cluster& cluster, const Address& address) {
   Cluster::Node node = cluster.open(address);
   if (node.is_unborn) throw Failure(node.link.name() + ": it has no data");
   const Fields status = Fields::of_pairs(node.link.demand({"RAFT", "STATUS"}));
-  const auto last_term = status.maybe_number("last_term");
-  if (!last_term) {
-    throw Failure(node.link.name() +
-                  ": it runs a version before 0.6.0; stop it, and save its folder with --data");
-  }
-  return {address, status.number("id"), {*last_term, status.number("last_index")}};
+  return {address, status.number("id"), {status.number("last_term"), status.number("last_index")}};
 }
 
 // Tests for a quorum with DBSIZE. Without a quorum, lists the reachable nodes. By then

@@ -29,6 +29,8 @@ using client::LinkLost;
 using client::number_in;
 using client::Store;
 using client::text_in;
+using client::texts_in;
+using client::TooOld;
 using client::Words;
 
 namespace bucket {

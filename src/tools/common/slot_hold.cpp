@@ -14,17 +14,15 @@ Words hold_request() {
 // Pauses the shard's slot moves with SHARD HOLD, and retries until no slot is in the middle of
 // changing its owner (a handover). SHARD HOLD goes through the log, so the node that has answered
 // it knows of every handover that began earlier.
-void hold_and_await_handover(Environment& environment, Cluster& shard) {
+void hold_and_await_handover(Cluster& shard) {
   shard.run({}, [&](Cluster::Node& node) {
     const resp::Value held = node.link.call(hold_request());
-    if (held.is_error() && !resp::classify_error(*error_in(held)).is_passing()) return;
     if (is_error(held, resp::ErrorCode::kDiskFull)) return;  // a full shard can't move slots
-    node.link.throw_if_error(held, "SHARD HOLD");
+    node.link.throw_if_passing(held);
+    if (held.is_error()) return;
     for (const Fields& row : Fields::of_rows(node.link.call({"SHARD", "MOVES"}))) {
       if (row.number("shard") != shard.shard().value() || row.number("sending") == 0) continue;
       if (row.number("handing_over") != 0) throw LinkLost("slots are changing their shard");
-      // Release 0.4.0 does not report handovers. Wait a second, in case one is in progress.
-      if (!row.fields.contains("handing_over")) environment.pause(std::chrono::seconds(1));
     }
   });
 }
@@ -52,7 +50,7 @@ SlotHold::SlotHold(Environment& environment, const std::vector<Cluster*>& shards
             own.pause(std::chrono::seconds(1));
         }));
   }
-  for (Cluster* shard : shards) hold_and_await_handover(environment, *shard);
+  for (Cluster* shard : shards) hold_and_await_handover(*shard);
   // Wait until all shards agree on the slot owners, because a shard that took no part in a move
   // learns of it late. The wait has a deadline, because a partitioned shard would never agree.
   const Instant end = environment.now() + stretched(std::chrono::seconds(5));

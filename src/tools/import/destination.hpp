@@ -68,8 +68,7 @@ inline Origin origin_of_redis(std::string_view version) {
 }
 
 // The advice that is appended to an error about data that Holdfast can't store.
-inline constexpr const char* kHowToLeaveOut =
-    ". --leave-out-unsupported goes on without it; --skip-unsupported also skips writes that fail";
+inline constexpr const char* kHowToLeaveOut = ". --leave-out-unsupported goes on without it";
 
 // A callback for data that Holdfast can't store. It returns true to skip the data and continue. If
 // it returns false for a command, the command is sent unchanged, so that the target rejects it.
@@ -90,9 +89,9 @@ class Destination {
 struct Target {
   std::size_t value_bytes_max = 64 << 20;
   std::uint32_t databases = kv::kDatabasesMax;
-  // False if the target is too old for the IMPORT commands, or the user may not run them.
+  // False if the user may not run the IMPORT commands.
   bool takes_import_commands = true;
-  bool takes_insert = true;  // the same for IMPORT INSERT
+  bool takes_insert = true;  // the same for IMPORT INSERT, which also needs kImportInsert
 };
 
 // The import follows this policy when a key already exists in the target. The policy applies to

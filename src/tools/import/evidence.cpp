@@ -35,11 +35,8 @@ bool has_fitting_master(const ImportRecord& record, const SourceView& source, co
 // that data, as after a restart.
 bool may_replace_copy(const Position& stored, const Source& source, const SourceInfo& about,
                       bool has_moved) {
-  // Without a stored position, either nothing was copied yet, or the target's release is too old
-  // to store a position.
-  // - With one master, either may be true. So assume that an empty source has lost its data.
-  // - With several masters (slots() is not empty), nothing was copied yet, because old releases
-  //   can't import such a source. So accept the source.
+  // Without a stored position, nothing was copied yet, but the target may have its earlier data. A
+  // single server that is empty must not replace that data. One of several masters may be empty.
   if (stored.id.empty()) return !about.is_empty || !source.slots().empty();
   if (about.has_passed(stored)) return true;
   if (stored.id == about.position().id) {
@@ -68,18 +65,12 @@ ImportRecord::Master::Master(const Fields& status)
                 database_named(status.text("into-database"))} {}
 
 ImportRecord::ImportRecord(const Fields& status)
-    : phase(status.text("phase")),
-      url(status.text("source")),
-      number(status.number("owner")),
-      has_memory(status.fields.contains("earlier-sources")) {
-  if (const auto rows = status.fields.find("masters"); rows != status.fields.end()) {
-    for (const Fields& row : Fields::of_rows(rows->second)) masters.emplace_back(row);
-  }
+    : phase(status.text("phase")), url(status.text("source")), number(status.number("owner")) {
+  for (const resp::Value& row : status.items("masters"))
+    masters.emplace_back(Fields::of_pairs(row));
   if (masters.empty()) masters.emplace_back(status);
-  if (!has_memory) return;
-  for (const resp::Value& item : items_in(status.fields.at("earlier-sources"))) {
+  for (const resp::Value& item : status.items("earlier-sources"))
     earlier_urls.push_back(text_in(item));
-  }
 }
 
 bool ImportRecord::is_of(const SourceView& source) const {

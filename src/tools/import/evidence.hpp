@@ -24,7 +24,6 @@ struct ImportRecord {
     std::string name;  // as given to IMPORT BEGIN; empty if the source is a single server
     Position position;
     std::uint32_t database;
-    // `snapshot` and `databases` are reported only if ImportRecord::has_memory is true.
     Position snapshot;
     DatabaseChoice databases;  // `databases.source` is valid only if `snapshot` is set
   };
@@ -51,9 +50,6 @@ struct ImportRecord {
   std::string url;  // empty if the target remembers no import
   std::uint64_t number;
   std::vector<Master> masters;  // at least one
-  // Whether the shard runs a Holdfast release that remembers past imports. Only those releases
-  // support `earlier_urls`, IMPORT BEGIN … IF, and IMPORT STEP … SNAPSHOT.
-  bool has_memory;
   Words earlier_urls;
 };
 

@@ -173,7 +173,7 @@ class Survey : Destination {
       throw Failure(
           "the input has " + std::to_string(unsupported_) +
           " keys, commands or other things that Holdfast can't store. --leave-out-unsupported "
-          "imports the rest, and lists them, as --skip-unsupported does");
+          "imports the rest, and lists them");
     }
     check_limits(node, target_, largest_);
   }
@@ -505,7 +505,7 @@ int FileImport::send(Cluster& cluster) {
     importer.report_error(
         std::to_string(held.count_unheld()) +
         " expiries had passed and took effect at once, so keys that were renewed later are "
-        "missing. To hold expiries back, all nodes must be upgraded, and the user needs +import");
+        "missing. To hold expiries back, the user needs +import");
   };
   return importer.run([&] {
     bool is_whole = false;
@@ -539,8 +539,7 @@ LeaveOut leave_out_if_allowed(Environment& environment, const Options& options) 
 
 int import_files(Environment& environment, std::vector<InputFile> files, Cluster& cluster,
                  const Options& options) {
-  const Target target =
-      cluster.run({}, [&](Cluster::Node& node) { return examine_target(environment, node.link); });
+  const Target target = examine_target(cluster);
   FileImport job(environment, std::move(files), target, options);
   before_any_change([&] { job.check(cluster); });
   return job.send(cluster);

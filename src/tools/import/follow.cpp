@@ -13,14 +13,12 @@ namespace {
 using namespace std::chrono_literals;
 
 // Builds IMPORT BEGIN. Its IF clause makes it fail unless the shard is still in the state of
-// `record`. Older targets don't support that clause.
+// `record`.
 Words import_begin_words(TargetShards& shards, std::size_t shard, const ImportRecord& record,
                          const SourceView& source, Plan plan, const Options& options) {
   Words words{"IMPORT", "BEGIN", source.url};
   if (plan == Plan::kReplace) words.emplace_back("REPLACE");
-  if (record.has_memory) {
-    words.insert(words.end(), {"IF", record.phase, std::to_string(record.number)});
-  }
+  words.insert(words.end(), {"IF", record.phase, std::to_string(record.number)});
   if (const auto target = options.databases.target)
     words.insert(words.end(), {"INTO", std::to_string(*target)});
   if (shards[shard].shard()) words.insert(words.end(), {"SLOTS", shards.slots_of(shard).text()});
@@ -85,19 +83,8 @@ Plan FollowedImport::plan(const ImportRecord& record) {
 }
 
 void FollowedImport::examine_both_sides() {
-  target_ = shards_.home().run(
-      {}, [&](Cluster::Node& node) { return examine_target(environment_, node.link); });
-  if (!target_.takes_import_commands) {
-    throw Failure(
-        "to follow a server, all nodes must run Holdfast 0.3 or later, and the user needs +import");
-  }
-  const auto takes_target = [&](Cluster& shard) {
-    return shard.run({}, [&](Cluster::Node& node) {
-      return has_feature(environment_, node.link, kv::feature::kImportTarget);
-    });
-  };
-  if (options_.databases.target && !std::ranges::all_of(shards_, takes_target))
-    throw Failure("to follow with --target-database, all nodes must run Holdfast 0.5 or later");
+  target_ = examine_target(shards_.home());
+  if (!target_.takes_import_commands) throw Failure("to follow a server, the user needs +import");
   const ImportRecord record(shards_.home(), kUntilItServes);
   try {
     source_ = look_at_source(environment_, server_, options_);
@@ -107,8 +94,6 @@ void FollowedImport::examine_both_sides() {
           "--follow and --switch-over, it copies the keys once. For a copy that stays up to date, "
           "see docs/standby.md");
     }
-    if (source_.masters.size() > 1 && !record.has_memory)
-      throw Failure("to follow a Redis Cluster, all nodes must run Holdfast 0.4 or later");
     board_.emplace(environment_, source_.masters.size());
     const bool resumes = plan(record) == Plan::kResume;
     for (std::size_t index = 0; const SourceView::Master& master : source_.masters) {
@@ -254,7 +239,7 @@ int copy_hosted_server(Environment& environment, SourceView& source, TargetShard
     // rerun with --replace would delete the target's data if the source allows PSYNC by then. For
     // a remembered source, --replace deletes nothing.
     const ImportRecord record(home);
-    if (record.has_memory && !record.is_active()) {
+    if (!record.is_active()) {
       home.demand(import_begin_words(shards, 0, record, source, Plan::kFill, options));
       home.demand({"IMPORT", "END"});
     }

@@ -42,9 +42,7 @@ void note_declined(const Pipeline::Command& command, std::vector<DeclinedKey>& k
   resp::ReplyParser parser(resp::ReplyLimits{.bulk_bytes_max = INT32_MAX});
   parser.feed(command.request);
   CHECK(parser.next() == resp::ReplyParser::Event::kReply);
-  const resp::Value request = parser.take();
-  Words words;
-  for (const resp::Value& word : items_in(request)) words.push_back(text_in(word));
+  const Words words = texts_in(parser.take());
   if (words[0] == "RENAMENX") {
     keys.push_back({.database = command.database, .name = words[2], .temporary = words[1]});
   } else if (words[0] == "IMPORT") {
@@ -195,11 +193,6 @@ void Importer::greet(Cluster::Node& node) {
     node.link.demand({"SELECT", std::to_string(selected_.highest)});
     node.link.demand({"SELECT", "0"});
   }
-  // If the target runs an old release, use no session, and so no batches in transactions. Old
-  // releases don't roll back a transaction at a limit, so a failed batch could not be retried.
-  if (session_.id.empty() && !kv::has(node.status.number("rules"), kv::feature::kImport)) {
-    session_.is_possible = false;
-  }
   if (session_.is_possible && session_.id.empty()) open_session(node.link);
   // Without a session, the import can't fail over to another node, so allow a busy node more time.
   if (!session_.is_possible) node.link.notice_hangs(std::chrono::seconds(30), {});
@@ -210,7 +203,7 @@ void Importer::open_session(Link& link) {
   const auto takes = [&](const Words& words) {
     resp::Value reply = link.call(words);
     if (!reply.is_error()) return std::optional(text_in(reply));
-    if (resp::classify_error(*error_in(reply)).is_passing()) link.throw_if_error(reply, words[0]);
+    link.throw_if_passing(reply);
     session_.is_possible = false;
     return std::optional<std::string>();
   };

@@ -1,5 +1,7 @@
 #include "tools/import/index_description.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <array>
 
@@ -65,7 +67,7 @@ void read_described_attribute(const resp::Value& reply, DescribedAttribute& attr
     const auto is_any = [&](std::initializer_list<std::string_view> names) {
       return std::ranges::find(names, name) != names.end();
     };
-    const bool is_upper = std::ranges::none_of(name, [](char c) { return c >= 'a' && c <= 'z'; });
+    const bool is_upper = std::ranges::none_of(name, absl::ascii_islower);
     if (at + 1 == items.size() || (is_upper && !is_any({"WEIGHT", "SEPARATOR", "M"}))) {
       std::erase(name, '_');
       if (value != "0") attribute.flags.push_back(name);

@@ -22,7 +22,7 @@ std::optional<resp::Value> ask_about_search(Link& server, const Words& words,
   const std::string* error = error_in(reply);
   if (error == nullptr) return reply;
   if (lacks_command(reply) || is_error(reply, resp::ErrorCode::kNotInForce)) return std::nullopt;
-  if (resp::classify_error(*error).is_passing()) server.throw_if_error(reply, words[0]);
+  server.throw_if_passing(reply);
   indexes.refusal = *error;
   return std::nullopt;
 }
@@ -48,8 +48,7 @@ bool ask_holdfast_for_indexes(Link& server, std::uint32_t database, ServerIndexe
   const auto commands = ask_about_search(server, {"FT._DEFINITIONS"}, indexes);
   if (!commands) return false;
   for (const resp::Value& command : items_in(*commands)) {
-    Words words;
-    for (const resp::Value& word : items_in(command)) words.push_back(text_in(word));
+    const Words words = texts_in(command);
     if (words.size() < 3) throw Failure(server.name() + " sends a malformed list of indexes");
     if (words[0] == "FT.CREATE") {
       note_index(database, words, indexes);

@@ -154,11 +154,6 @@ class PagedValue {
     }
   }
 
-  static Words texts_in(const resp::Value& reply) {
-    Words texts(items_in(reply).size());
-    std::ranges::transform(items_in(reply), texts.begin(), text_in);
-    return texts;
-  }
   const resp::Value& item(const resp::Value& reply, std::size_t at) const {
     if (at >= items_in(reply).size()) fail();
     return items_in(reply)[at];

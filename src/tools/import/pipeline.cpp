@@ -23,9 +23,7 @@ void take_result(Pipeline::Command* command, const resp::Value& result) {
   const auto* number = std::get_if<std::int64_t>(&result.value);
   command->is_declined =
       number != nullptr ? *number == 0 : std::holds_alternative<resp::Value::Null>(result.value);
-  command->existing_keys.clear();
-  if (!command->place.may_keep_key) return;
-  for (const resp::Value& key : items_in(result)) command->existing_keys.push_back(text_in(key));
+  command->existing_keys = command->place.may_keep_key ? texts_in(result) : Words();
 }
 
 // Records a reply, or each result of EXEC, in the command that it belongs to. Returns true for an

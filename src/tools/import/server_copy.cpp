@@ -116,8 +116,7 @@ int copy_by_scanning(Environment& environment, SourceView& source, Cluster& clus
     Fields before = Fields::of_info(from.call({"INFO", "persistence"}));
     masters.emplace_back(std::move(from), std::move(before));
   }
-  Link node = connect(cluster);
-  const Target target = examine_target(environment, node);
+  const Target target = examine_target(cluster);
   StoreImporter importer(environment, cluster);
   say_whether_it_fits(environment, importer.shards(),
                       guess_needed_room(source, importer.shards(), options));
@@ -157,6 +156,7 @@ int copy_server(Environment& environment, const Server& server, Cluster& cluster
                        " only a part of the keys of a Redis Cluster: import each master, or "
                        "add --all-masters");
   }
+  cluster.await_served_rules();
   TargetShards shards(environment, cluster);
   if (!options.only_missing()) refuse_after_following(shards, source, options.databases.target);
   if (options.copies_users) copy_users(environment, source, shards.home());

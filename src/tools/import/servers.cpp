@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/integer.hpp"
-#include "base/patience.hpp"
+#include "kv/core/rules.hpp"
 #include "kv/rdb/dump.hpp"
 #include "replica/writes/data_limit.hpp"
 #include "tools/import/snapshot_reader.hpp"
@@ -178,8 +178,7 @@ void scan(Link& link, std::uint32_t database, const std::function<void(const Wor
     if (items_in(reply).size() != 2)
       throw Failure(link.name() + " has sent a malformed reply to SCAN");
     cursor = text_in(items_in(reply)[0]);
-    Words keys;
-    for (const resp::Value& key : items_in(items_in(reply)[1])) keys.push_back(text_in(key));
+    const Words keys = texts_in(items_in(reply)[1]);
     if (!keys.empty()) take(keys);
   } while (cursor != "0");
 }
@@ -190,36 +189,26 @@ Link connect(Cluster& cluster) {
   return std::move(cluster.take_node().value().link);
 }
 
-// Whether the target has enabled `feature`. Waits up to 5 s for that, because a new cluster
-// enables its newest features only after its first election.
-bool has_feature(Environment& environment, Link& node, kv::Feature feature) {
-  const auto end = environment.now() + stretched(std::chrono::seconds(5));
-  for (;;) {
-    const Fields status = Fields::of_pairs(node.demand({"RAFT", "STATUS"}));
-    if (kv::has(status.number("rules"), feature)) return true;
-    if (!kv::has(status.number("rules_known"), feature) || environment.now() > end) return false;
-    environment.pause(std::chrono::milliseconds(20));
-  }
-}
-
-Target examine_target(Environment& environment, Link& node) {
-  Target target;
-  const auto number_of = [&](const std::string& name) {
-    return parse_unsigned<std::uint32_t>(setting_of(node, name).value_or(""));
-  };
-  if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
-  target.databases = number_of("databases").value_or(target.databases);
-  // Test with a dummy key whether the user may run IMPORT. An ACL that denies only the dummy key
-  // does not distort the result, because it gives kNoKeyPermission instead of kNoPermission.
-  target.takes_import_commands = has_feature(environment, node, kv::feature::kImport) &&
-                                 !refuses_with(resp::ErrorCode::kNoPermission, node,
-                                               {"IMPORT", "RESTORE", "0", "key", "0", ""});
-  target.takes_insert = target.takes_import_commands &&
-                        kv::has(Fields::of_pairs(node.demand({"RAFT", "STATUS"})).number("rules"),
-                                kv::feature::kImportInsert) &&
-                        !refuses_with(resp::ErrorCode::kNoPermission, node,
-                                      {"IMPORT", "INSERT", "0", "key", "0", ""});
-  return target;
+Target examine_target(Cluster& cluster) {
+  const std::uint64_t rules = cluster.await_served_rules();
+  return cluster.run({}, [&](Cluster::Node& node) {
+    const auto number_of = [&](const std::string& name) {
+      return parse_unsigned<std::uint32_t>(setting_of(node.link, name).value_or(""));
+    };
+    // Test with a dummy key whether the user may run IMPORT. An ACL that denies only the dummy key
+    // does not distort the result, because it gives kNoKeyPermission instead of kNoPermission.
+    const auto may_run = [&](const std::string& subcommand) {
+      return !refuses_with(resp::ErrorCode::kNoPermission, node.link,
+                           {"IMPORT", subcommand, "0", "key", "0", ""});
+    };
+    Target target;
+    if (const auto bytes = number_of("proto-max-bulk-len")) target.value_bytes_max = *bytes;
+    target.databases = number_of("databases").value_or(target.databases);
+    target.takes_import_commands = may_run("RESTORE");
+    target.takes_insert = target.takes_import_commands &&
+                          kv::has(rules, kv::feature::kImportInsert) && may_run("INSERT");
+    return target;
+  });
 }
 
 void check_limits(Link& node, const Target& target, const LargestParts& largest) {
@@ -228,11 +217,6 @@ void check_limits(Link& node, const Target& target, const LargestParts& largest)
                   ", and the cluster has " + std::to_string(target.databases) +
                   ". The servers' option --databases sets how many there are");
   }
-  if (largest.has_documents &&
-      !kv::has(Fields::of_pairs(node.demand({"RAFT", "STATUS"})).number("rules"),
-               kv::feature::kDocuments))
-    throw Failure(
-        "the input has JSON documents or Bloom filters. Upgrade all nodes to 0.5.0 first");
   // Check the longest value only if the node reveals its limit. If it denies CONFIG GET,
   // `value_bytes_max` is just the default, and the real limit may be higher.
   if (largest.longest_value > target.value_bytes_max && setting_of(node, "proto-max-bulk-len")) {

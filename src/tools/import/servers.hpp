@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "kv/core/rules.hpp"
 #include "tools/common/terminal.hpp"
 #include "tools/import/destination.hpp"
 
@@ -49,9 +48,8 @@ void scan(Link& link, std::uint32_t database, const std::function<void(const Wor
 // commands.
 Link connect(Cluster& cluster);
 
-bool has_feature(Environment& environment, Link& node, kv::Feature feature);
-// Asks a node for its limits. This works even if the target has no leader.
-Target examine_target(Environment& environment, Link& node);
+// Asks the target for its limits. Throws TooOld unless the rules of 0.7.0 or later are in force.
+Target examine_target(Cluster& cluster);
 // check_limits() throws Failure if a part of the input exceeds the node's limits.
 struct LargestParts;
 void check_limits(Link& node, const Target& target, const LargestParts& largest);

@@ -243,7 +243,6 @@ void SnapshotReader::read_value(unsigned type) {
   key_.expires_ms = 0;
   if (!is_chosen) return metadata_.clear();
   largest_.note_key(key_.name);
-  largest_.has_documents |= outcome.is_of_module;
   if (outcome.longest > largest_.longest_value) {
     largest_.longest_value = outcome.longest;
     largest_.place_of_longest_value = key_.place.text() + ", the key " + in_quotes(key_.name);

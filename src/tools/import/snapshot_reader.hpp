@@ -24,9 +24,6 @@ struct LargestParts {
   std::uint64_t longest_value = 0;  // bytes of a string or an element
   std::string place_of_longest_value;
   std::uint64_t highest_database = 0;
-  // Whether the input needs kv::feature::kDocuments. Despite its name, that feature covers Bloom
-  // filters as well as JSON documents.
-  bool has_documents = false;
 
   void note_key(std::string_view key) {
     if (key.size() > longest_key.size()) longest_key = key;

@@ -64,7 +64,7 @@ void SpanningWrites::add(Args args, std::uint32_t database) {
 }
 
 // Warns about writes that span slots. IMPORT NOTE stores examples of them in the target, so that
-// the switch-over can repeat the warning. Older releases reject IMPORT NOTE, which is ignored.
+// the switch-over can repeat the warning.
 void SpanningWrites::report() {
   const Attempts patiently{.patience = Attempts::kForever};
   const kv::SpanningExamples& examples = seen_.examples();

@@ -123,10 +123,7 @@ Pipeline::Verdict StepWriter::settle(const Pipeline::Step& step, Pipeline::Write
   }
   if (!failed.is_executed && code == kUnknownCommand) throw Failure(text + kHowToLeaveOut);
   if (!failed.is_executed || lenient_ == confirmed + 1) throw Failure(text);
-  if (!skips_errors_) {
-    throw Failure(text + ". --skip-failed-writes goes on without it; --skip-unsupported also " +
-                  "leaves out what Holdfast can't store");
-  }
+  if (!skips_errors_) throw Failure(text + ". --skip-failed-writes goes on without it");
   environment_.notice(text +
                       ". It is skipped, like any other command of its transaction that fails");
   lenient_ = confirmed + 1;

@@ -18,7 +18,6 @@ StoreWriter::StoreWriter(Environment& environment, TargetShards& shards, const I
       spanning_(environment, shards),
       slots_(std::move(slots)),
       databases_(target.databases),
-      names_snapshots_(begun.front().has_memory),
       first_offsets_(shards.size()) {
   for (std::size_t shard = 0; shard < shards.size(); ++shard)
     writers_.emplace_back(environment, shards[shard], begun[shard], master, skips_errors);
@@ -27,7 +26,7 @@ StoreWriter::StoreWriter(Environment& environment, TargetShards& shards, const I
 void StoreWriter::begin_copy(const Position& snapshot, const DatabaseChoice& databases) {
   for (StepWriter& writer : writers_) {
     writer.use_stream({});
-    if (names_snapshots_) writer.name_snapshot(snapshot, databases);
+    writer.name_snapshot(snapshot, databases);
   }
   is_streaming_ = false;
   std::ranges::fill(first_offsets_, 0);

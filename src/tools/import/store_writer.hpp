@@ -65,7 +65,6 @@ class StoreWriter : public Destination {
   bool is_streaming_ = false;
   SlotSet slots_;
   std::uint32_t databases_;
-  bool names_snapshots_;
   std::deque<StepWriter> writers_;
   std::vector<std::uint64_t> first_offsets_;  // each shard's stored offset when the stream began
   std::uint64_t offset_ = 0;                  // the stream offset at which the next write begins

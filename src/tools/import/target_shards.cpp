@@ -16,12 +16,10 @@ namespace {
 // up.
 std::optional<client::ShardMap> ask_for_present_map(Cluster& cluster, Attempts attempts) {
   return cluster.run(attempts, [](Cluster::Node& node) -> std::optional<client::ShardMap> {
-    const resp::Value read = node.link.call({"IMPORT", "STATUS"});
-    // Throw on a transient error, so that run() retries. After a permanent error (old release, no
-    // permission), go on with a map that may be stale. --follow and --switch-over never rely on
-    // such a map, because they can't run without IMPORT STATUS.
-    if (read.is_error() && resp::classify_error(*error_in(read)).is_passing())
-      node.link.throw_if_error(read, "IMPORT");
+    // Throw on a transient error, so that run() retries. Without the permission, go on with a map
+    // that may be stale. --follow and --switch-over never rely on such a map, because they can't
+    // run without IMPORT STATUS.
+    node.link.throw_if_passing(node.link.call({"IMPORT", "STATUS"}));
     if (!client::shard_in(node.link.call({"RAFT", "ID"}))) return std::nullopt;
     return client::ShardMap::of(node.link.demand({"SHARD", "STATUS"}));
   });
@@ -89,8 +87,7 @@ void TargetShards::hold_slots(Environment& environment) {
 void TargetShards::require_unmoved_slots() {
   const auto is_unmoved = [](Cluster& shard, const OwnSlots& then) {
     const OwnSlots now = ask_for_own_slots(shard);
-    return now.slots == then.slots &&
-           (now.digest.empty() || then.digest.empty() || now.digest == then.digest);
+    return now.slots == then.slots && now.digest == then.digest;
   };
   if (size() == 1 || std::ranges::equal(clusters_, held_, is_unmoved)) return;
   throw Failure(

@@ -16,8 +16,7 @@ class TargetShards {
  public:
   struct OwnSlots {
     SlotSet slots;
-    // A digest that detects slot moves, even if a slot has left and come back. It is empty if the
-    // shard runs release 0.4.0.
+    // A digest that detects slot moves, even if a slot has left and come back.
     std::string digest;
   };
 

@@ -170,7 +170,6 @@ void ValueReader::read_module_value() {
     }
     outcome_.longest = kv::weight_of((*entry)->content());
   }
-  outcome_.is_of_module = true;
   unpacked_ = std::max(sizes->all, outcome_.longest);
   outcome_.size = {.type = id.type().value_or(kv::Type::kJson), .bytes = unpacked_};
   give(head, true);

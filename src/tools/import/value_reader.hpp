@@ -55,7 +55,6 @@ class ValueReader {
   struct Outcome {
     std::uint64_t longest = 0;  // the size of a string, or of the longest element that was seen
     std::string left_out = {};  // describes what Holdfast can't store; empty if there is nothing
-    bool is_of_module = false;
     ValueSize size = {};
   };
 

@@ -217,8 +217,7 @@ class LiveRestore {
     try {
       for (RestoreTarget& target : targets_) target.prepare(attempt, number_);
     } catch (const Failure& failure) {
-      if (was_closed || failure.reply.empty() || failure.error().is_passing())
-        throw unfinished(failure);
+      if (was_closed || !failure.is_refusal()) throw unfinished(failure);
       abort();
       throw;
     }
@@ -227,7 +226,7 @@ class LiveRestore {
   }
 
   void load(const MergedStore& store, const kv::Feeds& feeds, bool long_numbers) {
-    const std::uint64_t now_ms = home().state().number("time-ms");  // zero from older nodes
+    const std::uint64_t now_ms = home().state().number("time-ms");  // zero from 0.7.0
     const auto send_all = [&] {
       store.for_each_pair(
           environment_, "restoring",

@@ -53,22 +53,11 @@ std::string RestoreTarget::name() const {
   return cluster_.shard() ? fmt::format("shard {}", cluster_.shard().value()) : "the cluster";
 }
 
-// Rereads the shard's state. A new cluster needs a few seconds to enable feature::kLiveRestore. So
-// while that feature is missing, the callback throws LinkLost, which makes Cluster::run() retry.
 void RestoreTarget::refresh() {
-  constexpr std::string_view kRemedy =
-      "Upgrade all nodes to 0.5.0, or restore into data folders with --data";
-  state_ = cluster_.run({}, [&](Cluster::Node& node) {
+  rules_ = cluster_.await_served_rules();
+  state_ = cluster_.run({}, [](Cluster::Node& node) {
     const resp::Value reply = node.link.call({"IMPORT", "CHECK"});
-    if (is_error(reply, resp::ErrorCode::kUnknownSubcommand) ||
-        is_error(reply, resp::ErrorCode::kUnknownCommand))
-      throw Failure(fmt::format("{} is too old for a restore while it runs. {}", name(), kRemedy));
-    if (reply.is_error() && node.status.maybe_number("rules") &&
-        !kv::has(node.status.number("rules"), kv::feature::kLiveRestore))
-      throw LinkLost(
-          fmt::format("{} runs under the rules of an older version. {}", name(), kRemedy));
     node.link.throw_if_error(reply, "IMPORT CHECK");
-    rules_ = Fields::of_pairs(node.link.demand({"RAFT", "STATUS"})).number("rules");
     return Fields::of_pairs(reply);
   });
   attempt_ = state_.text("attempt");

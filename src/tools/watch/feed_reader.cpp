@@ -180,20 +180,14 @@ std::vector<Fields> FeedReader::list_feeds() {
 // create_feed() and find_feed() return the number of the feed's last entry.
 std::uint64_t FeedReader::create_feed() {
   try {
-    Words words{"FEED",   "CREATE", key_,   options_.prefix, "MAXLEN",
-                "100000", "VALUES", "1024", "TTL",           "60"};
-    if (limits_bytes_) words.insert(words.end(), {"MAXBYTES", "8388608"});
-    const resp::Value last = node_.call(words);
+    const resp::Value last =
+        node_.call({"FEED", "CREATE", key_, options_.prefix, "MAXLEN", "100000", "VALUES", "1024",
+                    "TTL", "60", "MAXBYTES", "8388608"});
     is_created_ = true;
     return number_in(last).value_or(0);
   } catch (const Failure& failure) {
     const resp::ErrorCode code = failure.error().code;
-    if (code != resp::ErrorCode::kNoPermission && code != resp::ErrorCode::kNoKeyPermission) {
-      // Retry once without MAXBYTES, which release 0.3.0 rejects as a syntax error.
-      if (is_created_ || code != resp::ErrorCode::kOther || !std::exchange(limits_bytes_, false))
-        throw;
-      return create_feed();
-    }
+    if (code != resp::ErrorCode::kNoPermission && code != resp::ErrorCode::kNoKeyPermission) throw;
     throw Failure(fmt::format(
         "{}. A watch must be allowed to read {} and to use the keys '{}*', or needs --feed",
         failure.what(), in_quotes(options_.prefix + "*"), kOwnFeeds));

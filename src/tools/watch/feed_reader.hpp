@@ -107,7 +107,6 @@ class FeedReader {
   const WatchOptions& options_;
   std::string key_;
   bool is_created_ = false;
-  bool limits_bytes_ = true;
   std::uint64_t position_ = 0;  // the number of the last entry that was read
   std::uint64_t end_ = 0;
   Instant renewed_;

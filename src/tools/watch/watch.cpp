@@ -6,6 +6,7 @@
 #include <boost/locale/utf.hpp>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -61,10 +62,9 @@ std::string json_line(const Change& change) {
       fmt::format(R"({{"event":{},"key":{},"revision":{},"type":{})", as_string(change.event, true),
                   as_string(change.key, true), change.revision, as_string(change.type, true));
   if (change.value) {
-    std::string elements;
-    for (const std::string& element : *change.value) {
-      elements += (elements.empty() ? "" : ",") + as_string(element, true);
-    }
+    const auto quote = [](const std::string& element) { return as_string(element, true); };
+    const std::string elements =
+        fmt::to_string(fmt::join(*change.value | std::views::transform(quote), ","));
     const bool is_text = change.type == "string" || change.type == "ReJSON-RL";
     line += R"(,"value":)" + (is_text ? elements : "[" + elements + "]");
   }
@@ -125,10 +125,7 @@ std::optional<Words> value_in(const resp::Value& reply, const std::string& type)
   if (type == "string" || type == "ReJSON-RL") return Words{text_in(reply)};
   const bool is_scan = type == "hash" || type == "set";
   if (is_scan && text_in(items_in(reply).at(0)) != "0") return std::nullopt;
-  Words elements;
-  for (const resp::Value& item : items_in(is_scan ? items_in(reply).at(1) : reply)) {
-    elements.push_back(text_in(item));
-  }
+  Words elements = texts_in(is_scan ? items_in(reply).at(1) : reply);
   const std::size_t most = type == "hash" || type == "zset" ? 2 * kElementsMax : kElementsMax;
   return elements.size() <= most ? std::optional(std::move(elements)) : std::nullopt;
 }

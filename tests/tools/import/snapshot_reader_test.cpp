@@ -54,7 +54,7 @@ void read_snapshot(Input& input, SnapshotSink* sink) {
   SnapshotReader(input, sink, refuse, largest).read({});
 }
 
-TEST(SnapshotReader, ForOlderRules_RebuildsKeysAndFunctionsWithPlainCommands) {
+TEST(SnapshotReader, WithoutImportCommands_RebuildsKeysAndFunctionsWithPlainCommands) {
   const std::string bytes = file();
   Trickle source(bytes);
   Input input(source);
