@@ -102,10 +102,10 @@ Connection& Connection::operator=(Connection&& other) noexcept {
 
 Connection::Result<void> Connection::shake_hands(const tls::Context& tls, const std::string& host,
                                                  Clock::time_point until) {
-  tls_.reset(new Secured{tls::Session::connect(tls, host), {}});
+  tls_ = std::make_unique<tls::Session>(tls::Session::connect(tls, host));
   while (true) {
-    if (auto sent = write(tls_->session.take_output(), until); !sent) return sent;
-    if (tls_->session.is_open()) return {};
+    if (auto sent = write(tls_->take_output(), until); !sent) return sent;
+    if (tls_->is_open()) return {};
     if (auto received = read(until); !received) return received;
   }
 }
@@ -123,9 +123,8 @@ Connection::Result<void> Connection::send_bytes(std::string_view bytes, Clock::t
 
 std::string Connection::encode(std::string_view bytes) {
   if (!tls_) return std::string(bytes);
-  const std::lock_guard lock(tls_->mutex);
-  tls_->session.send(bytes);
-  return tls_->session.take_output();
+  tls_->send(bytes);
+  return tls_->take_output();
 }
 
 Connection::Result<void> Connection::write(std::string_view bytes, Clock::time_point until) {
@@ -167,8 +166,7 @@ Connection::Result<void> Connection::receive_bytes(std::string& out, Clock::time
       const std::string_view bytes(buffer.data(), static_cast<std::size_t>(size));
       if (!tls_) return out += bytes, Result<void>();
       const std::size_t before = out.size();
-      const std::lock_guard lock(tls_->mutex);
-      const auto received = tls_->session.receive(bytes, out);
+      const auto received = tls_->receive(bytes, out);
       if (received || out.size() > before) return {};
       return std::unexpected("TLS: " + received.error().reason);
     } else if (size == 0) {

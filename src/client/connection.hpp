@@ -3,7 +3,6 @@
 #include <chrono>
 #include <expected>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -64,11 +63,7 @@ class Connection {
   Result<void> read(Clock::time_point until);
 
   int socket_;
-  struct Secured {
-    tls::Session session;
-    std::mutex mutex;  // one thread may send while another one receives
-  };
-  std::unique_ptr<Secured> tls_;  // null: without TLS
+  std::unique_ptr<tls::Session> tls_;  // null: without TLS
   resp::ReplyParser parser_;
 };
 

@@ -223,17 +223,21 @@ void ChildServers::abandon() {
   remove_temporary_folder();
 }
 
-ChildServers::Status ChildServers::status(int id, const client::Access& access,
-                                          bool with_digest) const {
-  client::Words words{"RAFT", "STATUS"};
-  if (with_digest) words.emplace_back("DIGEST");
+std::expected<resp::Value, client::Failure> ChildServers::ask(int id, const client::Words& words,
+                                                              const client::Access& access) const {
+  constexpr auto kReplyTime = std::chrono::seconds(10);
   client::Cluster cluster(client::system_environment(), {{client_address(id)}, access});
   cluster.accept_shards();
   try {
-    return client::NodeStatus::of_pairs(cluster.open(client_address(id), false).link.demand(words));
+    return cluster.open(client_address(id), false).link.demand(words, kReplyTime);
   } catch (const client::Failure& failure) {
     return std::unexpected(failure);
   }
+}
+
+std::expected<client::NodeStatus, client::Failure> ChildServers::status(
+    int id, const client::Access& access) const {
+  return ask(id, {"RAFT", "STATUS"}, access).transform(client::NodeStatus::of_pairs);
 }
 
 std::vector<Address> ChildServers::endpoints() const {

@@ -44,7 +44,7 @@ class ChildServers {
 
   // For a trial: the home is temporary, and faults may be injected. `args` are added to the command
   // line of every server.
-  explicit ChildServers(int count, std::vector<std::string> args = {});
+  explicit ChildServers(int count, std::vector<std::string> args);
   // `variables` are NAME=VALUE, and are added to the environment of every server.
   ChildServers(int count, const Home& home, std::vector<std::string> args,
                std::vector<std::string> variables);
@@ -67,9 +67,12 @@ class ChildServers {
   // the process exits right afterwards: a thread that then starts or ends a server blocks for ever.
   void abandon();
 
-  // Asks a server for RAFT STATUS, over a new connection.
-  using Status = std::expected<client::NodeStatus, client::Failure>;
-  Status status(int id, const client::Access& access = {}, bool with_digest = false) const;
+  // Sends a command to a server over a new connection. An error reply is returned as a Failure.
+  std::expected<resp::Value, client::Failure> ask(int id, const client::Words& words,
+                                                  const client::Access& access = {}) const;
+  // Asks a server for RAFT STATUS.
+  std::expected<client::NodeStatus, client::Failure> status(
+      int id, const client::Access& access = {}) const;
 
   int count() const { return static_cast<int>(nodes_.size()); }
   int shards() const { return static_cast<int>(clusters_.size()); }

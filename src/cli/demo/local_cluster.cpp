@@ -6,19 +6,15 @@
 #include <thread>
 
 #include "base/patience.hpp"
-#include "client/connection.hpp"
 
 namespace holdfast::cli {
 
 namespace {
 
-using resp::Value;
-
 constexpr auto kPoll = std::chrono::milliseconds(10);
 
-std::string as_text(const Value& reply) {
-  if (reply.is_error()) return "(error) " + *client::error_in(reply);
-  return std::holds_alternative<Value::Null>(reply.value) ? "(nil)" : client::text_in(reply);
+auto status_and_digest(const ChildServers& servers, int id) {
+  return servers.ask(id, {"RAFT", "STATUS", "DIGEST"}).transform(client::NodeStatus::of_pairs);
 }
 
 }  // namespace
@@ -46,13 +42,8 @@ std::string milliseconds_since(LocalCluster::Time begin) {
 LocalCluster::LocalCluster(int count, std::vector<std::string> args)
     : servers_(count, std::move(args)) {}
 
-int LocalCluster::start() {
-  servers_.start_all();
-  return wait_for_leader();
-}
-
 client::NodeStatus LocalCluster::status(int id) const {
-  auto status = servers_.status(id, {}, true);
+  auto status = status_and_digest(servers_, id);
   expect(status.has_value(), fmt::format("node {} to answer", id),
          status ? "" : status.error().what());
   return std::move(*status);
@@ -67,12 +58,11 @@ std::vector<int> LocalCluster::others(int id) const {
 }
 
 std::string LocalCluster::ask(int id, const std::vector<std::string>& args) const {
-  const Duration limit = stretched(std::chrono::seconds(10));
-  auto connection =
-      client::Connection::connect(servers_.client_address(id), client::Clock::now() + limit);
-  if (!connection) return "(no connection) " + connection.error();
-  const auto reply = connection->call(args, limit);
-  return reply ? as_text(*reply) : "(no reply) " + reply.error();
+  const auto reply = servers_.ask(id, args);
+  if (reply) return client::text_in(*reply);
+  const client::Failure& failure = reply.error();
+  return failure.reply.empty() ? std::string("(no reply) ") + failure.what()
+                               : "(error) " + failure.reply;
 }
 
 int LocalCluster::wait_for_leader() {
@@ -101,7 +91,7 @@ void LocalCluster::wait_until_equal() {
     seen.clear();
     for (int id = 1; id <= servers_.count(); ++id) {
       if (!servers_.is_running(id)) continue;
-      const auto status = servers_.status(id, {}, true);
+      const auto status = status_and_digest(servers_, id);
       if (!status) return false;
       applied.insert(status->number("applied_index"));
       digests.insert(status->text("digest"));

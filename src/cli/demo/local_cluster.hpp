@@ -24,11 +24,9 @@ class LocalCluster {
   using Time = std::chrono::steady_clock::time_point;
 
   // Passes its arguments to ChildServers.
-  explicit LocalCluster(int count, std::vector<std::string> args = {});
+  explicit LocalCluster(int count, std::vector<std::string> args);
 
   ChildServers& servers() { return servers_; }
-  // Starts all servers, waits for a leader and returns its id.
-  int start();
   client::Clerk clerk() const { return client::Clerk(servers_.endpoints()); }
 
   // Waits until all running nodes agree on a leader, and returns its id.

@@ -8,13 +8,8 @@ namespace holdfast::tools::importing {
 namespace {
 
 // Throws LinkLost for a transient error, so that the request is repeated at another node.
-void retry_if_passing(const Link& link, const std::string& error) {
-  if (!error.empty() && resp::classify_error(error).is_passing())
-    throw LinkLost(link.name() + ": " + error, error);
-}
-
 resp::Value unless_passing(const Link& link, resp::Value reply) {
-  if (const std::string* error = error_in(reply)) retry_if_passing(link, *error);
+  link.throw_if_passing(reply);
   return reply;
 }
 
@@ -84,7 +79,7 @@ void StoredKeys::read(std::uint32_t database, const Words& names, const Take& ta
     feeds_.emplace_back(environment_, shards_[feeds_.size()]);
   const auto ask = [&](Link& link, const Words& own, const std::vector<std::size_t>& positions) {
     const auto pass = [&](std::size_t at, const DumpedKey& key) {
-      retry_if_passing(link, key.error);
+      if (!key.error.empty()) link.throw_if_passing({resp::Value::Error{key.error}});
       take(at, key);
     };
     KeyReader reader(link);
