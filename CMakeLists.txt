@@ -35,7 +35,7 @@ endif()
 
 find_package(absl REQUIRED)
 set(Boost_USE_STATIC_LIBS ON)
-find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json url)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)
@@ -64,27 +64,26 @@ holdfast_module(script   DEPENDS base resp
                          LINK lua::cjson lua::bitop lua::lua Boost::boost OpenSSL::Crypto fmt::fmt)
 holdfast_module(kv       DEPENDS base resp script collection json search
                          LINK Boost::boost absl::btree absl::int128 fmt::fmt APART commands)
-holdfast_module(health   DEPENDS base LINK fmt::fmt)
+holdfast_module(health   DEPENDS base LINK Boost::boost fmt::fmt)
 holdfast_module(wire     DEPENDS base raft)
 holdfast_module(replica  DEPENDS base raft kv search storage resp wire LINK fmt::fmt)
 holdfast_module(config   DEPENDS base kv replica tls LINK fmt::fmt)
 holdfast_module(frontend DEPENDS base script kv resp replica config health search
                          LINK OpenSSL::Crypto fmt::fmt)
 holdfast_module(node     DEPENDS base raft kv storage resp wire replica config frontend client tls health
-                         LINK fmt::fmt)
+                         LINK Boost::json absl::strings fmt::fmt)
 holdfast_module(server   DEPENDS base raft kv storage resp wire replica frontend node client tls
                                  config health
                          LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog Threads::Threads)
 holdfast_page(server monitoring/page/page.html kStatusPage)
 holdfast_module(tools    DEPENDS base raft kv storage resp replica client tls script collection health
                                  frontend json search
-                         LINK Boost::boost Boost::json fmt::fmt Threads::Threads PkgConfig::zstd
+                         LINK Boost::boost Boost::json Boost::url fmt::fmt Threads::Threads PkgConfig::zstd
                               PkgConfig::codecs BZip2::BZip2 absl::strings absl::time OpenSSL::Crypto)
 holdfast_module(cli      DEPENDS base raft kv storage resp wire replica frontend node client server
                                  tls script collection config health tools
-                         LINK Boost::boost Boost::json fmt::fmt spdlog::spdlog CLI11::CLI11
-                              PkgConfig::tomlplusplus Threads::Threads PkgConfig::zstd
-                              PkgConfig::codecs BZip2::BZip2)
+                         LINK Boost::boost Boost::json Boost::url fmt::fmt spdlog::spdlog CLI11::CLI11
+                              PkgConfig::tomlplusplus absl::strings Threads::Threads)
 # See traversal.cpp, string_table.cpp, table_costs.cpp and inner_costs.cpp in src/script.
 foreach(function luaH_next luaS_newlstr luaH_getnum luaH_setnum luaH_set luaH_getn luaT_gettm
                  luaC_step luaC_fullgc luaD_call lua_pcall lua_lessthan luaL_addlstring luaX_next
