@@ -10,38 +10,19 @@
 #include <utility>
 
 #include "base/escape.hpp"
+#include "base/utf8.hpp"
 
 namespace holdfast::health {
-
-namespace {
-
-// Returns the length in bytes of the first UTF-8 character (RFC 3629), or zero if it is invalid or
-// not printable.
-std::size_t printable_length(std::string_view bytes) {
-  const auto first = static_cast<unsigned char>(bytes[0]);
-  if (first < 0x80) return first >= ' ' && first != 0x7f ? 1 : 0;
-  const std::size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc0 || first > 0xf4 || bytes.size() < length) return 0;
-  std::uint32_t code = first & (0x7fU >> length);
-  for (const char next : bytes.substr(1, length - 1)) {
-    if ((next & 0xc0) != 0x80) return 0;
-    code = code << 6 | (static_cast<unsigned char>(next) & 0x3fU);
-  }
-  // Reject overlong encodings. For two bytes the minimum is 0xa0 rather than 0x80, which also
-  // rejects the control characters from 0x80 to 0x9f.
-  const std::uint32_t lowest = length == 2 ? 0xa0 : length == 3 ? 0x800 : 0x10000;
-  const bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
-  return code >= lowest && code <= 0x10ffff && !is_surrogate ? length : 0;
-}
-
-}  // namespace
 
 std::string as_text(std::string_view bytes) {
   std::string text;
   while (!bytes.empty()) {
-    const std::size_t length = printable_length(bytes);
-    text += length == 0 ? with_escapes(bytes.substr(0, 1)) : bytes.substr(0, length);
-    bytes.remove_prefix(length == 0 ? 1 : length);
+    const std::string_view before = bytes;
+    const std::optional<char32_t> character = take_character(bytes);
+    if (!character) bytes.remove_prefix(1);
+    const std::string_view taken(before.begin(), bytes.begin());
+    // The characters from 0x80 to 0x9f are control characters.
+    text += character.value_or(0) >= 0xa0 ? taken : with_escapes(taken);
   }
   return text;
 }

@@ -1,7 +1,6 @@
 #include "json/code_set.hpp"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <charconv>
 #include <iterator>
@@ -10,24 +9,6 @@
 #include "json/unicode_tables.hpp"
 
 namespace holdfast::json {
-
-std::optional<char32_t> take_character(std::string_view& text) {
-  constexpr std::array<char32_t, 5> kLeast{0, 0, 0x80, 0x800, 0x10000};
-  if (text.empty()) return std::nullopt;
-  const auto first = static_cast<unsigned char>(text.front());
-  const auto ones = static_cast<std::size_t>(std::countl_one(first));
-  if (ones == 1 || ones > 4 || ones > text.size()) return std::nullopt;
-  char32_t character = first & (0x7fU >> ones);
-  for (std::size_t at = 1; at < ones; ++at) {
-    const auto next = static_cast<unsigned char>(text[at]);
-    if (next >> 6 != 2) return std::nullopt;
-    character = character << 6 | (next & 0x3fU);
-  }
-  const bool is_surrogate = character >= 0xd800 && character <= 0xdfff;
-  if (character < kLeast[ones] || character > 0x10ffff || is_surrogate) return std::nullopt;
-  text.remove_prefix(std::max<std::size_t>(ones, 1));
-  return character;
-}
 
 CodeSet CodeSet::of_ranges(std::u32string_view pairs) {
   CodeSet set;

@@ -1,14 +1,12 @@
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
-namespace holdfast::json {
+#include "base/utf8.hpp"
 
-// Removes and returns the first character. For invalid UTF-8, returns nullopt and removes nothing.
-std::optional<char32_t> take_character(std::string_view& text);
+namespace holdfast::json {
 
 // A set of Unicode characters. Categories and cases come from json/unicode_tables.hpp, so they are
 // the same on every system. The functions that build sets report their cost to count_work().

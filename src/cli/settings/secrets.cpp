@@ -1,27 +1,22 @@
 #include "cli/settings/secrets.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <filesystem>
 
 #include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "config/setting.hpp"
 
 namespace holdfast::cli {
 
 namespace {
 
-bool is_control(char c) {
-  return static_cast<unsigned char>(c) < ' ' || c == '\x7F';
-}
-
 bool is_utf8(std::string_view text) {
-  int following = 0;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if ((following > 0) != ((byte & 0xC0) == 0x80)) return false;
-    following = byte >= 0xF0 ? 3 : byte >= 0xE0 ? 2 : byte >= 0xC0 ? 1 : std::max(following - 1, 0);
+  while (take_character(text)) {
   }
-  return following == 0;
+  return text.empty();
 }
 
 // Describes a likely mistake in the secret, such as an invisible character. Empty if there is none.
@@ -42,7 +37,9 @@ std::string_view oddity_of(std::string_view secret, SecretKind kind) {
   }
   if (kind == SecretKind::kKey) return "";
   if (secret.contains('\n')) return "has several lines";
-  return std::ranges::any_of(secret, is_control) ? "contains an invisible control character" : "";
+  return std::ranges::any_of(secret, absl::ascii_iscntrl)
+             ? "contains an invisible control character"
+             : "";
 }
 
 std::string read_secret_file(const std::string& path) {

@@ -1,9 +1,9 @@
 #include "cli/settings/sources.hpp"
 
+#include <absl/strings/ascii.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "cli/settings/values.hpp"
 #include "kv/core/text.hpp"
@@ -25,8 +25,8 @@ bool describes_a_service(std::string_view name, std::string_view value) {
 }  // namespace
 
 std::string variable_of(std::string_view setting) {
-  std::string name(kVariablePrefix);
-  for (const char c : setting) name += c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  std::string name = std::string(kVariablePrefix) + absl::AsciiStrToUpper(std::string(setting));
+  std::ranges::replace(name, '-', '_');
   return name;
 }
 

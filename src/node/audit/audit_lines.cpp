@@ -1,8 +1,10 @@
 #include "node/audit/audit_lines.hpp"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/chrono.h>
 
 #include <array>
+#include <boost/json/serialize.hpp>
 #include <utility>
 
 #include "base/checksum.hpp"
@@ -21,17 +23,12 @@ constexpr std::array kAuditOutcomeNames{"ok", "denied", "failed", "unknown"};
 // A text that is cut ends with its checksum, so that long names with one beginning still differ.
 std::string json_string(std::string_view bytes) {
   constexpr std::size_t kBytesMax = 256;
-  std::string json = "\"";
-  for (const char c : health::as_text(bytes.substr(0, kBytesMax))) {
-    if (c == '"' || c == '\\') json += '\\';
-    json += c;
-    // Some readers take these two characters of three bytes for line breaks.
-    if (json.ends_with("\u2028")) json.replace(json.size() - 3, 3, "\\u2028");
-    if (json.ends_with("\u2029")) json.replace(json.size() - 3, 3, "\\u2029");
-  }
+  std::string text = health::as_text(bytes.substr(0, kBytesMax));
   if (bytes.size() > kBytesMax)
-    json += fmt::format("... ({} bytes, {:016x})", bytes.size(), checksum(bytes));
-  return json + '"';
+    text += fmt::format("... ({} bytes, {:016x})", bytes.size(), checksum(bytes));
+  // Some readers take these two characters for line breaks.
+  return absl::StrReplaceAll(boost::json::serialize(boost::json::string_view(text)),
+                             {{"\u2028", "\\u2028"}, {"\u2029", "\\u2029"}});
 }
 
 std::string fields_before_arguments(const frontend::AuditEntry& entry, const AuditStamp& stamp) {

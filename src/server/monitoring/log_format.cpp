@@ -1,5 +1,6 @@
 #include "server/monitoring/log_format.hpp"
 
+#include <fmt/chrono.h>
 #include <spdlog/formatter.h>
 #include <spdlog/spdlog.h>
 
@@ -16,12 +17,7 @@ namespace {
 
 std::string utc_text(std::chrono::system_clock::time_point time) {
   const auto ms = time.time_since_epoch() / std::chrono::milliseconds(1);
-  const std::time_t seconds = ms / 1000;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 40> text{};
-  std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts);
-  return fmt::format("{}.{:03}Z", text.data(), ms % 1000);
+  return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(std::time_t{ms / 1000}), ms % 1000);
 }
 
 std::string_view journal_priority(spdlog::level::level_enum level) {
