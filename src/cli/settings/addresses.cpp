@@ -1,6 +1,7 @@
 #include "cli/settings/addresses.hpp"
 
 #include <algorithm>
+#include <boost/url/parse.hpp>
 #include <optional>
 
 #include "base/integer.hpp"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr auto kNowhere = std::string_view::npos;
 constexpr std::string_view kSchemeEnd = "://";
+constexpr std::uint16_t kUsualPort = 6379;
 
 // Splits at commas, except those in the password of a URL. Empty items are left out.
 std::vector<std::string_view> list_items(std::string_view text) {
@@ -54,45 +56,42 @@ std::string address_hint(std::string_view text) {
   return ", as in 10.0.0.1:6379, with a port up to 65535";
 }
 
+// A text in which some % lacks its two digits is not percent-encoded, so it stands for itself.
 std::string percent_decoded(std::string_view text) {
-  std::string decoded;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const bool may_be_code = text[at] == '%' && at + 2 < text.size();
-    const auto code = parse_unsigned<std::uint8_t>(may_be_code ? text.substr(at + 1, 2) : "", 16);
-    decoded += code ? static_cast<char>(*code) : text[at];
-    if (code) at += 2;
-  }
-  return decoded;
+  const auto encoded = boost::urls::make_pct_string_view(text);
+  return encoded ? encoded->decode() : std::string(text);
 }
 
 // Parses a URL such as redis://USER:PASSWORD@HOST:PORT. Error messages never quote the URL, because
 // any part of a malformed URL may belong to the password.
-ServerList read_url(std::string_view text) {
-  const std::string scheme = kv::lower_case(text.substr(0, text.find(kSchemeEnd)));
+ServerList read_url(std::string text) {
   ServerList url;
+  // The login is taken out first, because people don't escape the characters of their passwords.
+  const std::size_t begin = text.find(kSchemeEnd) + kSchemeEnd.size();
+  if (const std::size_t at = text.rfind('@'); at != kNowhere && at >= begin) {
+    const std::string login = text.substr(begin, at - begin);
+    const std::size_t colon = login.find(':');
+    (colon == kNowhere ? url.name : url.user) = percent_decoded(login.substr(0, colon));
+    if (colon != kNowhere) url.password = percent_decoded(login.substr(colon + 1));
+    text.erase(begin, at + 1 - begin);
+  }
+  const auto parsed = boost::urls::parse_absolute_uri(text);
+  if (!parsed || (parsed->has_port() && parsed->port_number() == 0)) {
+    throw BadValue("a URL must have the form redis://USER:PASSWORD@HOST:PORT");
+  }
+  const std::string scheme = kv::lower_case(parsed->scheme());
   url.uses_tls = scheme == "rediss" || scheme == "valkeys";
   if (!url.uses_tls && scheme != "redis" && scheme != "valkey") {
     throw BadValue("a URL must begin with redis:// or, for TLS, with rediss://");
   }
-  text.remove_prefix(scheme.size() + kSchemeEnd.size());
-  if (const std::size_t at = text.rfind('@'); at != kNowhere) {
-    const std::string_view login = text.substr(0, at);
-    const std::size_t colon = login.find(':');
-    (colon == kNowhere ? url.name : url.user) = percent_decoded(login.substr(0, colon));
-    if (colon != kNowhere) url.password = percent_decoded(login.substr(colon + 1));
-    text.remove_prefix(at + 1);
-  }
-  if (text.contains('?')) throw BadValue("a URL can't have options after a '?'; use flags instead");
-  const std::size_t slash = std::min(text.find('/'), text.size());
-  if (const auto path = text.substr(slash); !path.empty() && path != "/" && path != "/0") {
+  if (parsed->has_query())
+    throw BadValue("a URL can't have options after a '?'; use flags instead");
+  if (const std::string path = parsed->path(); !path.empty() && path != "/" && path != "/0") {
     throw BadValue("a URL can't choose a database here; end it with the port or with /0");
   }
-  std::string place(text.substr(0, slash));
-  if (place.empty() || place.starts_with(':')) place.insert(0, "127.0.0.1");
-  if (!place.contains(':') || place.ends_with(']')) place += ":6379";
-  const auto address = plain_address(place);
-  if (!address) throw BadValue("a URL must have the form redis://USER:PASSWORD@HOST:PORT");
-  url.addresses.push_back(*address);
+  const Address address{parsed->encoded_host().empty() ? "127.0.0.1" : parsed->host_address(),
+                        parsed->has_port() ? parsed->port_number() : kUsualPort};
+  url.addresses.push_back(read_address(address.to_string()));
   return url;
 }
 
@@ -142,7 +141,7 @@ ServerList read_servers(std::string_view text) {
       list.addresses.push_back(port ? Address{"127.0.0.1", *port} : read_address(item));
       continue;
     }
-    const ServerList url = read_url(item);
+    const ServerList url = read_url(std::string(item));
     if (uses_tls.value_or(url.uses_tls) != url.uses_tls) {
       throw BadValue("redis:// and rediss:// can't be mixed");
     }
