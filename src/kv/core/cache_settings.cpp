@@ -81,7 +81,11 @@ const char* set_cache_field(std::string_view name, std::string_view value, Cache
                     "characters *?[\\ as \\xHH";
   }
   if (name == "budget") {
-    rule.budget_bytes = parse_memory(value).value_or(0);
+    // Log entries contain this text, so a budget must not gain forms: it is a whole number without
+    // leading zeros, and has one of Redis's own units.
+    const bool is_plain = !value.starts_with('0') &&
+                          value.find_first_not_of("0123456789kmgbKMGB") == std::string_view::npos;
+    rule.budget_bytes = is_plain ? parse_memory(value).value_or(0) : 0;
     const bool is_valid =
         rule.budget_bytes >= kCacheBudgetMin && rule.budget_bytes <= kCacheBudgetMax;
     return is_valid ? nullptr

@@ -1,16 +1,18 @@
 #include "tools/common/values.hpp"
 
+#include <absl/strings/numbers.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <cmath>
-#include <limits>
 #include <optional>
 #include <utility>
 
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
+#include "kv/core/memory_amount.hpp"
 #include "kv/core/text.hpp"
 
 namespace holdfast::tools {
@@ -18,7 +20,6 @@ namespace holdfast::tools {
 namespace {
 
 constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz";
-constexpr std::uint64_t kSizeMax = std::numeric_limits<std::uint64_t>::max();
 
 struct TimeUnit {
   std::string_view names;  // each between spaces; the first name is used for output
@@ -33,74 +34,43 @@ constexpr std::array kTimeUnits{
     TimeUnit{" us usec microsecond microseconds ", 1},
 };
 
-// Splits "1.5 gb" into "1.5" and "gb".
-std::pair<std::string_view, std::string_view> split_unit(std::string_view text) {
-  const std::size_t unit_at = text.find_last_not_of(kLetters) + 1;
-  return {without_edge_blanks(text.substr(0, unit_at)), text.substr(unit_at)};
-}
-
-// Parses a decimal or 0x hexadecimal integer. A leading zero means octal, as in earlier releases.
-std::optional<std::uint64_t> whole_number(std::string_view digits, Remarks& remarks) {
-  if (digits.starts_with('+')) digits.remove_prefix(1);
-  if (digits.starts_with("0x")) return parse_unsigned<std::uint64_t>(digits.substr(2), 16);
-  const auto decimal = parse_unsigned<std::uint64_t>(digits);
-  const auto octal = parse_unsigned<std::uint64_t>(digits, 8);
-  if (!digits.starts_with('0') || !octal || octal == decimal) return decimal;
-  remarks.push_back(shown(digits) + " is read as " + std::to_string(*octal) +
-                    ", because a number with a leading zero is octal");
-  return octal;
-}
-
 // A number that is not negative, and may have a fraction or an exponent.
-std::optional<double> any_number(std::string_view digits, Remarks& remarks) {
-  if (const auto whole = whole_number(digits, remarks)) return static_cast<double>(*whole);
-  if (digits.starts_with('+')) digits.remove_prefix(1);
-  const std::string text(digits);
+std::optional<double> any_number(std::string_view digits) {
   double number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool is_number = error == std::errc() && end == text.data() + text.size();
-  if (!is_number || !std::isfinite(number) || number < 0) return std::nullopt;
-  if (text.size() > 4 && text[text.size() - 4] == '.' && number >= 1 && !text.contains('e')) {
-    remarks.push_back("the dot in " + shown(text) + " is read as a decimal point");
-  }
-  return number;
-}
-
-std::optional<std::uint64_t> size_unit(std::string_view unit) {
-  if (unit.empty() || unit == "b" || unit == "byte" || unit == "bytes") return 1;
-  const std::size_t power = std::string_view("kmgtpe").find(unit.front());
-  const std::string_view rest = unit.substr(1);
-  const bool is_known = rest.empty() || rest == "b" || rest == "i" || rest == "ib";
-  if (power == std::string_view::npos || !is_known) return std::nullopt;
-  return std::uint64_t{1} << (10 * (power + 1));
+  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
+  const bool is_number = error == std::errc() && end == digits.end() && std::isfinite(number);
+  return is_number && number >= 0 ? std::optional(number) : std::nullopt;
 }
 
 // Parses a time such as "1h30m": the last number and its unit first, then the rest recursively.
-std::optional<double> microseconds_of(std::string_view text, Remarks& remarks) {
-  const auto [front, name] = split_unit(text);
-  const std::string word = " " + std::string(name) + " ";
+std::optional<double> microseconds_of(std::string_view text) {
+  const std::size_t unit_at = text.find_last_not_of(kLetters) + 1;
+  const std::string word = " " + std::string(text.substr(unit_at)) + " ";
   const auto* unit = std::ranges::find_if(
       kTimeUnits, [&](const TimeUnit& known) { return known.names.contains(word); });
   if (unit == kTimeUnits.end()) return std::nullopt;
   const auto factor = static_cast<double>(unit->microseconds);
-  if (front.empty()) return factor;
-  if (const auto number = any_number(front, remarks)) return *number * factor;
+  const std::string_view front = without_edge_blanks(text.substr(0, unit_at));
+  if (const auto number = any_number(front)) return *number * factor;
   const std::size_t last_at = front.find_last_of(kLetters) + 1;
-  const auto last = any_number(without_edge_blanks(front.substr(last_at)), remarks);
+  const auto last = any_number(without_edge_blanks(front.substr(last_at)));
   if (last_at == 0 || !last) return std::nullopt;
-  const auto before = microseconds_of(front.substr(0, last_at), remarks);
+  const auto before = microseconds_of(front.substr(0, last_at));
   return before ? std::optional(*before + *last * factor) : std::nullopt;
 }
 
 std::optional<bool> switch_of(const std::string& word) {
-  const auto is_in = [&](std::string_view words) { return words.contains(" " + word + " "); };
-  if (word.contains(' ') && word.find_first_of("0123456789") != 0) return std::nullopt;
-  if (is_in(" yes y true t on enable enabled + ")) return true;
-  if (is_in(" no n false f off disable disabled - ")) return false;
-  const std::size_t digits_at = word.starts_with('+') ? 1 : 0;
-  std::int64_t number = 0;
-  const auto read = std::from_chars(word.data() + digits_at, word.data() + word.size(), number);
-  return read.ec == std::errc() ? std::optional(number > 0) : std::nullopt;
+  if (word == "on" || word == "off") return word == "on";
+  bool is_on = false;
+  return absl::SimpleAtob(word, &is_on) ? std::optional(is_on) : std::nullopt;
+}
+
+// In some languages, "1.500" is fifteen hundred.
+void remark_on_dot(std::string_view text, Remarks& remarks) {
+  const std::size_t dot = text.find('.');
+  if (dot == std::string_view::npos || text.starts_with('0') || dot == 0) return;
+  if (text.find_first_not_of("0123456789", dot + 1) == dot + 4)
+    remarks.push_back("the dot in " + shown(text) + " is read as a decimal point");
 }
 
 std::string separators_hint(std::string_view text) {
@@ -126,52 +96,21 @@ std::string shown(std::string_view text) {
 }
 
 std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,
-                          Remarks& remarks) {
-  const auto number = whole_number(kv::lower_case(without_edge_blanks(text)), remarks);
+                          Remarks& /*remarks*/) {
+  const auto number = parse_unsigned<std::uint64_t>(without_edge_blanks(text));
   if (number && *number >= min && *number <= max) return *number;
   throw BadValue(shown(text) + " is not a whole number from " + std::to_string(min) + " to " +
                  std::to_string(max));
 }
 
 std::uint64_t read_size(std::string_view text, Remarks& remarks) {
-  const std::string lower = kv::lower_case(without_edge_blanks(text));
-  const auto [digits, name] = split_unit(lower);
-  const auto unit = size_unit(name);
-  const auto malformed = [&] {
-    return BadValue(shown(text) + " is not a size, such as 4096, 64kb, 100mb or 1.5gb" +
-                    separators_hint(text));
-  };
-  const auto too_large = [&] { return BadValue(shown(text) + " is too large for a size"); };
-  if (lower.empty() || !unit) throw malformed();
-  std::uint64_t bytes = *unit;
-  if (digits.starts_with('-')) {
-    // As in earlier releases, a negative number wraps around, which in effect means "no limit".
-    const auto magnitude = whole_number(digits.substr(1), remarks);
-    if (!magnitude || (*unit != 1 && *magnitude != 0)) throw malformed();
-    if (*magnitude != 0) remarks.push_back(shown(text) + " is read as a size without a limit");
-    return 0 - *magnitude;
+  const auto bytes = kv::parse_memory(without_edge_blanks(text));
+  if (!bytes) {
+    throw BadValue(shown(text) + " is not a size, such as 4096, 64kb, 100mb or 1.5gb" +
+                   separators_hint(text));
   }
-  if (const auto whole = whole_number(digits, remarks)) {
-    if (__builtin_mul_overflow(*whole, *unit, &bytes)) throw too_large();
-  } else if (!digits.empty()) {
-    const auto number = any_number(digits, remarks);
-    // A plain number of bytes must be whole: "1.5" probably lacks its unit. "1.000" is rejected
-    // too, because its dot may be a thousands separator.
-    const bool is_whole = number && *number == std::floor(*number) && !digits.ends_with(".000");
-    if (!number || (*unit == 1 && !is_whole)) throw malformed();
-    const double exact = std::round(*number * static_cast<double>(*unit));
-    if (exact >= static_cast<double>(kSizeMax)) throw too_large();
-    bytes = static_cast<std::uint64_t>(exact);
-  }
-  const std::string reading = shown(text) + " is read as " + std::to_string(bytes) + " bytes";
-  if (digits.empty()) {
-    remarks.push_back(reading);
-  } else if (bytes != 0 && (name == "k" || name == "m" || name == "g")) {
-    remarks.push_back(reading + ". In CONFIG SET and in Redis, " + std::string(name) +
-                      " is a power of 1000; " + std::string(name) +
-                      "b is a power of 1024 everywhere");
-  }
-  return bytes;
+  remark_on_dot(text, remarks);
+  return *bytes;
 }
 
 Duration read_time(std::string_view text, BareTime bare, Remarks& remarks) {
@@ -180,22 +119,20 @@ Duration read_time(std::string_view text, BareTime bare, Remarks& remarks) {
   std::string lower = kv::lower_case(without_edge_blanks(text));
   if (lower.ends_with("µs")) lower.replace(lower.rfind("µs"), std::string::npos, "us");
   std::optional<double> microseconds;
-  if (lower.find_first_not_of("0123456789.+-e") == std::string::npos) {
-    // Strip leading zeros: unlike other numbers, seconds without a unit are never octal.
-    while (lower.size() > 1 && lower[0] == '0' && std::isdigit(lower[1]) != 0) lower.erase(0, 1);
-    const auto seconds = any_number(lower, remarks);
-    if (seconds && *seconds != 0 && bare == BareTime::kRefused) {
+  if (const auto seconds = any_number(lower)) {
+    if (*seconds != 0 && bare == BareTime::kRefused) {
       throw BadValue(shown(text) + " needs a unit, as in " + lower + "ms or " + lower + "s");
     }
-    if (seconds) microseconds = *seconds * 1e6;
+    microseconds = *seconds * 1e6;
   } else if (lower.size() <= kTextBytesMax) {
-    microseconds = microseconds_of(lower, remarks);
+    microseconds = microseconds_of(lower);
   }
   if (!microseconds) {
     throw BadValue(shown(text) + " is not a time, such as 0, 250ms, 1.5s, 10m or 1h" +
                    separators_hint(text));
   }
   if (*microseconds > kMicrosecondsMax) throw BadValue(shown(text) + " is too long for a time");
+  remark_on_dot(text, remarks);
   return Duration(std::llround(*microseconds));
 }
 
@@ -217,14 +154,12 @@ std::string read_choice(std::string_view text, const std::vector<std::string>& c
     if (word == other) word = usual;
   }
   if (std::ranges::find(choices, word) != choices.end()) return word;
-  std::string list;
-  for (const std::string& choice : choices) list += (list.empty() ? "" : ", ") + choice;
-  throw BadValue(shown(text) + " is none of " + list);
+  throw BadValue(fmt::format("{} is none of {}", shown(text), fmt::join(choices, ", ")));
 }
 
 std::string size_as_text(std::uint64_t bytes) {
   for (const std::string_view name : {"gb", "mb", "kb"}) {
-    const std::uint64_t unit = *size_unit(name);
+    const std::uint64_t unit = kv::parse_memory("1" + std::string(name)).value();
     if (bytes != 0 && bytes % unit == 0) return std::to_string(bytes / unit) + std::string(name);
   }
   return std::to_string(bytes);

@@ -22,10 +22,10 @@ using Remarks = std::vector<std::string>;
 // Returns the text in quotes for a message, or "this value" if it may contain a secret.
 std::string shown(std::string_view text);
 
-// A whole number. As in C, "0x10" is 16 and "010" is 8.
+// A whole number in decimal.
 std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,
                           Remarks& remarks);
-// Bytes: "4096", "64mb", "1.5 GiB". All units are powers of 1024.
+// Bytes: "4096", "64mb", "1.5 GiB"; see kv::parse_memory().
 std::uint64_t read_size(std::string_view text, Remarks& remarks);
 
 // Says whether read_time() refuses a number without a unit, or reads it as seconds. "0" is always

@@ -28,8 +28,12 @@ std::string refusal_of(const std::function<void(Remarks&)>& read) {
 TEST(ReadSize, UsualForms_AreReadWithoutARemark) {
   for (const auto& [text, bytes] : {std::pair<const char*, std::uint64_t>{"0", 0},
                                     {"4096", 4096},
-                                    {"+5b", 5},
-                                    {"0x10", 16},
+                                    {"5b", 5},
+                                    {"010mb", 10 << 20},
+                                    {"4k", 4000},
+                                    {"100M", 100'000'000},
+                                    {"1.5g", 1'500'000'000},
+                                    {"18446744073709551615", UINT64_MAX},
                                     {"64kb", 64 << 10},
                                     {" 64 KiB ", 64 << 10},
                                     {"2Mi", 2 << 20},
@@ -43,26 +47,16 @@ TEST(ReadSize, UsualForms_AreReadWithoutARemark) {
   }
 }
 
-TEST(ReadSize, FormsWithTwoMeanings_KeepThatOfTheReleasesAndSaySo) {
-  for (const auto& [text, bytes, remark] :
-       {std::tuple<const char*, std::uint64_t, const char*>{"4g", 4ULL << 30, "4294967296 bytes"},
-        {"100M", 100 << 20, "power of 1000"},
-        {"010mb", 8 << 20, "octal"},
-        {"-1", UINT64_MAX, "without a limit"},
-        {"mb", 1 << 20, "1048576 bytes"},
-        {"1.500kb", 1536, "decimal point"}}) {
-    Remarks remarks;
-    EXPECT_EQ(read_size(text, remarks), bytes) << text;
-    EXPECT_THAT(remarks, ElementsAre(HasSubstr(remark))) << text;
-  }
+TEST(ReadSize, DotBeforeThreeDigits_IsADecimalPointAndSaysSo) {
+  Remarks remarks;
+  EXPECT_EQ(read_size("1.500kb", remarks), 1536);
+  EXPECT_THAT(remarks, ElementsAre(HasSubstr("decimal point")));
 }
 
 TEST(ReadSize, Nonsense_IsRefusedWithAnExample) {
-  for (const char* text : {"", "huge", "1,5gb", "10,000", "1.000", "1.5", "-1gb", "50%", "1gb2"}) {
+  for (const char* text : {"", "huge", "mb", "1,5gb", "10,000", "1.000", "1.5", "-1", "-1gb",
+                           "0x10", "50%", "1gb2", "16777216tb", "99999999999999999999", "1e30"}) {
     EXPECT_THAT(refusal_of([&](Remarks& r) { read_size(text, r); }), HasSubstr("64kb")) << text;
-  }
-  for (const char* text : {"16eb", "99999999999999999999", "1e30"}) {
-    EXPECT_THAT(refusal_of([&](Remarks& r) { read_size(text, r); }), HasSubstr("too large"));
   }
 }
 
@@ -77,7 +71,7 @@ TEST(ReadTime, UsualForms_AreRead) {
                                    {"1h", 1h},
                                    {"1h 30m", 90min},
                                    {"1m30s", 90s},
-                                   {"010s", 8s}}) {
+                                   {"010s", 10s}}) {
     Remarks remarks;
     EXPECT_EQ(read_time(text, BareTime::kRefused, remarks), time) << text;
     EXPECT_EQ(read_time(time_as_text(time), BareTime::kRefused, remarks), time) << text;
@@ -136,11 +130,19 @@ TEST(ReadServers, AddressesAndUrls_AreRead) {
   EXPECT_TRUE(list.uses_tls);
 }
 
+TEST(ReadServers, PasswordWithUnescapedCharacters_IsReadAsTyped) {
+  for (const std::string password : {"a@b", "a/b+c=", "a#b?c", "a:b", "a b", "50%", "%zz", "[ä]"}) {
+    const ServerList list = read_servers("redis://app:" + password + "@my_host:7000");
+    EXPECT_EQ(list.password, password);
+    EXPECT_THAT(list.addresses, ElementsAre(Address{"my_host", 7000})) << password;
+  }
+}
+
 TEST(ReadServers, BadUrls_AreRefusedWithoutTheirPassword) {
   for (const char* text :
        {"http://:hunter2@a", "redis://:hunter2@a/3", "redis://:hunter2@a?x=1", "redis://u:hunter2",
         "u:hunter2@a:1", "u:hunter2,x@a:1", "redis://:hunter2@a,redis://:other@b",
-        "redis://:hunter2@a,rediss://b"}) {
+        "redis://:hunter2@a,rediss://b", "redis://:hunter2@a:99999", "redis://:hunter2@::1"}) {
     EXPECT_THAT(refusal_of([&](Remarks&) { read_servers(text); }),
                 AllOf(Not(HasSubstr("hunter2")), Not("accepted")))
         << text;
