@@ -3,7 +3,6 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "base/text_file.hpp"
@@ -14,31 +13,16 @@ namespace {
 
 constexpr std::string_view kEncryptedKey =
     "the key is encrypted with a pass phrase; decrypt it with `openssl pkey -in FILE -out NEW`";
+constexpr const char* kMalformedPem =
+    " is damaged or incomplete. In PEM, \"-----BEGIN …\" and \"-----END …\" each need a line of "
+    "their own, without indentation or empty lines between them";
 
-void replace_all(std::string& text, std::string_view old, std::string_view fresh) {
-  for (auto at = text.find(old); at != std::string::npos; at = text.find(old, at + fresh.size())) {
-    text.replace(at, old.size(), fresh);
-  }
-}
-
-// Repairs PEM text that was mangled by saving it on Windows, pasting it, or joining files with
-// `cat`.
-std::string tidy_pem(std::string_view bytes) {
-  std::string text = plain_text(bytes);
-  replace_all(text, kByteOrderMark, "");
-  replace_all(text, "\xC2\xA0", " ");
-  replace_all(text, "\\n", "\n");
-  replace_all(text, "-----BEGIN ", "\n-----BEGIN ");
-  std::string tidy;
-  for (std::size_t begin = 0; begin < text.size();) {
-    const std::size_t end = std::min(text.find('\n', begin), text.size());
-    const auto line = without_edge_blanks(std::string_view(text).substr(begin, end - begin));
-    if (!line.empty()) tidy.append(line).append("\n");
-    // Empty lines were dropped above, but PEM requires one after the header of an encrypted key.
-    if (line.starts_with("DEK-Info:")) tidy += "\n";
-    begin = end + 1;
-  }
-  return tidy;
+// Counts the lines that begin or end a certificate, wherever they stand.
+std::size_t count_certificate_marks(std::string_view pem) {
+  constexpr std::string_view kMark = " CERTIFICATE-----";
+  std::size_t count = 0;
+  for (auto at = pem.find(kMark); at != std::string::npos; at = pem.find(kMark, at + 1)) ++count;
+  return count;
 }
 
 Bio reader_of(std::string_view bytes) {
@@ -53,7 +37,7 @@ int refuse_pass_phrase(char*, int, int, void*) {
 // key, but no certificate".
 std::string other_content(std::string_view bytes, const std::string& pem,
                           const std::string& wanted) {
-  if (pem.empty()) return "it is empty";
+  if (bytes.empty()) return "it is empty";
   if (Owned<PKCS12, PKCS12_free>(d2i_PKCS12_bio(reader_of(bytes).get(), nullptr))) {
     return "it is a PKCS#12 archive; convert it to PEM with `openssl pkcs12 -in FILE -noenc`";
   }
@@ -67,27 +51,25 @@ std::string other_content(std::string_view bytes, const std::string& pem,
                                        {"PUBLIC KEY-----", "public key"},
                                        {"CERTIFICATE-----", "certificate"}}) {
     if (!pem.contains(label)) continue;
-    if (content == wanted) return "its " + wanted + " is damaged or incomplete";
+    if (content == wanted) return "its " + wanted + kMalformedPem;
     return "it holds a " + std::string(content) + ", but no " + wanted;
   }
-  return "it holds no " + wanted + ", neither in PEM (\"-----BEGIN …\") nor in DER";
+  return "it holds no " + wanted + ", neither in PEM (\"-----BEGIN …\", in UTF-8) nor in DER";
 }
 
 }  // namespace
 
 std::expected<std::vector<Certificate>, std::string> decode_certificates(std::string_view bytes) {
   ERR_clear_error();
-  const std::string pem = tidy_pem(bytes);
+  const std::string pem = plain_text(bytes).value_or("");
   std::vector<Certificate> certificates;
   const Bio text = reader_of(pem);
   while (X509* next = PEM_read_bio_X509_AUX(text.get(), nullptr, refuse_pass_phrase, nullptr)) {
     certificates.emplace_back(next);
   }
-  const bool is_at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-  if (!certificates.empty() && !is_at_end) {
-    return std::unexpected("it is damaged or incomplete after certificate " +
-                           std::to_string(certificates.size()));
-  }
+  // OpenSSL silently skips a certificate whose first line it does not recognize.
+  if (count_certificate_marks(pem) > 2 * certificates.size())
+    return std::unexpected("one of its certificates" + std::string(kMalformedPem));
   if (certificates.empty()) {
     const Bio binary = reader_of(bytes);
     while (X509* next = d2i_X509_bio(binary.get(), nullptr)) certificates.emplace_back(next);
@@ -98,7 +80,7 @@ std::expected<std::vector<Certificate>, std::string> decode_certificates(std::st
 }
 
 std::expected<PrivateKey, std::string> decode_key(std::string_view bytes, bool may_ask) {
-  const std::string pem = tidy_pem(bytes);
+  const std::string pem = plain_text(bytes).value_or("");
   PrivateKey key(PEM_read_bio_PrivateKey(reader_of(pem).get(), nullptr,
                                          may_ask ? nullptr : refuse_pass_phrase, nullptr));
   if (!key) key.reset(d2i_PrivateKey_bio(reader_of(bytes).get(), nullptr));

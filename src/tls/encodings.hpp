@@ -7,7 +7,7 @@
 
 #include "tls/openssl.hpp"
 
-// Decodes certificate and key files in DER or PEM, including PEM that an editor has mangled. If a
+// Decodes certificate and key files in DER or PEM. If a
 // file has the wrong kind of content, the error names that kind, and says how to convert it. Errors
 // never quote the file, which may be secret.
 namespace holdfast::tls {

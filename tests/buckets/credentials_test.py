@@ -148,13 +148,11 @@ def test_ProfileIsEmptiedDuringARun_TheContainersRoleIsNotUsed(tool, s3, agent, 
     assert not agent.requests
 
 
-@pytest.mark.parametrize("form", ['"{}"', "{} # for backups", "\u00a0{}"])
-def test_ValuesHaveQuotesOrComments_BothReadingsOfTheSecretWork(tool, s3, shape, form):
+@pytest.mark.parametrize("form", ['"{}"', "'{}' # for backups", "\u00a0{}"])
+def test_ValuesHaveQuotesOrComments_OnlyAProfileDropsThem(tool, s3, shape, form):
     values = {"aws_access_key_id": KEY_ID, "aws_secret_access_key": SECRET, "region": "lab"}
     replace("config", "[default]\n" + "".join(f"{name} = {form.format(text)}\n" for name, text in values.items()))
     tool.run("backup", BACKUP, endpoints(shape))
     assert "/lab/s3/" in s3.requests[0].headers["authorization"]
-    s3.logins[KEY_ID] = form.format(SECRET), None
-    tool.run("verify", BACKUP)
     variables = {"AWS_ACCESS_KEY_ID": form.format(KEY_ID), "AWS_SECRET_ACCESS_KEY": SECRET}
     assert says(tool.run("verify", BACKUP, env=variables, code=1), "InvalidAccessKeyId", "contain a quote")

@@ -124,15 +124,14 @@ TEST_F(OwnCertificate, OtherHost_IsOnlyAWarning) {
 TEST_F(OwnCertificate, FilesInOtherForms_AreUsed) {
   const std::string chain = good_.pem() + middle_.pem();
   std::string utf16 = "\xFF\xFE";
-  std::string pasted;
+  std::string crlf = "\xEF\xBB\xBF";
   for (const char c : chain) {
     utf16 += {c, '\0'};
-    pasted += c == '\n' ? std::string(" \r\n\r\n  ") : std::string(1, c);
+    crlf += c == '\n' ? std::string("\r\n") : std::string(1, c);
   }
-  const std::string unended = good_.pem().substr(0, good_.pem().size() - 1);
   for (const std::string& bytes :
        {root_.pem() + middle_.pem() + good_.pem(), good_.der() + middle_.der(), good_.key() + chain,
-        unended + "\xEF\xBB\xBF" + middle_.pem(), utf16, pasted}) {
+        good_.pem() + "\xEF\xBB\xBF" + middle_.pem(), utf16, crlf}) {
     EXPECT_EQ(trouble_with(bytes, good_.key()), "") << bytes;
   }
   EXPECT_EQ(trouble_with(chain, good_.key_der()), "");
@@ -144,8 +143,11 @@ TEST_F(OwnCertificate, UnusableFiles_AreRefusedWithTheCause) {
               HasSubstr("a private key, but no certificate"));
   EXPECT_THAT(trouble_with("", good_.key()), HasSubstr("empty"));
   EXPECT_THAT(trouble_with(good_.pem().substr(0, 200), good_.key()), HasSubstr("incomplete"));
-  EXPECT_THAT(trouble_with(good_.pem() + middle_.pem().substr(0, 200), good_.key()),
-              HasSubstr("after certificate 1"));
+  const std::string unended = good_.pem().substr(0, good_.pem().size() - 1);
+  for (const std::string& bytes : {good_.pem() + middle_.pem().substr(0, 200),
+                                   good_.pem() + "  " + middle_.pem(), unended + middle_.pem()}) {
+    EXPECT_THAT(trouble_with(bytes, good_.key()), HasSubstr("a line of their own")) << bytes;
+  }
   EXPECT_THAT(trouble_with(good_.pem(), "hunter2"),
               AllOf(HasSubstr("PEM"), Not(HasSubstr("hunter"))));
 }

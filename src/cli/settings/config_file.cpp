@@ -70,15 +70,14 @@ std::string explain_syntax(const std::string& line, std::string_view description
 }
 
 toml::table parse_toml(const std::string& path, const Names& names) {
-  const auto bytes = read_small_file(path);
-  if (!bytes) throw BadValue("can't read the configuration file " + path + ": " + bytes.error());
-  const std::string text = plain_text(*bytes);
+  const auto text = read_small_file(path).and_then(plain_text);
+  if (!text) throw BadValue("can't read the configuration file " + path + ": " + text.error());
   try {
-    return toml::parse(text, path);
+    return toml::parse(*text, path);
   } catch (const toml::parse_error& error) {
     throw error_at(
         path, error.source(),
-        explain_syntax(line_of(text, error.source().begin.line), error.description(), names));
+        explain_syntax(line_of(*text, error.source().begin.line), error.description(), names));
   }
 }
 
@@ -117,11 +116,7 @@ FileEntry entry_of(const std::string& path, const std::string& name, const toml:
   if (node.is_string()) entry.form = Form::kText;
   if (node.is_number() || node.is_boolean()) entry.form = Form::kUnquoted;
   if (name == "cluster" && node.is_table()) {
-    try {
-      entry.text = cluster_as_text(path, *node.as_table(), names);
-    } catch (const BadValue& error) {
-      entry.mistake = error.what();
-    }
+    entry.text = cluster_as_text(path, *node.as_table(), names);
     entry.form = Form::kList;
   }
   if (const auto* items = node.as_array();

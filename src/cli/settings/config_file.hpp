@@ -19,7 +19,6 @@ struct FileEntry {
   std::string text;
   Form form = Form::kText;
   std::uint32_t line = 0;
-  std::string mistake = {};  // an error in the table [cluster], with file and line, or empty
 };
 
 // Returns the settings of a TOML file in the order of their lines. Throws BadValue if the file

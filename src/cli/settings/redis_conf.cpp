@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <glob.h>
+#include <toml++/toml.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <functional>
 #include <map>
 #include <ranges>
+#include <sstream>
 
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
@@ -52,13 +54,13 @@ std::vector<std::string> included_files(const std::string& pattern, const std::s
 
 void read_directives(const std::string& path, std::vector<Directive>& all, int depth = 0) {
   constexpr int kDepthMax = 32;
-  const auto bytes = read_small_file(path == "-" ? "/dev/stdin" : path);
-  if (!bytes) throw BadValue("can't read " + path + ": " + bytes.error());
+  const auto text = read_small_file(path == "-" ? "/dev/stdin" : path).and_then(plain_text);
+  if (!text) throw BadValue("can't read " + path + ": " + text.error());
   if (depth > kDepthMax) throw BadValue(path + " includes itself");
-  for (const tools::importing::TextLine& line : tools::importing::text_lines(*bytes)) {
+  for (const tools::importing::TextLine& line : tools::importing::text_lines(*text)) {
     const std::string place = fmt::format("{}:{}", path, line.number);
     const std::vector<std::string> words = line.words();
-    if (words.empty()) throw BadValue(place + ": the line has unbalanced quotes, or is no text");
+    if (words.empty()) throw BadValue(place + ": the line has unbalanced quotes");
     Directive directive{place, kv::lower_case(words[0]), {words.begin() + 1, words.end()}};
     const bool is_name = directive.name.find_first_not_of(
                              "abcdefghijklmnopqrstuvwxyz0123456789-_.") == std::string::npos;
@@ -75,13 +77,10 @@ void read_directives(const std::string& path, std::vector<Directive>& all, int d
 }
 
 std::string as_toml_string(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    const bool is_control = static_cast<unsigned char>(c) < ' ' || c == '\x7f';
-    quoted += is_control ? fmt::format("\\u{:04x}", static_cast<int>(c)) : std::string(1, c);
-  }
-  return quoted + '"';
+  std::ostringstream quoted;
+  quoted << toml::toml_formatter(toml::value<std::string>(text),
+                                 toml::format_flags::allow_unicode_strings);
+  return quoted.str();
 }
 
 // Values of Redis settings that Holdfast spells differently or only approximates.
@@ -106,7 +105,7 @@ constexpr std::string_view kNeedless[] = {
 };
 
 // Translates a redis.conf into a Holdfast configuration file. Each value is parsed and formatted
-// again, because the syntaxes differ: "1g" is 10^9 bytes in a redis.conf, but 2^30 in our file.
+// again, because a redis.conf has the syntax of CONFIG SET, which differs from that of our file.
 class RedisConf {
  public:
   explicit RedisConf(const std::string& path) {

@@ -159,13 +159,6 @@ void Settings::collect_file(const std::string& path) {
   try {
     const std::filesystem::path folder = std::filesystem::path(path).parent_path();
     for (const FileEntry& entry : read_config_file(path, file_names())) {
-      if (!entry.mistake.empty()) {
-        // A malformed [cluster] table is normally an error. If a flag overrides the table, only
-        // warn, because earlier releases accepted such a configuration.
-        if (!is_given(entry.name, Source::kFlag)) throw BadValue(entry.mistake);
-        warn(entry.mistake + ". Until then, all lines below [cluster] are ignored");
-        continue;
-      }
       const std::string place = path + ":" + std::to_string(entry.line) + ": " + entry.name;
       const auto [stored, is_new] =
           find(entry.name)
@@ -268,7 +261,7 @@ std::pair<const Settings::Setting*, const Given*> Settings::winner(const std::st
     const Given& given = setting.given.rbegin()->second;
     // Environment variables override the configuration file, except for a variable with a secret,
     // which may be meant for clients. For example, password-file in the configuration file wins
-    // over HOLDFAST_PASSWORD, as it did in earlier releases.
+    // over HOLDFAST_PASSWORD.
     const bool is_free = best.second == nullptr ||
                          (best.first->is_secret && best.second->source == Source::kVariable);
     if (is_free || given.source >= best.second->source) best = {&setting, &given};

@@ -24,8 +24,8 @@ using tools::time_as_text;
 
 // Returns the path that the text names, or throws BadValue.
 //
-// A leading ~, ~USER or $VARIABLE is expanded, unless the unexpanded path already holds data.
-// Earlier releases expanded nothing, and may have created a folder literally named "~".
+// A leading ~, ~USER or $VARIABLE is expanded, unless the unexpanded path already holds data: a
+// node that has stored its data in a folder literally named "~" must still find it.
 //
 // A relative path normally starts at the current directory. The exception is a path that exists
 // only under `file_folder`, the directory of the configuration file.

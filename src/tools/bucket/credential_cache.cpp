@@ -54,10 +54,7 @@ void CredentialCache::renew_within(Duration time_max) {
     throw NoCredentials(
         "the profile no longer has the kind of credentials that it had at the start", false);
   Grant grant = fetcher_.fetch(source, time_max);
-  const bool was_swapped =
-      !current_.secret.empty() && current_.secret == grant.credentials.other_secret;
   current_ = std::move(grant.credentials);
-  if (was_swapped) swap_secrets();
   valid_until_ = grant.lifetime ? environment_.now() + *grant.lifetime : Instant::max();
   schedule_renewal(is_keys ? kKeyFilesInterval : Duration::max());
 }
@@ -68,10 +65,6 @@ void CredentialCache::schedule_renewal(Duration pause_max) {
   const Instant now = environment_.now();
   const Duration pause = std::clamp((valid_until_ - now) / 2, kRenewalPauseMin, pause_max);
   renewal_due_ = std::min(now + pause, valid_until_);
-}
-
-void CredentialCache::swap_secrets() {
-  std::swap(current_.secret, current_.other_secret);
 }
 
 std::string CredentialCache::redacted(std::string text) const {

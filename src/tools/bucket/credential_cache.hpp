@@ -18,8 +18,6 @@ class CredentialCache {
   void keep_fresh(Duration patience);
   // Gets new credentials. Throws NoCredentials, Unanswered, or Failure for a wrong setting.
   void renew();
-  // Exchanges the secret and Credentials::other_secret.
-  void swap_secrets();
 
   // Shortens a text from a server or a program, and redacts the secrets that it may quote.
   std::string redacted(std::string text) const;

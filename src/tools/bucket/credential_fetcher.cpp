@@ -12,7 +12,6 @@
 #include "base/overload.hpp"
 #include "base/patience.hpp"
 #include "base/text_file.hpp"
-#include "tools/bucket/sources.hpp"
 #include "tools/common/child_program.hpp"
 
 namespace holdfast::tools::bucket {
@@ -49,7 +48,7 @@ enum class GrantFormat : std::uint8_t { kProcess, kContainer };
 std::expected<Grant, std::string> grant_in(std::string_view json, GrantFormat format,
                                            std::uint64_t unix_ms) {
   boost::system::error_code error;
-  const boost::json::value document = boost::json::parse(plain_text(json), error);
+  const boost::json::value document = boost::json::parse(plain_text(json).value_or(""), error);
   if (error || !document.is_object()) return std::unexpected("no valid JSON object");
   const auto member = [&](const char* name) { return text_member(document.get_object(), name); };
   const bool is_process = format == GrantFormat::kProcess;
@@ -73,7 +72,7 @@ std::expected<Grant, std::string> grant_in(std::string_view json, GrantFormat fo
 // Returns ": " and a source's own error message. A message that seems to have credentials in it, as
 // the trace of a shell script does, is left out.
 std::string explanation_from(std::string_view output) {
-  std::string text = plain_text(output);
+  std::string text = plain_text(output).value_or("");
   absl::RemoveExtraAsciiWhitespace(&text);
   std::ranges::replace(text, '\n', ' ');
   std::string folded = absl::AsciiStrToLower(text);
@@ -172,7 +171,7 @@ Grant CredentialFetcher::run_process(const CredentialProcess& process, Duration 
   const auto output = output_of_program(process.words, stretched(time_max), while_waiting_);
   if (!output) {
     const ProgramFailure& failure = output.error();
-    const bool expects_shell = !failure.has_started && uri_encoded(program, "/") != program;
+    const bool expects_shell = !failure.has_started && path_encoded(program) != program;
     const bool expects_home = !failure.has_started && program.starts_with('~');
     fail(subject + failure.cause +
          (expects_shell || expects_home
@@ -186,11 +185,10 @@ Grant CredentialFetcher::run_process(const CredentialProcess& process, Duration 
 }
 
 std::string CredentialFetcher::read_token(const std::string& path, const std::string& kind) const {
-  const auto bytes = read_small_file(path);
-  if (!bytes) fail(fmt::format("can't read the file of the {}: {}", kind, bytes.error()));
-  std::string token(bare_value(plain_text(*bytes)));
-  if (token.empty())
-    fail(fmt::format("the file of the {} is empty, or begins with a comment", kind));
+  const auto text = read_small_file(path).and_then(plain_text);
+  if (!text) fail(fmt::format("can't read the file of the {}: {}", kind, text.error()));
+  std::string token(without_edge_blanks(*text));
+  if (token.empty()) fail(fmt::format("the file of the {} is empty", kind));
   return token;
 }
 

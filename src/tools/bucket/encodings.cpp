@@ -1,15 +1,16 @@
 #include "tools/bucket/encodings.hpp"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
-#include <fmt/format.h>
 #include <openssl/evp.h>
 
 #include <array>
 #include <boost/property_tree/detail/rapidxml.hpp>
+#include <boost/url/encode.hpp>
+#include <boost/url/pct_string_view.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 
 #include "base/check.hpp"
-#include "base/integer.hpp"
+#include "tools/bucket/path.hpp"
 
 namespace holdfast::tools::bucket {
 namespace {
@@ -27,32 +28,18 @@ Xml element_of(const rapidxml::xml_node<char>& node) {
 
 }  // namespace
 
-std::string uri_encoded(std::string_view bytes, std::string_view kept) {
-  std::string text;
-  for (const char c : bytes) {
-    if (absl::ascii_isalnum(c) || std::string_view("-._~").contains(c) || kept.contains(c)) {
-      text += c;
-    } else {
-      text += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
-  return text;
+std::string uri_encoded(std::string_view bytes) {
+  return boost::urls::encode(bytes, boost::urls::unreserved_chars);
+}
+
+std::string path_encoded(std::string_view bytes) {
+  return boost::urls::encode(bytes, boost::urls::unreserved_chars + '/');
 }
 
 std::string uri_decoded(std::string_view text) {
-  std::string bytes;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const auto code = text[at] == '%' && at + 2 < text.size()
-                          ? parse_unsigned<std::uint8_t>(text.substr(at + 1, 2), 16)
-                          : std::nullopt;
-    if (code) {
-      bytes += static_cast<char>(*code);
-      at += 2;
-    } else {
-      bytes += text[at] == '+' ? ' ' : text[at];
-    }
-  }
-  return bytes;
+  const auto encoded = boost::urls::make_pct_string_view(text);
+  if (!encoded) throw Trouble("the bucket lists a name that is not percent-encoded");
+  return encoded->decode({/*space_as_plus_=*/true});
 }
 
 std::string md5_in_base64(std::string_view bytes) {

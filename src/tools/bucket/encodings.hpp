@@ -1,17 +1,16 @@
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 // The text encodings of S3's requests and responses.
 namespace holdfast::tools::bucket {
 
-// Percent-encodes all bytes except letters, digits, -._~ and the characters in `kept`.
-std::string uri_encoded(std::string_view bytes, std::string_view kept = {});
-// Decodes %XX, and + as a space.
+// Percent-encodes all bytes except letters, digits and -._~. path_encoded() also keeps slashes.
+std::string uri_encoded(std::string_view bytes);
+std::string path_encoded(std::string_view bytes);
+// Decodes %XX, and + as a space. Throws Trouble if a % lacks its digits.
 std::string uri_decoded(std::string_view text);
 std::string md5_in_base64(std::string_view bytes);
 

@@ -128,7 +128,7 @@ Session::Verdict Session::attempt(const Call& call, Answer& answer) {
   try {
     prepare_credentials();
     const Endpoint endpoint = settings_.endpoint_of(call.path.bucket);
-    answer = send(endpoint, call);
+    answer = sign_and_send(endpoint, call);
     const bool is_expected = std::ranges::count(call.expected, answer.error) > 0;
     const Verdict verdict = is_expected ? Verdict::kDone : judge(endpoint, call.request, answer);
     has_answered_ = has_answered_ || verdict == Verdict::kDone || answer.is_transient();
@@ -158,24 +158,10 @@ void Session::prepare_credentials() {
   }
 }
 
-// If the server refuses the request, this also tries Credentials::other_secret, if there is one.
-// Any 403 counts, because servers differ in their code for a wrong signature.
-Answer Session::send(const Endpoint& endpoint, const Call& call) {
-  Answer first = sign_and_send(endpoint, call);
-  if (first.status != status::kForbidden || first.is_foreign ||
-      credentials_.current().other_secret.empty())
-    return first;
-  credentials_.swap_secrets();
-  Answer second = sign_and_send(endpoint, call);
-  if (second.error != "SignatureDoesNotMatch" && second.error != first.error) return second;
-  credentials_.swap_secrets();
-  return first;
-}
-
 Answer Session::sign_and_send(const Endpoint& endpoint, const Call& call) {
   Request request = call.request;
   request.path = endpoint.path;
-  if (!request.query.contains("list-type")) request.path += "/" + uri_encoded(call.path.key, "/");
+  if (!request.query.contains("list-type")) request.path += "/" + path_encoded(call.path.key);
   if (request.path.empty()) request.path = "/";
   request.headers["host"] = endpoint.host_header();
   // Buckets with Object Lock require Content-MD5.

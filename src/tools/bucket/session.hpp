@@ -72,7 +72,6 @@ class Session {
   void while_waiting();
   Verdict attempt(const Call& call, Answer& answer);
   void prepare_credentials();
-  Answer send(const Endpoint& endpoint, const Call& call);
   Answer sign_and_send(const Endpoint& endpoint, const Call& call);
   Answer exchange(const Endpoint& endpoint, const Request& request, Duration silence_max);
   Verdict judge(const Endpoint& endpoint, const Request& request, const Answer& answer);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/url/parse.hpp>
 #include <optional>
 #include <utility>
 
@@ -57,12 +58,9 @@ Endpoint endpoint_for(const Sources& sources, const std::string& service) {
 // Reads the access keys, or returns nothing if they are not set. `names` says where to read each
 // field: for example, `names.key_id` may be "AWS_ACCESS_KEY_ID".
 std::optional<Credentials> keys_in(const Sources& sources, const Credentials& names) {
-  Credentials keys{sources.first_of({names.key_id}), sources.first_of({names.secret}),
+  Credentials keys{sources.first_of({names.key_id}), sources.secret(names.secret),
                    sources.first_of({names.token})};
   if (keys.key_id.empty() && keys.secret.empty()) return std::nullopt;
-  const std::string written = sources.literal(names.secret);
-  if (keys.secret.empty()) keys.secret = written;
-  if (keys.secret != written) keys.other_secret = written;
   if (keys.key_id.empty() || keys.secret.empty())
     throw BadValue(fmt::format("{} and {} must both be set", names.key_id, names.secret));
   return keys;
@@ -80,15 +78,13 @@ bool is_safe_for_credentials(const Endpoint& server) {
 // Splits a URL into its server and the request's target. `variable` is its name for errors.
 std::pair<Endpoint, std::string> split_agent_url(const std::string& variable,
                                                  const std::string& url) try {
-  if (!url.contains("://") || !std::ranges::all_of(url, absl::ascii_isgraph))
-    throw BadValue("it is not a valid URL");
-  const std::size_t server_end =
-      std::min(url.find_first_of("/?#", url.find("://") + 3), url.size());
-  const Endpoint server = Endpoint::of(url.substr(0, server_end));
+  const auto parsed = boost::urls::parse_uri(url);
+  if (!parsed || !parsed->has_authority()) throw BadValue("it is not a valid URL");
+  const Endpoint server = Endpoint::of(parsed->encoded_origin());
   if (!is_safe_for_credentials(server))
     throw BadValue(
         "it needs https://, unless it names a loopback address or the agent of ECS or EKS");
-  const std::string target = url.substr(server_end, url.find('#') - server_end);
+  const std::string target(parsed->encoded_target());
   return {server, target.starts_with('/') ? target : "/" + target};
 } catch (const BadValue& error) {
   throw BadValue(variable + ": " + error.what());
@@ -124,7 +120,7 @@ CredentialSource choose_credentials(const Sources& sources) {
           keys_in(sources, {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"}))
     return *keys;
   const std::string token_file =
-      sources.file_name("AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file");
+      sources.first_of({"AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file"});
   if (!token_file.empty()) {
     const std::string session = sources.first_of({"AWS_ROLE_SESSION_NAME", "role_session_name"});
     return WebIdentity{token_file, sources.first_of({"AWS_ROLE_ARN", "role_arn"}),
@@ -167,8 +163,7 @@ Headers customer_key_headers(const Sources& sources) {
   const auto bytes = read_small_file(path);
   if (!bytes) throw BadValue("--s3-sse-c-key-file: " + bytes.error());
   std::string key = *bytes;
-  if (key.size() != kKeyBytes)
-    absl::Base64Unescape(std::string(bare_value(plain_text(*bytes))), &key);
+  if (key.size() != kKeyBytes) absl::Base64Unescape(plain_text(*bytes).value_or(""), &key);
   if (key.size() != kKeyBytes)
     throw BadValue("--s3-sse-c-key-file: the file must have 32 bytes, or these in base64");
   return {{"x-amz-server-side-encryption-customer-algorithm", "AES256"},
@@ -183,7 +178,7 @@ Settings::Settings(const Variables& variables) {
   s3_ = endpoint_for(sources, "s3");
   region = given_region(sources);
   if (region.empty()) region = "us-east-1";
-  authorities_file = sources.file_name("AWS_CA_BUNDLE", "ca_bundle");
+  authorities_file = sources.first_of({"AWS_CA_BUNDLE", "ca_bundle"});
   credentials = choose_credentials(sources);
   encryption = encryption_headers(sources);
   customer_key = customer_key_headers(sources);

@@ -11,9 +11,6 @@ struct Credentials {
   std::string key_id = {};
   std::string secret = {};
   std::string token = {};  // only temporary credentials have one
-  // Quotes or a comment in a file may really be part of the secret, and only the server can tell.
-  // `secret` and this field then hold the two candidates, with and without those characters.
-  std::string other_secret = {};
 };
 
 // Signs the request with AWS Signature Version 4. The signature covers the body and all headers, so

@@ -4,7 +4,6 @@
 #include <absl/strings/str_replace.h>
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <optional>
 #include <ranges>
@@ -19,33 +18,29 @@ namespace {
 using Section = std::map<std::string, std::string>;
 using Sections = std::map<std::string, Section>;
 
-// Text that is copied from a web page or a word processor brings these spaces and quotes along.
-constexpr auto kPastedSpaces = std::to_array<std::string_view>(
-    {"\u00A0", "\u2007", "\u2009", "\u200B", "\u202F", "\u2060", "\u3000", kByteOrderMark});
-constexpr auto kQuotePairs = std::to_array<std::pair<std::string_view, std::string_view>>(
-    {{"\"", "\""}, {"'", "'"}, {"“", "”"}, {"‘", "’"}, {"„", "“"}});
-
-std::string_view without_edge_spaces(std::string_view text) {
-  for (std::size_t before = 0; before != text.size();) {
-    before = text.size();
-    text = without_edge_blanks(text);
-    if (text.starts_with('\xA0')) text.remove_prefix(1);  // the no-break space of Latin-1
-    for (const std::string_view space : kPastedSpaces) {
-      if (text.starts_with(space)) text.remove_prefix(space.size());
-      if (text.ends_with(space)) text.remove_suffix(space.size());
-    }
-  }
-  return text;
-}
-
 bool is_ini_comment(std::string_view text) {
   return text.starts_with('#') || text.starts_with(';');
 }
 
+// Returns a value without the blanks and quotes around it, and without a comment behind it.
+std::string_view bare_value(std::string_view text) {
+  text = without_edge_blanks(text);
+  if (text.starts_with('"') || text.starts_with('\'')) {
+    const std::size_t end = text.find(text.front(), 1);
+    const std::string_view rest = without_edge_blanks(text.substr(end + 1));
+    if (rest.empty() || is_ini_comment(rest)) return text.substr(1, end - 1);
+  }
+  // A comment needs a blank beside its sign, because a key may contain # and ;.
+  if (text.starts_with("# ") || text.starts_with("; ")) return {};
+  const std::size_t end =
+      std::min({text.find(" #"), text.find(" ;"), text.find("\t#"), text.find("\t;")});
+  return without_edge_blanks(text.substr(0, end));
+}
+
 // REQUIRES: `line` begins with '['.
 std::string section_name_in(std::string_view line) {
-  std::string name(without_edge_spaces(line.substr(1, line.find(']') - 1)));
-  absl::StrReplaceAll({{"\"", ""}, {"\u00A0", " "}}, &name);
+  std::string name(line.substr(1, line.find(']') - 1));
+  std::erase(name, '"');
   absl::RemoveExtraAsciiWhitespace(&name);
   return name;
 }
@@ -57,7 +52,7 @@ Sections sections_in(const std::string& text) {
   std::size_t parent_indent = 0;
   for (const auto part : std::views::split(text, '\n')) {
     const std::string_view whole(part);
-    const std::string_view line = without_edge_spaces(whole);
+    const std::string_view line = without_edge_blanks(whole);
     if (line.starts_with('[')) {
       section = section_name_in(line);
       sections[section];
@@ -67,7 +62,7 @@ Sections sections_in(const std::string& text) {
     const std::size_t equals = whole.find('=');
     if (equals == std::string_view::npos || is_ini_comment(line)) continue;
     const std::string name =
-        absl::AsciiStrToLower(std::string(without_edge_spaces(whole.substr(0, equals))));
+        absl::AsciiStrToLower(std::string(without_edge_blanks(whole.substr(0, equals))));
     const std::string_view value = whole.substr(equals + 1);
     const std::size_t indent = whole.find(line);
     if (indent <= parent_indent) parent.clear();
@@ -107,25 +102,6 @@ bool is_variable_name(const std::string& name) {
 
 }  // namespace
 
-std::string_view bare_value(std::string_view text) {
-  text = without_edge_spaces(text);
-  for (const auto& [opening, closing] : kQuotePairs) {
-    const std::size_t end = text.find(closing, opening.size());
-    if (!text.starts_with(opening) || end == std::string_view::npos) continue;
-    const std::string_view rest = without_edge_spaces(text.substr(end + closing.size()));
-    if (rest.empty() || is_ini_comment(rest))
-      return without_edge_spaces(text.substr(opening.size(), end - opening.size()));
-  }
-  // A comment needs a blank beside its sign, because a key may contain # and ;.
-  if (text.starts_with("# ") || text.starts_with("; ")) return {};
-  for (std::size_t at = 1; at < text.size(); ++at) {
-    if (!is_ini_comment(text.substr(at))) continue;
-    const std::string_view value = without_edge_spaces(text.substr(0, at));
-    if (value.size() < at) return value;
-  }
-  return text;
-}
-
 Sources::Sources(const Variables& variables) : variables_(variables) {
   const std::string chosen = first_of({"AWS_PROFILE", "AWS_DEFAULT_PROFILE"});
   const std::string name = chosen.empty() ? "default" : chosen;
@@ -162,18 +138,21 @@ std::string Sources::literal(const std::string& name) const {
   return found == section.end() ? "" : std::string(without_edge_blanks(found->second));
 }
 
-std::string Sources::file_name(const std::string& variable, const std::string& setting) const {
-  std::error_code unknown;
-  if (literal(variable).empty() && std::filesystem::exists(literal(setting), unknown))
-    return literal(setting);
-  return first_of({variable, setting});
+std::string Sources::secret(const std::string& name) const {
+  std::string value = first_of({name});
+  const std::string written = literal(name);
+  if (value != written && written.find_first_of("\"'") != 0) {
+    throw BadValue(name + " has a blank beside # or ;, which may begin a comment or belong to " +
+                   "the secret. Put the secret in quotes");
+  }
+  return value;
 }
 
 std::vector<std::string> Sources::command(const std::string& setting) const {
   const std::string written = literal(setting);
   std::vector<std::string> words;
-  for (std::string_view rest = without_edge_spaces(written); !rest.empty() && !is_ini_comment(rest);
-       rest = without_edge_spaces(rest)) {
+  for (std::string_view rest = written; !rest.empty() && !is_ini_comment(rest);
+       rest = without_edge_blanks(rest)) {
     auto word = take_shell_word(rest);
     if (!word) throw BadValue(setting + " has a quote that is not closed");
     words.push_back(std::move(*word));
@@ -190,9 +169,10 @@ std::string Sources::read_file(const std::string& variable, const std::string& u
   if (path.starts_with("~/")) path.replace(0, 1, home);
   std::error_code error;
   if (!std::filesystem::exists(path, error) && (!error || !is_named)) return {};
-  const auto bytes = read_small_file(path);
-  if (!bytes) throw Failure(path + ": " + bytes.error());
-  return plain_text(*bytes);
+  const auto text = read_small_file(path).and_then(plain_text);
+  if (!text) throw Failure(path + ": " + text.error());
+  // AWS's command line also takes a no-break space for a blank.
+  return absl::StrReplaceAll(*text, {{"\u00A0", " "}});
 }
 
 }  // namespace holdfast::tools::bucket

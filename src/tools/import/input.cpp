@@ -61,11 +61,11 @@ fs::path find_manifest(Environment& environment, const fs::path& folder) {
 // Opens the files that an AOF manifest lists. Each line has the form "file NAME seq NUMBER type
 // b|i|h". The types are base, incremental, and history (made obsolete by a rewrite).
 std::vector<InputFile> open_listed_files(Environment& environment, const fs::path& manifest) {
-  const auto bytes = read_small_file(manifest);
-  if (!bytes) throw Failure(manifest.string() + ": " + bytes.error());
+  const auto text = read_small_file(manifest).and_then(plain_text);
+  if (!text) throw Failure(manifest.string() + ": " + text.error());
   std::vector<InputFile> files;
   bool has_base = false;
-  for (const TextLine& line : text_lines(*bytes)) {
+  for (const TextLine& line : text_lines(*text)) {
     const Words words = line.words();
     std::map<std::string, std::string> values;
     for (std::size_t i = 0; i + 1 < words.size(); i += 2) values[words[i]] = words[i + 1];
@@ -244,7 +244,8 @@ void refuse_other_formats(Input& input) {
         "store. To add its keys to one with data, pipe it through holdfast export");
   }
   const std::string_view head = input.peek();
-  if (is_utf16(head)) {
+  // In UTF-16 without a byte order mark, half of the bytes of a command's name are zero.
+  if (is_utf16(head) || std::ranges::count(head.substr(0, 6), '\0') == 3) {
     throw Failure("the input has the encoding UTF-16: convert it with `iconv -f UTF-16 -t UTF-8`");
   }
   if (const std::string what = describe_container_or_part(head); !what.empty())

@@ -17,16 +17,17 @@ std::string TextLine::first_word() const {
 Words TextLine::words() const {
   std::string storage;
   std::vector<resp::Range> ranges;
-  if (text.contains('\0') || !resp::split_inline(text, storage, ranges)) return {};
+  if (!resp::split_inline(text, storage, ranges)) return {};
   Words all;
   for (const resp::Range& range : ranges) all.push_back(storage.substr(range.offset, range.size));
   return all;
 }
 
 std::vector<TextLine> text_lines(std::string_view bytes) {
-  const std::string text = plain_text(bytes);
+  const auto text = plain_text(bytes);
+  if (!text) throw Failure("can't read the input: " + text.error());
   std::vector<TextLine> lines;
-  for (std::size_t number = 0; const auto part : std::views::split(text, '\n')) {
+  for (std::size_t number = 0; const auto part : std::views::split(*text, '\n')) {
     const std::string_view line = without_edge_blanks(std::string_view(part));
     ++number;
     if (!line.empty() && !line.starts_with('#')) lines.push_back({number, std::string(line)});
@@ -42,9 +43,9 @@ TextKind kind_of_text(std::string_view head) {
       " aclfile appendonly bind daemonize dir include masterauth maxmemory port primaryauth "
       "requirepass tls-port ";
   TextKind kind = TextKind::kOther;
-  for (const TextLine& line : text_lines(head)) {
+  for (const TextLine& line : text_lines(plain_text(head).value_or(""))) {
     const std::string word = line.first_word();
-    if (word.starts_with('*') || line.text.contains('\0')) break;
+    if (word.starts_with('*')) break;
     if (word != "save" && frontend::find_spec(word) != nullptr) break;
     if (kUsualSettings.contains(" " + word + " ")) return TextKind::kSettings;
     if (word == "user") kind = TextKind::kUsers;

@@ -20,7 +20,7 @@ struct TextLine {
 };
 
 // Converts the bytes to UTF-8 with plain_text(), and returns all lines except comments and empty
-// ones.
+// ones. Throws Failure if the bytes are no text.
 std::vector<TextLine> text_lines(std::string_view bytes);
 
 enum class TextKind : std::uint8_t { kOther, kUsers, kSettings };

@@ -164,9 +164,17 @@ TEST_F(ServerSettingsTest, FileFromWindows_IsRead) {
   }
 }
 
-TEST_F(ServerSettingsTest, SettingBelowAClusterTableThatTheFlagReplaces_IsAWarning) {
+TEST_F(ServerSettingsTest, FileThatIsNoWholeText_IsRefusedWithTheCause) {
+  for (const std::string& bytes : {std::string("i\0d\0=\0001\0", 8), std::string("\xFF\xFEi")}) {
+    configure(bytes);
+    EXPECT_FALSE(read());
+    EXPECT_THAT(said_, HasSubstr("save it as UTF-8"));
+  }
+}
+
+TEST_F(ServerSettingsTest, SettingBelowAClusterTableThatTheFlagReplaces_IsRefused) {
   configure("[cluster]\n1 = 'h:1'\npassword = 'hunter2'\n");
-  ASSERT_TRUE(read("--id 1 --cluster 1=127.0.0.1:2")) << said_;
+  EXPECT_FALSE(read("--id 1 --cluster 1=127.0.0.1:2"));
   EXPECT_THAT(said_, HasSubstr("c.toml:3: 'password' stands below [cluster]"));
   EXPECT_THAT(said_, Not(HasSubstr("hunter2")));
 }

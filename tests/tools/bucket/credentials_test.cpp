@@ -7,7 +7,6 @@
 #include <fstream>
 
 #include "tools/bucket/settings.hpp"
-#include "tools/bucket/sources.hpp"
 #include "tools/common/child_program.hpp"
 #include "tools/common/values.hpp"
 
@@ -74,12 +73,21 @@ TEST_F(BucketCredentials, Command_IsSplitAsByAShell) {
 }
 
 TEST_F(BucketCredentials, Value_LosesOnlyWhatSurroundsIt) {
-  for (const char* text :
-       {"\"key\"", "'key'# it's old", "key\t; old", "\u00A0key\u200B", "“key”", "key\u00A0# old"})
-    EXPECT_EQ(bare_value(text), "key") << text;
+  const auto key_id = [&](const std::string& text) {
+    return std::get<Credentials>(source_for("aws_secret_access_key=a\naws_access_key_id=" + text))
+        .key_id;
+  };
+  for (const char* text : {"\"key\"", "'key'# it's old", "key\t; old", "\u00A0key\u00A0# old"})
+    EXPECT_EQ(key_id(text), "key") << text;
   for (const char* text : {"a#b;c", "#a", "\"a", "\"a\"b", "a b", "voilà", "'"})
-    EXPECT_EQ(bare_value(text), text);
-  EXPECT_EQ(bare_value("'a # b' # c"), "a # b");
+    EXPECT_EQ(key_id(text), text);
+}
+
+TEST_F(BucketCredentials, SecretBeforeAComment_NeedsQuotes) {
+  const std::string start = "aws_access_key_id = a\naws_secret_access_key = ";
+  EXPECT_THROW(source_for(start + "a # b"), BadValue);
+  EXPECT_EQ(std::get<Credentials>(source_for(start + "'a # b' # c")).secret, "a # b");
+  EXPECT_EQ(std::get<Credentials>(source_for(start + "a#b;c")).secret, "a#b;c");
 }
 
 TEST_F(BucketCredentials, ProgramHangs_ItIsEndedAtTheDeadline) {

@@ -44,7 +44,8 @@ TEST(BucketSettings, OwnEndpoint_ComesBeforeTheRegion) {
   EXPECT_EQ(url_of_bucket(variables), "https://store.test/s3/saved");
   variables["HOLDFAST_S3_ADDRESSING"] = "virtual";
   EXPECT_EQ(url_of_bucket(variables), "https://saved.store.test/s3");
-  for (const char* wrong : {"ftp://a", "http://", "http://a:b", "http://a?b", "s3://a"})
+  for (const char* wrong : {"ftp://a", "http://", "http://a:b", "http://a?b", "s3://a",
+                            "http://a:99999", "http://u:p@a", "http://a#b", "http://a b"})
     EXPECT_THROW(url_of_bucket({{"AWS_ENDPOINT_URL", wrong}}), BadValue) << wrong;
 }
 
@@ -90,7 +91,7 @@ TEST(BucketSettings, ConfigFile_HasProfilesAndNestedSettings) {
 // botocore gives this signature for the same request.
 TEST(BucketSignature, Request_IsSignedAsByTheLibraryOfAws) {
   Request request{.method = "PUT",
-                  .path = "/saved/" + uri_encoded("mön day+1/~a", "/"),
+                  .path = "/saved/" + path_encoded("mön day+1/~a"),
                   .query = {{"partNumber", "2"}, {"uploadId", "a/b+c="}},
                   .headers = {{"host", "127.0.0.1:9000"}},
                   .body = "bytes"};
