@@ -199,7 +199,7 @@ void Cluster::check_directory(const Process& process) {
 
 void Cluster::check_damage(Process& process) const {
   const node::Node* node = process.program()->node();
-  if (node == nullptr || node->replica().healthy_nodes().empty()) return;
+  if (node == nullptr || node->replica().state_check().healthy_nodes().empty()) return;
   const auto expected = damaged_.find(process.id());
   if (expected != damaged_.end() && expected->second == process.incarnation()) return;
   throw Monitor::Violation("a node found that its state is damaged, but it is not");

@@ -58,7 +58,7 @@ class NodeProgram final : public Program {
   Index applied_index() const override { return node_.replica().machine().applied_index(); }
   bool is_inside_entry() const override { return node_.replica().machine().is_inside_entry(); }
   std::uint64_t digest() override { return node_.replica().digest(); }
-  std::size_t pending_bytes() const override { return node_.replica().pending_bytes(); }
+  std::size_t pending_bytes() const override { return node_.replica().backlog().request_bytes(); }
 
  private:
   node::Options options_;

@@ -222,7 +222,7 @@ class QueueRounds {
             !state->holds().empty())
           return false;
         const node::Node& node = *nodes.process(member.id).program()->node();
-        return node.replica().is_current() && !node.replica().has_writes_in_doubt() &&
+        return node.replica().is_current() && !node.replica().backlog().has_writes_in_doubt() &&
                !node.is_stopping();
       };
       has_holds |= membership.members.empty() || !std::ranges::all_of(membership.members, serves);

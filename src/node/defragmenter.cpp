@@ -31,7 +31,7 @@ void Defragmenter::sweep() {
   constexpr std::uint64_t kMembersInStep = 4000;  // these take about a millisecond
   const Instant begin = node_.now();
   if (begin < next_sweep_at_) return;
-  node_.replica.sweep(kMembersInStep);
+  node_.replica.machine_for_upkeep().sweep(kMembersInStep);
   const Instant end = node_.now();
   next_sweep_at_ = end + std::max(kStepPauseMin, end - begin);
 }
@@ -63,7 +63,7 @@ void Defragmenter::step() {
   constexpr std::uint64_t kFewMovedDivisor = 50;
   node_.environment.move_memory([&](const collection::Compaction::IsSparse& is_sparse) {
     collection::Compaction compaction(is_sparse, kBlocksInStep);
-    is_walking_ = !node_.replica.compact(compaction);
+    is_walking_ = !node_.replica.machine_for_upkeep().compact(compaction);
     seen_ += compaction.seen();
     moved_ += compaction.moved();
     node_.activities.blocks_seen += compaction.seen();

@@ -29,7 +29,7 @@ std::optional<std::string> user_of(std::optional<std::string> name, const Option
 
 Node::Node(Options& options, Start start, Environment& environment)
     : options_(options),
-      node_(options, start, environment),
+      node_(options, start, environment, std::bind_front(&Node::wait_for_disk, this)),
       channels_(node_, start.seed),
       shards_(node_, clients_, shared_, channels_, questions_, start),
       pops_(node_, channels_, shared_.pops, {shards_.links(), shards_.calls(), shards_.router()},
@@ -41,7 +41,6 @@ Node::Node(Options& options, Start start, Environment& environment)
       founder_(node_, identity_, start),
       declared_settings_(node_, start.initial.log_changes_users) {
   services_.change_options = std::bind_front(&Node::change_options, this);
-  node_.replica.set_disk_wait(std::bind_front(&Node::wait_for_disk, this));
   if (options.sentinel_listen) {
     sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, cross_node_.questions);
   }
@@ -118,7 +117,7 @@ void Node::end_turn() {
   put_back_.begin_turn(node_.now());
   founder_.maybe_begin_cluster();
   delivery_.serve_expected_elements();
-  if (node_.replica.is_behind()) send_urgent();
+  if (node_.replica.backlog().has_entries()) send_urgent();
   process();
   if (write_log()) {
     // More entries are durable now, so there may be further messages and replies to send.
@@ -187,7 +186,7 @@ void Node::process() {
   shards_.end_turn(now, delivery_.is_behind());
   tell_peers(now);
   // A busy leader starts the disk write before it answers clients, so that both happen at once.
-  const bool is_busy_leader = node_.raft().is_leader() && !node_.replica.is_free();
+  const bool is_busy_leader = node_.raft().is_leader() && !node_.replica.backlog().is_free();
   if (is_busy_leader && !unwritten_.empty()) {
     node_.environment.write_log(std::exchange(unwritten_, {}));
   }
@@ -242,7 +241,7 @@ void Node::begin_work() {
   if (!kv::has(node_.rules(), kv::feature::kClockMessages))
     return;  // a peer may not know the message
   node_.environment.begin_work({node_.raft().term(), node_.raft().is_leader()},
-                               node_.replica.work_patience());
+                               replica::work_patience(node_.replica.machine()));
 }
 
 void Node::end_work() {
@@ -271,8 +270,8 @@ bool Node::write_log() {
   std::vector<raft::Persist> batches = std::exchange(unwritten_, {});
   // An announcement for a waiting client may follow the entry at once.
   const bool awaits_announcement = !node_.raft().is_leader() && shared_.waiters.size() > 0;
-  const bool is_free =
-      node_.replica.is_free() && !awaits_announcement && !node_.replica.local_reads().uses_lease();
+  const bool is_free = node_.replica.backlog().is_free() && !awaits_announcement &&
+                       !node_.replica.local_reads().uses_lease();
   if (is_free && node_.environment.write_log_now(batches, patience)) {
     log_persisted(last);
     return true;
@@ -324,7 +323,7 @@ void Node::set_wall_clock(Instant now) {
   constexpr Duration kInterval = std::chrono::seconds(1);
   if (now < wall_clock_due_) return;
   wall_clock_due_ = now + kInterval;
-  node_.replica.set_unix_time(now, node_.unix_ms());
+  node_.replica.time().set_unix_time(now, node_.unix_ms());
 }
 
 // The leader raises the rules for log entries when all nodes know newer ones; see StoreRules.
@@ -358,7 +357,7 @@ void Node::report(const replica::Output& output) {
     return node_.end(Exit::kDiskFailed);
   }
   if (identity_.end_if_unfit()) return;
-  if (node_.replica.may_be_wrong()) step_aside();
+  if (node_.replica.state_check().may_be_wrong()) step_aside();
   if (output.removed) identity_.end_as_removed();
   report_leader();
 }
@@ -372,9 +371,10 @@ void Node::step_aside() {
   const raft::Core& core = node_.raft();
   if (!core.is_leader()) return;
   for (const auto& [peer, match] : core.matches()) {
-    const bool is_fit = node_.replica.healthy_nodes().contains(peer) || node_.can_serve(peer);
+    const bool is_fit =
+        node_.replica.state_check().healthy_nodes().contains(peer) || node_.can_serve(peer);
     if (is_fit && match >= core.commit_index() &&
-        node_.replica.transfer_leadership(node_.now(), peer))
+        node_.replica.elections().transfer_leadership(node_.now(), peer))
       return;
   }
 }
@@ -420,7 +420,7 @@ void Node::peer_introduced(const wire::Hello& hello) {
   put_back_.introduced(hello);
   peer_monitor_.introduced(hello);
   cross_node_.waiters.link_reset(hello.from);
-  node_.replica.peer_connected(hello.from, hello.directory);
+  node_.replica.link_changed(node_.now(), hello.from, replica::link::Connected{hello.directory});
   node_.connect_to_peers();
 }
 
@@ -454,7 +454,7 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
 void Node::peer_link_reset(NodeId peer) {
   channels_.link_reset(peer);
   if (shard_of(peer)) return;
-  node_.replica.link_reset(node_.now(), peer);
+  node_.replica.link_changed(node_.now(), peer, replica::link::Reset());
   cross_node_.waiters.link_reset(peer);
 }
 
@@ -464,7 +464,7 @@ void Node::peer_is_sending(NodeId from) {
   if (!node_.peers.accepts_messages_of(from)) return;
   outages_.peer_is_sending(node_.now(), from);
   peer_monitor_.heard(from, node_.now());
-  node_.replica.peer_is_sending(node_.now(), from);
+  node_.replica.link_changed(node_.now(), from, replica::link::Sending());
 }
 
 void Node::peer_lost(NodeId peer) {
@@ -472,7 +472,7 @@ void Node::peer_lost(NodeId peer) {
   shards_.rules().lost(peer);
   if (shard_of(peer)) return shards_.lost(peer);
   node_.log(LogLevel::kDebug, "peer {}: it closed its connections", peer.value());
-  node_.replica.peer_lost(node_.now(), peer);
+  node_.replica.link_changed(node_.now(), peer, replica::link::Lost());
   // The peer may have connected again already.
   if (node_.environment.is_connected(peer) || !node_.peers.lost(peer)) return;
   node_.connect_to_peers();

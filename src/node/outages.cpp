@@ -69,7 +69,7 @@ void Outages::take_round(Instant now, const wire::TermCount& round) {
   if (round.term != leadership_.term || round.count <= sent_.round) return;
   sent_.round = round.count;
   note_gap(now);
-  node_.replica.send_writes_again();
+  node_.replica.writes().send_again();
 }
 
 void Outages::date(std::vector<replica::Outgoing>& messages) {
@@ -98,7 +98,8 @@ void Outages::follow_leadership(Instant now) {
   leadership_.began_at = leadership_.heard_at = listening_time(now);
   // A quick transfer is no outage. But if a write has waited for long, the former leader may have
   // been without a quorum all that time.
-  if (node_.replica.oldest_write_at() < now - config::outage_time(node_.options)) note_gap(now);
+  if (node_.replica.writes().oldest_added_at() < now - config::outage_time(node_.options))
+    note_gap(now);
 }
 
 void Outages::before_sending(Instant now) {
@@ -112,7 +113,7 @@ void Outages::before_sending(Instant now) {
   if (node_.is_asking_shards) return;  // the ShardGate holds all writes
   if (node_.raft().is_leader()) {
     note_progress_of_leader(time);
-  } else if (leadership_.leader && !node_.replica.has_writes_in_doubt()) {
+  } else if (leadership_.leader && !node_.replica.backlog().has_writes_in_doubt()) {
     leadership_.in_touch_at = leadership_.heard_at;
   }
   set_out_of_touch(now, is_out());
@@ -122,7 +123,8 @@ void Outages::before_sending(Instant now) {
 // of it before they send those writes again.
 void Outages::note_progress_of_leader(Instant time) {
   const raft::Core& core = node_.raft();
-  if (core.is_disk_behind() || core.is_transferring() || node_.replica.has_writes_in_doubt())
+  if (core.is_disk_behind() || core.is_transferring() ||
+      node_.replica.backlog().has_writes_in_doubt())
     return;
   leadership_.in_touch_at = time;
   if (!is_out_of_touch_) return;

@@ -58,13 +58,15 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
           [&](replica::MemberRequest change) {
             const wire::Hello* hello = node_.peers.hello_of(change.node);
             if (change.directory == 0 && hello != nullptr) change.directory = hello->directory;
-            node_.replica.submit_member(now(), key, std::move(change));
+            node_.replica.submit_admin(now(), key, std::move(change));
           },
-          [&](const frontend::MakeSnapshot&) { node_.replica.submit_snapshot(now(), key); },
-          [&](const replica::FetchRequest& fetch) { node_.replica.submit_fetch(key, fetch); },
+          [&](replica::SnapshotRequest save) { node_.replica.submit_admin(now(), key, save); },
+          [&](const replica::FetchRequest& fetch) {
+            node_.replica.submit_admin(now(), key, fetch);
+          },
           [&](replica::EntriesRequest wanted) {
             if (!wanted.after) health_.backups().entries_asked(wanted);
-            node_.replica.submit_entries(now(), key, wanted);
+            node_.replica.submit_admin(now(), key, wanted);
           },
           [&](const frontend::AskPeers& ask) { cross_node_.questions.ask(clients_, key, ask); },
       },
@@ -143,7 +145,7 @@ bool Services::accept_loss() {
   if (!node_.raft().is_suspect() || !node_.is_blocked_by_suspects()) return false;
   node_.log(LogLevel::kWarning,
             "an operator has accepted the loss of the writes that this node's disk lacks");
-  node_.replica.accept_loss(node_.now());
+  node_.replica.elections().accept_loss(node_.now());
   node_.has_work = true;
   return true;
 }
@@ -151,10 +153,11 @@ bool Services::accept_loss() {
 Reply Services::transfer_leadership(NodeId target) {
   if (!node_.raft().is_leader())
     return Reply::error(resp::ErrorCode::kNotLeader, {"RAFT STATUS names it"});
-  if (!node_.replica.transfer_leadership(node_.now(), target)) {
+  if (!node_.replica.elections().transfer_leadership(node_.now(), target)) {
     if (node_.raft().is_transferring()) return Reply::error(resp::ErrorCode::kTransferInProgress);
-    if (!node_.replica.can_elect())
-      return Reply::error("ERR no other leader could be elected: " + node_.replica.write_refusal());
+    if (!node_.replica.elections().are_possible())
+      return Reply::error("ERR no other leader could be elected: " +
+                          node_.replica.disks().write_refusal(false));
     if (!target) return Reply::error("ERR there is no other voter");
     return Reply::error("ERR node " + std::to_string(target.value()) + " does not answer");
   }

@@ -34,13 +34,13 @@ class Services final : public frontend::LocalReplica,
 
   void submit(replica::RequestKey key, const frontend::Request& request) override;
   std::optional<kv::Reply> read_at_once(const kv::Call& call) override;
-  bool can_log_reads() const override { return node_.replica.can_log_reads(); }
+  bool can_log_reads() const override { return node_.replica.disks().can_commit(); }
   bool is_log_blocked() const override { return !can_log_reads(); }
   void cancel_write(replica::RequestKey key) override {
-    if (!shards_.cancel_write(key)) node_.replica.cancel_write(key);
+    if (!shards_.cancel_write(key)) node_.replica.writes().cancel(key);
   }
   void withdraw_writes(std::uint64_t client) override {
-    node_.replica.withdraw_writes(client);
+    node_.replica.writes().withdraw(client);
     node_.has_work = true;
   }
   void cancel_searches(std::uint64_t client) override {
@@ -52,7 +52,7 @@ class Services final : public frontend::LocalReplica,
   bool is_catching_up() const override { return node_.is_catching_up(); }
   bool is_current() const override { return node_.replica.is_current() && !node_.is_asking_shards; }
   bool is_shard_stopped() const override { return node_.shard_refusal.has_value(); }
-  bool may_be_wrong() const override { return node_.replica.may_be_wrong(); }
+  bool may_be_wrong() const override { return node_.replica.state_check().may_be_wrong(); }
   bool has_users() const override {
     return log_changes_users_ || node_.replica.machine().users().changed_at();
   }

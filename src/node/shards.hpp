@@ -63,7 +63,8 @@ class Shards {
  private:
   bool is_sharded() const { return node_.replica.machine().shards().is_sharded(); }
   bool may_move() const {
-    return !node_.is_asking_shards && !node_.shard_refusal && !node_.replica.may_be_wrong();
+    return !node_.is_asking_shards && !node_.shard_refusal &&
+           !node_.replica.state_check().may_be_wrong();
   }
   void maybe_empty_caches();
   void follow_own_slots(Instant now);

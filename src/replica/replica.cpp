@@ -23,6 +23,12 @@ constexpr Duration kLongWorkInSeries = std::chrono::milliseconds(1);
 
 }  // namespace
 
+Duration work_patience(const kv::StateMachine& machine) {
+  constexpr std::uint64_t kSlowdownMax = 6;  // of a busy machine
+  const std::chrono::milliseconds longest(kSlowdownMax * machine.request_limits().work_ms);
+  return std::max<Duration>(kWorkPatienceMin, longest);
+}
+
 Replica::Replica(Config config, raft::Restored restored, std::uint64_t nonce, Instant now,
                  InitialState initial)
     : state_(std::make_unique<State>(std::move(config), std::move(restored), std::move(initial),
@@ -50,7 +56,6 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   if (s.must_check_writes()) s.cold_write_check.add(call);
 }
 
-// The waiting writes are left out, because their memory is free when they have been applied.
 void Replica::note_caught_up() {
   state_->machine.indexer().note_caught_up();
 }
@@ -76,32 +81,9 @@ void Replica::set_memory(const MemoryLimits& limits,
   // The footprint says nothing while a snapshot is loaded.
   if (!s.snapshots.has_keys() || s.writes.unsent_bytes() == 0) return;
   const std::uint64_t heap = limits.maxmemory == 0 ? 0 : heap_bytes();
+  // The waiting writes are left out, because their memory is free when they have been applied.
   const std::uint64_t passing = s.writes.bytes() + s.cooling.buffer_bytes();
   s.writes.set_memory_budget(s.evictor.limit().budget_for_writes(heap - std::min(heap, passing)));
-}
-
-void Replica::sweep(std::uint64_t members) {
-  state_->machine.sweep(members);
-}
-
-bool Replica::compact(collection::Compaction& compaction) {
-  return state_->machine.compact(compaction);
-}
-
-void Replica::cancel_write(RequestKey key) {
-  state_->writes.cancel(key);
-}
-
-void Replica::withdraw_writes(std::uint64_t client) {
-  state_->writes.withdraw(client);
-}
-
-void Replica::withdraw_writes_if(const std::function<bool(std::uint64_t client)>& is_meant) {
-  state_->writes.withdraw_if(is_meant);
-}
-
-void Replica::send_writes_again() {
-  state_->writes.send_again();
 }
 
 void Replica::submit_login_read(Instant now, RequestKey key, const kv::Call& call) {
@@ -132,18 +114,6 @@ std::optional<kv::Reply> Replica::read_at_once(Instant now, const kv::Call& call
   return s.reads.execute_at_once(s.machine, call, *local_ms);
 }
 
-LocalReads& Replica::local_reads() {
-  return state_->local_reads;
-}
-
-const LocalReads& Replica::local_reads() const {
-  return state_->local_reads;
-}
-
-bool Replica::can_log_reads() const {
-  return state_->disk.can_commit();
-}
-
 void Replica::submit_long_read(Instant now, LongRead job) {
   state_->now = now;
   state_->reads.continue_search(now, std::move(job));
@@ -151,16 +121,11 @@ void Replica::submit_long_read(Instant now, LongRead job) {
 }
 
 void Replica::read_done(Completion completion) {
-  state_->reads.long_read_done(std::move(completion));
+  job_done(state_->now, std::move(completion));
 }
 
 void Replica::cold_read_done(kv::ColdRead read) {
-  state_->loaded->finish(std::move(read));
-  state_->reads.postpone();  // asks for a turn
-}
-
-void Replica::set_disk_wait(kv::LoadedValues::DiskWait wait) {
-  if (state_->loaded != nullptr) state_->loaded->set_disk_wait(std::move(wait));
+  job_done(state_->now, std::move(read));
 }
 
 void Replica::set_interest(kv::ApplyEvents::Interest interest) {
@@ -208,75 +173,48 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
       message);
 }
 
-void Replica::link_reset(Instant now, NodeId peer) {
-  state_->now = now;
-  state_->core.link_reset(peer);
-  state_->snapshots.link_reset(peer);
-  if (peer == state_->core.leader()) state_->writes.send_again();
-}
-
-void Replica::peer_lost(Instant now, NodeId peer) {
-  state_->now = now;
-  state_->core.peer_lost(now, peer);
-}
-
-void Replica::peer_is_sending(Instant now, NodeId peer) {
-  state_->now = now;
-  raft::Hints(state_->core).peer_is_sending(now, peer);
-}
-
-void Replica::peer_connected(NodeId peer, std::uint64_t directory) {
-  state_->members.node_connected(peer, directory);
-}
-
-void Replica::begin_cluster(Instant now, const raft::Membership& membership) {
-  state_->now = now;
-  state_->core.begin_cluster(now, membership);
-}
-
-void Replica::submit_member(Instant now, RequestKey key, MemberRequest request) {
-  state_->now = now;
-  state_->members.add(now, key, std::move(request));
-}
-
-void Replica::submit_snapshot(Instant now, RequestKey key) {
-  state_->now = now;
-  state_->snapshots.request(key);
-}
-
-void Replica::submit_fetch(RequestKey key, const FetchRequest& request) {
-  State& s = *state_;
-  if (!s.refuses(key, s.refuse_wrong_data())) s.snapshots.fetch(key, request);
-}
-
-void Replica::submit_entries(Instant now, RequestKey key, EntriesRequest request) {
+void Replica::link_changed(Instant now, NodeId peer, LinkEvent event) {
   State& s = *state_;
   s.now = now;
-  // A node that has once joined counts as joining after a restart, until a leader tells it what is
-  // committed. Its log can be saved all the same.
-  const bool needs_only_log = request.after && !s.state_check.may_be_wrong();
-  if (!needs_only_log && s.refuses(key, s.refuse_all())) return;
-  const std::uint64_t unix_ms = std::max(
-      {s.reads.cluster_time_ms(), s.local_reads.complete_at_ms(), s.machine.cluster_time_ms()});
-  s.snapshots.archive_feed().read(now, key, request, unix_ms);
+  std::visit(Overload{
+                 [&](link::Connected from) { s.members.node_connected(peer, from.directory); },
+                 [&](link::Reset) {
+                   s.core.link_reset(peer);
+                   s.snapshots.link_reset(peer);
+                   if (peer == s.core.leader()) s.writes.send_again();
+                 },
+                 [&](link::Lost) { s.core.peer_lost(now, peer); },
+                 [&](link::Sending) { raft::Hints(s.core).peer_is_sending(now, peer); },
+             },
+             event);
 }
 
-void Replica::snapshot_done(Instant now, SnapshotResult result) {
+void Replica::submit_admin(Instant now, RequestKey key, AdminRequest request) {
   State& s = *state_;
   s.now = now;
-  if (auto* written = std::get_if<result::ColdValuesWritten>(&result))
-    return s.cooling.on(now, *written);
-  if (auto* tidied = std::get_if<result::ColdFilesTidied>(&result))
-    return s.cooling.on(now, *tidied);
-  if (std::holds_alternative<result::SnapshotMade>(result)) s.cooling.snapshot_changed();
-  if (!s.snapshots.done(now, std::move(result))) return;
-  s.repair.note_halt(now);
-  s.snapshots.skip_installed(s.committed);
-  s.state_check.begin_again(s.core.leader());
-  s.output.notices.push_back({s.writes.completed(), Notice::Skipped()});
-  // The new state includes writes of this node's clients whose replies this node will never learn.
-  const auto numbering = s.machine.progress_of(s.core.id());
-  s.writes.skipped(numbering.epoch, numbering.next_seq);
+  std::visit(Overload{
+                 [&](MemberRequest& change) { s.members.add(now, key, std::move(change)); },
+                 [&](SnapshotRequest) { s.snapshots.request(key); },
+                 [&](const FetchRequest& part) {
+                   if (!s.refuses(key, s.refuse_wrong_data())) s.snapshots.fetch(key, part);
+                 },
+                 [&](const EntriesRequest& wanted) { s.read_entries(key, wanted); },
+             },
+             request);
+}
+
+void Replica::job_done(Instant now, JobResult result) {
+  State& s = *state_;
+  s.now = now;
+  std::visit(Overload{
+                 [&](SnapshotResult& done) { s.snapshot_done(std::move(done)); },
+                 [&](Completion& read) { s.reads.long_read_done(std::move(read)); },
+                 [&](kv::ColdRead& read) {
+                   s.loaded->finish(std::move(read));
+                   s.reads.postpone();  // asks for a turn
+                 },
+             },
+             result);
 }
 
 void Replica::persisted(Instant now, Ticket ticket) {
@@ -294,30 +232,12 @@ void Replica::set_disk_bytes(std::uint64_t bytes) {
   state_->disk_bytes = bytes;
 }
 
-kv::MemberRoom Replica::own_room() const {
-  return state_->evictor.limit().room(state_->disk_bytes, state_->config.snapshot_log_bytes);
-}
-
-std::uint64_t Replica::pinned_bytes() const {
-  return state_->evictor.limit().pinned_bytes();
-}
-
-std::uint64_t Replica::cooling_buffer_bytes() const {
-  return state_->cooling.buffer_bytes();
-}
-
-bool Replica::transfer_leadership(Instant now, NodeId target) {
-  state_->now = now;
-  return can_elect() && state_->core.transfer(now, target);
-}
-
-void Replica::hold_back(Instant now, bool holds) {
-  state_->core.hold_back(now, holds);
-}
-
-void Replica::accept_loss(Instant now) {
-  state_->now = now;
-  state_->core.accept_loss(now);
+TieringRoom Replica::tiering_room() const {
+  const State& s = *state_;
+  const DataLimit& limit = s.evictor.limit();
+  return {.declared = limit.room(s.disk_bytes, s.config.snapshot_log_bytes),
+          .pinned_bytes = limit.pinned_bytes(),
+          .buffer_bytes = s.cooling.buffer_bytes()};
 }
 
 void Replica::set_peer_hints(PeerHints hints) {
@@ -335,15 +255,6 @@ void Replica::tick(Instant now) {
 
 void Replica::set_known_rules(std::uint32_t version) {
   state_->proposer.set_known_rules(version);
-}
-
-void Replica::set_unix_time(Instant now, std::uint64_t unix_ms) {
-  State& s = *state_;
-  s.now = now;
-  s.wall_clocks.set(s.core.id(), now, unix_ms);
-  if (auto warning = s.clock.set_unix_time(now, unix_ms, s.agreed_unix_ms())) {
-    s.output.warnings.push_back(std::move(*warning));
-  }
 }
 
 wire::Report Replica::take_report(Instant now, bool is_complete) {
@@ -378,10 +289,6 @@ Instant Replica::next_deadline() const {
                    s.local_reads.next_deadline(), s.cooling.next_deadline(),
                    s.snapshots.has_keys() ? s.repair.next_deadline() : Instant::max(),
                    may_apply ? s.values_awaited_until() : Instant::max()});
-}
-
-bool Replica::is_behind() const {
-  return state_->core.commit_index() > state_->machine.applied_index();
 }
 
 Output Replica::take_urgent(Instant now) {
@@ -457,12 +364,40 @@ void Replica::turn_took(Instant begin, Instant end) {
   if (end - begin >= (has_more ? kLongWorkInSeries : kLongWork)) state_->extend_deadlines(end);
 }
 
-const kv::Removals& Replica::removals() const {
-  return state_->removals;
+kv::StateMachine& Replica::machine_for_upkeep() {
+  return state_->machine;
 }
 
-Duration Replica::work_patience() const {
-  return state_->work_patience();
+const Backlog& Replica::backlog() const {
+  return state_->backlog;
+}
+
+const DiskSpace& Replica::disks() const {
+  return state_->disk;
+}
+
+const StateCheck& Replica::state_check() const {
+  return state_->state_check;
+}
+
+Elections& Replica::elections() {
+  return state_->elections;
+}
+
+Timekeeper& Replica::time() {
+  return state_->time;
+}
+
+WriteQueue& Replica::writes() {
+  return state_->writes;
+}
+
+LocalReads& Replica::local_reads() {
+  return state_->local_reads;
+}
+
+const LocalReads& Replica::local_reads() const {
+  return state_->local_reads;
 }
 
 }  // namespace holdfast::replica

@@ -1,7 +1,5 @@
 #include "replica/replica_state.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -52,19 +50,14 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
       was_added(core.votes_from().index) {
   CHECK(machine.applied_index() == core.snapshot().index);
   is_joining = find_out_whether_joining();
+  if (loaded != nullptr) loaded->set_disk_wait(config.disk_wait);
   if (initial.has_cooled) snapshots.renew();  // otherwise each start would write the values again
-}
-
-Duration Replica::State::work_patience() const {
-  constexpr std::uint64_t kSlowdownMax = 6;  // of a busy machine
-  const std::chrono::milliseconds longest(kSlowdownMax * machine.request_limits().work_ms);
-  return std::max<Duration>(kWorkPatienceMin, longest);
 }
 
 // This node, or one that it waits for, was executing a long command at the time `busy`.
 void Replica::State::extend_deadlines(Instant busy) {
   const DeadlineExtension extension{.until = busy + config.request_timeout / 2,
-                                    .most = work_patience()};
+                                    .most = replica::work_patience(machine)};
   writes.extend(extension);
   reads.extend(extension);
   raft::Hints(core).excuse_delay(busy);
@@ -77,9 +70,7 @@ void Replica::State::notice_leader() {
   if (current == leadership) return;
   leadership = current;
   proposer.notice_leader();
-  clock.follow();
-  clock.set_offset(machine.keyspace(0).clock_offset_ms());
-  if (core.is_leader()) clock.lead(now, machine.cluster_time_ms(), agreed_unix_ms());
+  time.notice_leader(now);
   if (core.leader()) writes.send_again();
 }
 
@@ -87,7 +78,7 @@ void Replica::State::send_writes() {
   if (core.fault()) return;
   writes.set_rules(machine.rules());
   writes.finish_withdrawals();
-  if (core.is_leader() && now >= offset_check_due) watch_clock_offset();
+  if (const auto offset_ms = time.step(now)) proposer.set_clock_offset(*offset_ms);
   proposer.step(now);
   if (core.is_leader() || !core.leader()) return;
   for (std::string own = writes.next_batch(now); !own.empty(); own = writes.next_batch(now)) {
@@ -357,20 +348,47 @@ bool Replica::State::apply(const raft::Committed& next) {
   }
   if (is_command && !core.is_leader() && clock.estimate(now) > machine.cluster_time_ms() + kLateMs)
     machine.indexer().note_late_entry();
-  if (!was_paused) note_time(next.entry.term);
+  if (!was_paused) {
+    if (const auto offset_ms = time.applied(now, next.entry.term, writes.has_opened()))
+      proposer.set_clock_offset(*offset_ms);
+  }
   snapshots.free_dropped();
   if (machine.is_inside_entry()) return false;
   snapshots.applied(raft::Log::cost(next.entry));
   return true;
 }
 
+void Replica::State::read_entries(RequestKey key, const EntriesRequest& request) {
+  // A node that has once joined counts as joining after a restart, until a leader tells it what is
+  // committed. Its log can be saved all the same.
+  const bool needs_only_log = request.after && !state_check.may_be_wrong();
+  if (!needs_only_log && refuses(key, refuse_all())) return;
+  const std::uint64_t unix_ms =
+      std::max({reads.cluster_time_ms(), local_reads.complete_at_ms(), machine.cluster_time_ms()});
+  snapshots.archive_feed().read(now, key, request, unix_ms);
+}
+
+void Replica::State::snapshot_done(SnapshotResult result) {
+  if (auto* written = std::get_if<result::ColdValuesWritten>(&result))
+    return cooling.on(now, *written);
+  if (auto* tidied = std::get_if<result::ColdFilesTidied>(&result)) return cooling.on(now, *tidied);
+  if (std::holds_alternative<result::SnapshotMade>(result)) cooling.snapshot_changed();
+  if (!snapshots.done(now, std::move(result))) return;
+  repair.note_halt(now);
+  snapshots.skip_installed(committed);
+  state_check.begin_again(core.leader());
+  output.notices.push_back({writes.completed(), Notice::Skipped()});
+  // The new state includes writes of this node's clients whose replies this node will never learn.
+  const auto numbering = machine.progress_of(core.id());
+  writes.skipped(numbering.epoch, numbering.next_seq);
+}
+
 void Replica::State::note_report(NodeId peer, const wire::Report& report) {
-  if (report.unix_ms) wall_clocks.reported(peer, now, *report.unix_ms);
+  time.receive(now, peer, report);
   disk.members().receive(now, peer, report);
   if (report.serving && peer == core.leader()) disk.note_committed(report.serving->applied);
   state_check.receive(peer, report, state_to_compare(), core.membership());
   holds_results |= state_check.awaits_votes();
-  if (report.cluster_ms && peer == core.leader()) clock.reported(now, *report.cluster_ms);
   snapshots.turns().receive(now, peer, report);
   evictor.receive(now, peer, report);
   repair.receive(now, peer, report);
@@ -387,45 +405,6 @@ void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {
   if (peer != core.leader()) return;
   raft::Hints(core).peer_is_sending(now, peer);
   output.messages.push_back({peer, wire::Alive{.term = core.term()}});
-}
-
-void Replica::State::watch_clock_offset() {
-  offset_check_due = now + std::chrono::milliseconds(500);
-  if (!kv::has(machine.rules(), kv::feature::kClockOffset)) return;
-  if (const auto offset_ms = clock.watch_offset(now, wall_clocks.latest_ms(now, core.membership())))
-    propose_clock_offset(*offset_ms);
-}
-
-void Replica::State::propose_clock_offset(std::uint64_t ms) {
-  proposer.set_clock_offset(ms);
-  const std::uint64_t old_ms = machine.keyspace(0).clock_offset_ms();
-  if (ms == old_ms) return;
-  output.warnings.push_back(fmt::format(
-      "setting the time that clients see {} by {} s, to the wall clocks of a majority. Keys keep "
-      "the time that they have left",
-      ms > old_ms ? "back" : "forward", (std::max(ms, old_ms) - std::min(ms, old_ms)) / 1000));
-}
-
-// The time on which the wall clocks of the voters agree; zero if it is not known.
-std::uint64_t Replica::State::agreed_unix_ms() const {
-  return wall_clocks.agreed_ms(now, core.membership());
-}
-
-// Tells the clock of an applied entry, and warns if the cluster time has jumped forward. Only the
-// leader that caused the jump does, so that the operator finds one warning and not one on each
-// node.
-void Replica::State::note_time(Term term) {
-  constexpr std::uint64_t kWarnMs = 60'000;
-  clock.set_offset(machine.keyspace(0).clock_offset_ms());
-  const auto leap = clock.applied(now, machine.cluster_time_ms(), writes.has_opened());
-  if (!core.is_leader() || term != core.term()) return;
-  if (const auto offset_ms = clock.resume(now, machine.cluster_time_ms(), agreed_unix_ms()))
-    propose_clock_offset(*offset_ms);
-  if (leap < kWarnMs) return;
-  output.warnings.push_back("the cluster time, by which keys expire, jumped forward by " +
-                            std::to_string(leap / 1000) +
-                            " s to the wall clocks of the nodes: either the cluster had no leader "
-                            "for that long, or most of these clocks are wrong");
 }
 
 }  // namespace holdfast::replica

@@ -78,12 +78,9 @@ struct Replica::State {
   }
   void note_report(NodeId peer, const wire::Report& report);
   void note_alive(NodeId peer, const wire::Alive& alive);
-  Duration work_patience() const;
   void extend_deadlines(Instant busy);
-  void note_time(Term term);
-  std::uint64_t agreed_unix_ms() const;
-  void watch_clock_offset();
-  void propose_clock_offset(std::uint64_t ms);
+  void read_entries(RequestKey key, const EntriesRequest& request);
+  void snapshot_done(SnapshotResult result);
   void gather_completions();
 
   // status.cpp
@@ -100,9 +97,7 @@ struct Replica::State {
   std::shared_ptr<kv::LoadedValues> loaded;  // may be null; see InitialState
   kv::StateMachine machine;
   LoadLimits load_limits;
-  WallClocks wall_clocks;
   ClusterClock clock;
-  Instant offset_check_due;  // see watch_clock_offset()
   DiskSpace disk;
   WriteQueue writes;
   ReadQueue reads;
@@ -118,6 +113,10 @@ struct Replica::State {
   LogPrefetcher log_prefetcher{config, core, machine, load_limits};
   ColdWriteCheck cold_write_check{machine, load_limits, writes};
   StateCheck state_check;
+  Timekeeper time{core, machine, clock, output};
+  const WallClocks& wall_clocks = time.wall_clocks();
+  Elections elections{core, disk.members()};
+  Backlog backlog{core, machine, writes, reads, proposer};
   std::vector<wire::StateDigest> digests_to_tell;  // see take_report()
   std::set<std::uint64_t> login_reads;             // clients; see Replica::submit_login_read()
 

@@ -42,7 +42,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
                      changes.push_back({key.request, change});
                    },
                    [&](const LongMerge&) { record(key.request, false, {}); },
-                   [&](const MakeSnapshot&) { snapshots.push_back(key.request); },
+                   [&](const replica::SnapshotRequest&) { snapshots.push_back(key.request); },
                    [&](const replica::FetchRequest& wanted) { fetches.push_back(wanted); },
                    [&](replica::EntriesRequest) { record(key.request, false, {}); },
                    [&](const AskPeers& ask) { record(key.request, false, ask.words); },

@@ -67,7 +67,7 @@ class NoQuorumCanWrite : public testing::TestWithParam<std::string> {
 TEST_P(NoQuorumCanWrite, WriteIsUnderWay_LeaderStaysAndAllNodesAnswerReads) {
   EXPECT_THAT(refusal_text(cluster.await(under_way)), HasSubstr("UNKNOWN"));
   ASSERT_EQ(cluster.leader(), trial.leader);
-  EXPECT_FALSE(cluster.at(trial.leader).transfer_leadership(cluster.now()));
+  EXPECT_FALSE(cluster.at(trial.leader).elections().transfer_leadership(cluster.now()));
   for (std::uint64_t id = 1; id <= mix.size(); ++id) {
     if (!cluster.is_up(id)) continue;
     EXPECT_EQ(cluster.await(cluster.read(id, {"LLEN", "jobs"}), 100), kv::Reply::integer(2));
@@ -134,7 +134,7 @@ TEST(LostFiles, WriteIsUnderWay_StaysInDoubt) {
     const auto write = trial.cluster.write(trial.leader, {"LPOP", "jobs"});
     trial.strike(mix);
     trial.cluster.await(write);
-    EXPECT_TRUE(trial.cluster.at(trial.leader).has_writes_in_doubt()) << mix;
+    EXPECT_TRUE(trial.cluster.at(trial.leader).backlog().has_writes_in_doubt()) << mix;
   }
 }
 

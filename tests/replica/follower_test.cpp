@@ -113,7 +113,7 @@ TEST_F(Follower, EntryIsWrittenAndAcknowledged_BeforeTheOneBeforeItIsApplied) {
   append(Index(1));
   turn();
   append(Index(2));
-  ASSERT_TRUE(node->is_behind());
+  ASSERT_TRUE(node->backlog().has_entries());
   const Output written = node->take_urgent(now);
   ASSERT_EQ(written.persist.size(), 1u);
   node->persisted(now, written.persist[0].ticket);
@@ -144,7 +144,7 @@ TEST_F(Follower, ReplayOfTheLogOnDisk_LoadsOnePartAheadButNotTwo) {
   };
   const auto load = [&](Index index) {
     const std::vector<raft::Entry> entries{{kItsTerm, raft::EntryKind::kNoop, Payload()}};
-    node->snapshot_done(now, result::EntriesLoaded{kThisNode, {index, kItsTerm}, entries});
+    node->job_done(now, result::EntriesLoaded{kThisNode, {index, kItsTerm}, entries});
   };
   ASSERT_EQ(requested(node->take_urgent(now)), Index(1));
   load(Index(1));
@@ -163,11 +163,11 @@ TEST_F(Follower, SnapshotAfterTakeUrgent_ReplacesCommittedEntries) {
                               .prev_term = kItsTerm,
                               .commit = Index(2),
                               .entries = {{kItsTerm, raft::EntryKind::kNoop, Payload()}}});
-  ASSERT_TRUE(node->is_behind());
+  ASSERT_TRUE(node->backlog().has_entries());
   for (const raft::Persist& batch : node->take_urgent(now).persist) {
     node->persisted(now, batch.ticket);
   }
-  node->snapshot_done(now, snapshot_of({"", "", "", "", ""}, kItsTerm));
+  node->job_done(now, snapshot_of({"", "", "", "", ""}, kItsTerm));
   turn();
   EXPECT_EQ(node->status().applied_index, Index(5));
 }

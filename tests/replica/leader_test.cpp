@@ -113,9 +113,9 @@ TEST_F(Leader, NextEntry_IsUrgent) {
   write();
   finish_disk(node->take_output(now));
   write();
-  EXPECT_FALSE(node->is_behind());
+  EXPECT_FALSE(node->backlog().has_entries());
   receive(2, raft::AppendResponse{.term = Term(1), .accepted = true, .match = before.next()});
-  ASSERT_TRUE(node->is_behind());
+  ASSERT_TRUE(node->backlog().has_entries());
   const Output urgent = node->take_urgent(now);
   EXPECT_EQ(node->status().last_index, before.plus(2));
   EXPECT_EQ(urgent.persist.size(), 1u);
@@ -124,7 +124,7 @@ TEST_F(Leader, NextEntry_IsUrgent) {
   const Output output = node->take_output(now);
   EXPECT_TRUE(output.persist.empty() && output.messages.empty());
   EXPECT_EQ(output.completions.size(), 1u);
-  EXPECT_FALSE(node->is_behind());
+  EXPECT_FALSE(node->backlog().has_entries());
 }
 
 // Kills: followers get an extra message for each commit although none of their clients wait for it.

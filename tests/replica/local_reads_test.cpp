@@ -311,7 +311,7 @@ TEST_F(LocalReadsInZones, HolderStops_DelaysNoWrite) {
 
 TEST_F(LocalReadsInZones, Transfer_RecallsTheLeasesFirst) {
   const Term term = cluster.at(leader).status().term;
-  ASSERT_TRUE(cluster.at(leader).transfer_leadership(cluster.now(), NodeId(follower)));
+  ASSERT_TRUE(cluster.at(leader).elections().transfer_leadership(cluster.now(), NodeId(follower)));
   ASSERT_TRUE(
       cluster.run_until([&] { return cluster.at(follower).status().term > term; }, 2 * kTripMs));
   EXPECT_FALSE(has_lease(other));
@@ -319,7 +319,7 @@ TEST_F(LocalReadsInZones, Transfer_RecallsTheLeasesFirst) {
 }
 
 TEST_F(LocalReadsInZones, TargetOfATransferDies_LeasesReturn) {
-  ASSERT_TRUE(cluster.at(leader).transfer_leadership(cluster.now(), NodeId(follower)));
+  ASSERT_TRUE(cluster.at(leader).elections().transfer_leadership(cluster.now(), NodeId(follower)));
   cluster.run_for(kTripMs + 3);
   cluster.crash(follower);
   cluster.run_for(1500);

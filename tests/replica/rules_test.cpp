@@ -97,7 +97,8 @@ TEST_F(Rules, HealthyReplicasThatCompareTheirStates_FindNoDamage) {
   }
   cluster_.elect();
   write_at_each_node(7);
-  for (const std::uint64_t id : kNodes) EXPECT_TRUE(cluster_.at(id).healthy_nodes().empty()) << id;
+  for (const std::uint64_t id : kNodes)
+    EXPECT_TRUE(cluster_.at(id).state_check().healthy_nodes().empty()) << id;
   EXPECT_TRUE(is_in_force(kv::kRules));
 }
 

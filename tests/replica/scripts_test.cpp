@@ -30,7 +30,7 @@ TEST_P(LongScripts, AreExecutedInDifferentTurnsAndDoNotTimeOut) {
     if (!output.persist.empty()) replica.persisted(now, output.persist.back().ticket);
     for (const Completion& done : output.completions) {
       EXPECT_FALSE(done.reply.is_error());
-      const Instant begin = std::exchange(now, now + replica.work_patience() * 3 / 4);
+      const Instant begin = std::exchange(now, now + work_patience(replica.machine()) * 3 / 4);
       replica.turn_took(begin, now);
     }
     return output.completions.size();

@@ -74,7 +74,7 @@ class SnapshotPace : public SnapshotSent {
     for (int i = 0; i < 10; ++i) pass(1ms);
   }
   void begin_snapshot() {
-    node->submit_snapshot(now, {2, 1});
+    node->submit_admin(now, {2, 1}, SnapshotRequest());
     turn();
     ASSERT_TRUE(node->status().making_snapshot);
   }

@@ -101,11 +101,11 @@ class SnapshotSent : public testing::Test {
     }
     if (const auto* add = std::get_if<job::AddChunk>(&job)) {
       copied += add->chunk.size();
-      node->snapshot_done(now, result::ChunkAdded{making, add->chunk.size()});
+      node->job_done(now, result::ChunkAdded{making, add->chunk.size()});
     }
     if (!std::holds_alternative<job::FinishSnapshot>(job)) return;
     is_held = holds;
-    if (!holds) node->snapshot_done(now, result::SnapshotMade{made});
+    if (!holds) node->job_done(now, result::SnapshotMade{made});
   }
   // Node 3 rejects entries because its log is empty, so it needs the snapshot.
   void receive_rejection() {
@@ -117,7 +117,7 @@ class SnapshotSent : public testing::Test {
   }
   void release() {
     is_held = holds = false;
-    node->snapshot_done(now, result::SnapshotMade{made});
+    node->job_done(now, result::SnapshotMade{made});
     turn();
   }
 

@@ -17,7 +17,7 @@ TEST_F(SnapshotSent, PeerRejectsSnapshot_IsOfferedTheNewestAfterPausesThatGrow) 
   ASSERT_EQ(offered, Index(5));
   receive_ack(wire::SnapshotAck::kRejected);
   offers = 0;
-  node->submit_snapshot(now, {1, 1});
+  node->submit_admin(now, {1, 1}, SnapshotRequest());
   pass_time(900);
   EXPECT_EQ(offers, 0);
   EXPECT_EQ(warnings.size(), 1u);
@@ -44,7 +44,7 @@ TEST_F(SnapshotSent, PeerReconnects_IsOfferedTheSnapshotAtOnce) {
   receive_ack(wire::SnapshotAck::kRejected);
   pass(milliseconds(1));
   offers = 0;
-  node->link_reset(now, kOther);
+  node->link_changed(now, kOther, link::Reset());
   turn();
   EXPECT_EQ(offers, 1);
 }
@@ -75,7 +75,7 @@ TEST_F(SnapshotMadeOften, TransferFailsAgainAndAgain_LogIsKeptLongerEachTime) {
   std::uint64_t writes = 0;
   const auto writes_until_failure = [&] {
     const std::uint64_t before = writes;
-    node->link_reset(now, kOther);  // ends the pause after the last failure
+    node->link_changed(now, kOther, link::Reset());  // ends the pause after the last failure
     for (warnings.clear(); warnings.empty() && writes < 1000;) {
       receive_rejection();
       pass(milliseconds(1));
@@ -98,7 +98,7 @@ TEST_F(SnapshotSent, PeerIsSilentForASecond_LogIsKeptForIt) {
   pass(milliseconds(1));
   receive_ack(0);
   for (int i = 0; i < 20; ++i) pass(milliseconds(50));
-  node->submit_snapshot(now, {1, 1});
+  node->submit_admin(now, {1, 1}, SnapshotRequest());
   pass_making();
   ASSERT_GT(node->status().snapshot_index, Index(5));
   EXPECT_EQ(node->status().first_index, Index(6));
@@ -106,7 +106,7 @@ TEST_F(SnapshotSent, PeerIsSilentForASecond_LogIsKeptForIt) {
   for (int i = 0; i < 100; ++i) pass(milliseconds(50));
   node->submit_write(now, {1, 2}, kv::parse_logged_call(std::vector<std::string_view>{"DEL", "k"}));
   pass_making();
-  node->submit_snapshot(now, {1, 3});
+  node->submit_admin(now, {1, 3}, SnapshotRequest());
   pass_making();
   EXPECT_GT(node->status().first_index, Index(6)) << "the peer is down";
 }
@@ -153,7 +153,7 @@ TEST_F(SnapshotSent, OfferIsRepeatedInMidTransfer_FileStaysPinnedUntilThePeerIsG
 
 // Kills: the leader tries to read a damaged file again and again.
 TEST_F(SnapshotSent, FileCannotBeRead_AnotherOneOfTheSameStateTakesItsPlace) {
-  node->submit_snapshot(now, {1, 1});
+  node->submit_admin(now, {1, 1}, SnapshotRequest());
   pass_making();
   const storage::SnapshotId broken = made;
   ASSERT_GT(broken.last.index, Index(5));
@@ -164,7 +164,7 @@ TEST_F(SnapshotSent, FileCannotBeRead_AnotherOneOfTheSameStateTakesItsPlace) {
   ASSERT_EQ(reads.size(), 1u);
   const storage::IoError error{storage::IoError::Kind::kIo, "x.snap", "read", "the device failed"};
   made = {};
-  node->snapshot_done(now, result::ChunkRead{kOther, broken, 0, std::unexpected(error)});
+  node->job_done(now, result::ChunkRead{kOther, broken, 0, std::unexpected(error)});
   pass_making();
   EXPECT_EQ(made.last, broken.last);
   EXPECT_EQ(warnings.size(), 2u);

@@ -137,7 +137,7 @@ TEST_F(SnapshotInTurn, PeerLags_ItsEntriesStayUntilTheDiskHasNoRoomForThem) {
 
 TEST_F(SnapshotInTurn, IsRequested_Begins) {
   wait_for_peer();
-  node->submit_snapshot(now, {2, 1});
+  node->submit_admin(now, {2, 1}, SnapshotRequest());
   turn();
   EXPECT_TRUE(has_begun());
 }

@@ -113,7 +113,7 @@ class SnapshotArrives : public testing::Test {
 
 // Kills: writes wait for ever because a snapshot has replaced the entries that would complete them.
 TEST_F(SnapshotArrives, WriteInSnapshot_IsUnknownAndTheNextContinues) {
-  node->snapshot_done(now, snapshot_of({"", opening(kNonce), append(kEpoch, 1)}, kTerm));
+  node->job_done(now, snapshot_of({"", opening(kNonce), append(kEpoch, 1)}, kTerm));
   turn();
   EXPECT_EQ(answers.size(), 1U);
   EXPECT_TRUE(all_unknown());
@@ -124,7 +124,7 @@ TEST_F(SnapshotArrives, WriteInSnapshot_IsUnknownAndTheNextContinues) {
 // It is then unknown which of the waiting writes were executed before that.
 // Kills: these writes are sent again in the new epoch, and some are executed twice.
 TEST_F(SnapshotArrives, EpochClosedInSnapshot_AllAreUnknownAndNoneIsSentAgain) {
-  node->snapshot_done(
+  node->job_done(
       now, snapshot_of({"", opening(kNonce), append(kEpoch, 1), opening(kEarlierNonce)}, kTerm));
   turn();
   EXPECT_EQ(answers.size(), 2U);
@@ -145,7 +145,7 @@ TEST_F(SnapshotSent, LogAfterSnapshotIsGone_NewestSnapshotIsSent) {
   pass(milliseconds(1));
   ASSERT_EQ(offered, Index(5));
   for (int i = 0; i < 90; ++i) pass(milliseconds(60));
-  node->submit_snapshot(now, {1, 1});
+  node->submit_admin(now, {1, 1}, SnapshotRequest());
   pass_making();
   ASSERT_GT(node->status().first_index, Index(6));
   for (int i = 0; i < 10; ++i) pass(milliseconds(60));
@@ -165,7 +165,7 @@ TEST_F(SnapshotArrives, ReceiveFails_LeaderIsToldEachTimeAndOperatorOnce) {
                                       .total = id.bytes,
                                       .bytes = Payload()});
     turn();
-    node->snapshot_done(now, result::ReceiveFailed{id, "no space left on device"});
+    node->job_done(now, result::ReceiveFailed{id, "no space left on device"});
     const Output output = node->take_output(now);
     warnings += output.warnings.size();
     ASSERT_EQ(output.messages.size(), 1u);
@@ -202,7 +202,7 @@ class SnapshotIsWhole : public SnapshotArrives {
         now, kLeader,
         wire::SnapshotChunk{
             .term = kTerm, .last = id.last, .number = id.number, .total = id.bytes, .bytes = {}});
-    node->snapshot_done(now, result::ReceiveProgress{id, id.bytes});
+    node->job_done(now, result::ReceiveProgress{id, id.bytes});
     turn();
   }
   template <class Job>
@@ -238,17 +238,17 @@ class SnapshotIsWhole : public SnapshotArrives {
 // Kills: the new state is built beside the old one, which takes twice the memory.
 TEST_F(SnapshotIsWhole, FileIsVerified_KeysAreFreedBeforeTheStateIsBuilt) {
   EXPECT_EQ(node->status().keys, 1U);
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, result::ReceivedIsWhole{id});
   EXPECT_EQ(node->status().keys, 0U);
   EXPECT_EQ(node->machine().applied_index(), Index(4));
   EXPECT_GE(place_of<job::FinishReceive>(node->take_output(now)), 0);
-  node->snapshot_done(now, snapshot());
+  node->job_done(now, snapshot());
   EXPECT_EQ(node->status().keys, 1U);
   EXPECT_EQ(node->status().snapshot_index, Index(5));
 }
 
 TEST_F(SnapshotIsWhole, FileIsDamaged_KeysStay) {
-  node->snapshot_done(now, result::ReceiveFailed{id, "a block is damaged"});
+  node->job_done(now, result::ReceiveFailed{id, "a block is damaged"});
   append_entry(Index(5), time_only());
   EXPECT_EQ(node->status().keys, 1U);
   EXPECT_EQ(node->machine().applied_index(), Index(5));
@@ -256,7 +256,7 @@ TEST_F(SnapshotIsWhole, FileIsDamaged_KeysStay) {
 
 TEST_F(SnapshotIsWhole, LogHasCaughtUpMeanwhile_KeysStayAndTheFileIsDeleted) {
   append_entry(Index(5), time_only());
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, result::ReceivedIsWhole{id});
   EXPECT_EQ(node->status().keys, 1U);
   EXPECT_GE(place_of<job::AbandonReceive>(node->take_output(now)), 0);
 }
@@ -277,13 +277,13 @@ TEST_F(SnapshotIsWhole, EntriesOvertakeATransfer_ItEnds) {
 TEST_F(SnapshotIsWhole, KeysAreFreed_ReadsWaitOrAreRefused) {
   read({});
   ASSERT_EQ(std::exchange(answers, {}).size(), 1U);
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, result::ReceivedIsWhole{id});
   read(std::chrono::seconds(10));
   ASSERT_EQ(answers.size(), 1U);
   EXPECT_TRUE(answers[0].reply.is_error());
   read({});
   EXPECT_EQ(answers.size(), 1U);
-  node->snapshot_done(now, snapshot());
+  node->job_done(now, snapshot());
   turn();
   ASSERT_EQ(answers.size(), 2U);
   EXPECT_EQ(answers[1].reply, kv::Reply::bulk("vv"));
@@ -291,9 +291,9 @@ TEST_F(SnapshotIsWhole, KeysAreFreed_ReadsWaitOrAreRefused) {
 
 // Kills: the node saves its state without the keys.
 TEST_F(SnapshotIsWhole, KeysAreFreed_OwnSnapshotIsAbandonedAndNoneBegins) {
-  node->submit_snapshot(now, {1, ++request});
+  node->submit_admin(now, {1, ++request}, SnapshotRequest());
   ASSERT_GE(place_of<job::BeginSnapshot>(node->take_output(now)), 0);
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, result::ReceivedIsWhole{id});
   const Output output = node->take_output(now);
   EXPECT_GE(place_of<job::AbandonSnapshot>(output), 0);
   EXPECT_EQ(place_of<job::BeginSnapshot>(output), -1);
@@ -302,33 +302,33 @@ TEST_F(SnapshotIsWhole, KeysAreFreed_OwnSnapshotIsAbandonedAndNoneBegins) {
 // Kills: entries are applied to the state without keys, or the built state is thrown away because
 // the log has its entries by now.
 TEST_F(SnapshotIsWhole, EntriesAreCommittedWhileTheStateIsBuilt_LaterOnesAreAppliedToIt) {
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, result::ReceivedIsWhole{id});
   append_entry(Index(5), time_only());
   append_entry(Index(6), time_only());
   EXPECT_EQ(node->machine().applied_index(), Index(4));
   EXPECT_GT(node->next_deadline(), now) << "the node must not spin meanwhile";
-  node->snapshot_done(now, snapshot());
+  node->job_done(now, snapshot());
   turn();
   EXPECT_EQ(node->machine().applied_index(), Index(6));
   EXPECT_EQ(node->status().keys, 1U);
 }
 
 TEST_F(SnapshotIsWhole, StateCannotBeBuilt_NextSnapshotIsInstalled) {
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
-  node->snapshot_done(now, result::ReceiveFailed{id, "the device failed"});
+  node->job_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, result::ReceiveFailed{id, "the device failed"});
   EXPECT_FALSE(node->take_output(now).read_failure);
   receive_file();
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
-  node->snapshot_done(now, snapshot());
+  node->job_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, snapshot());
   append_entry(Index(6), time_only());
   EXPECT_EQ(node->machine().applied_index(), Index(6));
   EXPECT_EQ(node->status().keys, 1U);
 }
 
 TEST_F(SnapshotIsWhole, StateCannotBeBuiltAndAnEntryMustBeApplied_NodeStops) {
-  node->snapshot_done(now, result::ReceivedIsWhole{id});
+  node->job_done(now, result::ReceivedIsWhole{id});
   append_entry(Index(5), time_only());
-  node->snapshot_done(now, result::ReceiveFailed{id, "the device failed"});
+  node->job_done(now, result::ReceiveFailed{id, "the device failed"});
   EXPECT_TRUE(node->take_output(now).read_failure.value_or("").contains("the device failed"));
   EXPECT_EQ(node->machine().applied_index(), Index(4));
 }
@@ -399,10 +399,10 @@ TEST_F(SnapshotMadeOften, RequestWhileASnapshotIsMade_IsCompletedByTheNextOne) {
   node->submit_write(now, {1, 1}, kv::parse_logged_call(set));
   for (int i = 0; i < 5; ++i) pass(milliseconds(1));
   ASSERT_EQ(answered, (std::vector<RequestKey>{{1, 1}}));
-  node->submit_snapshot(now, {1, 2});
+  node->submit_admin(now, {1, 2}, SnapshotRequest());
   pass(milliseconds(1));
   ASSERT_EQ(made.last.index, first);
-  node->snapshot_done(now, result::SnapshotMade{made});
+  node->job_done(now, result::SnapshotMade{made});
   turn();
   EXPECT_EQ(answered.size(), 1u) << "the first snapshot lacks the acknowledged write";
   ASSERT_GT(made.last.index, first);
@@ -421,7 +421,7 @@ TEST_F(SnapshotSent, UnsavedChanges_AreThoseThatNoCompleteSnapshotHas) {
   write({"SETNX", "a", "2"});
   EXPECT_EQ(node->status().unsaved_changes, 1u) << "SETNX has changed nothing";
   holds = true;
-  node->submit_snapshot(now, {2, 1});
+  node->submit_admin(now, {2, 1}, SnapshotRequest());
   for (int i = 0; i < 100 && !is_held; ++i) pass(milliseconds(1));
   write({"SET", "b", "1"});
   EXPECT_EQ(node->status().unsaved_changes, 2u);
@@ -439,7 +439,7 @@ TEST_F(SnapshotSent, LargeState_IsCopiedAtALimitedRate) {
   }
   for (int i = 0; i < 100 && answered.size() < 4; ++i) pass(milliseconds(1));
   ASSERT_EQ(answered.size(), 4U);
-  node->submit_snapshot(now, {1, 5});
+  node->submit_admin(now, {1, 5}, SnapshotRequest());
   const auto asked_at = now;
   bool rests = false;  // the node had nothing to do before the next chunk was due
   for (int i = 0; i < 1000 && answered.size() < 5; ++i) {
@@ -475,7 +475,7 @@ TEST_F(SnapshotSent, DiskIsFull_SnapshotIsMadeIfItIsMuchSmallerThanTheLog) {
 TEST_F(SnapshotMadeOften, RequestWithoutNewEntries_IsCompletedAtOnce) {
   for (int i = 0; i < 10; ++i) pass(milliseconds(1));
   const Index last = made.last.index;
-  node->submit_snapshot(now, {1, 1});
+  node->submit_admin(now, {1, 1}, SnapshotRequest());
   turn();
   EXPECT_EQ(answered, (std::vector<RequestKey>{{1, 1}}));
   EXPECT_EQ(made.last.index, last);

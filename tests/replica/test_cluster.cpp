@@ -92,7 +92,7 @@ void TestCluster::read_wall_clocks(std::uint64_t reader, Replica& replica) const
   for (const auto& [id, at_zero] : wall_ms) {
     const std::uint64_t unix_ms = at_zero + static_cast<std::uint64_t>(since);
     if (id == reader) {
-      replica.set_unix_time(now_, unix_ms);
+      replica.time().set_unix_time(now_, unix_ms);
     } else if (is_up(id)) {
       replica.receive(now_, NodeId(id), wire::Report{.unix_ms = unix_ms});
     }

@@ -199,7 +199,7 @@ TEST_F(DamagedState, ClusterNeedsTheNode_ItStaysUntilTheOthersAreAMajority) {
   damage(followers[1]);
   cluster.run_for(2s);
   ASSERT_TRUE(cluster.is_up(followers[1]));
-  EXPECT_FALSE(replica(followers[1]).healthy_nodes().empty());
+  EXPECT_FALSE(replica(followers[1]).state_check().healthy_nodes().empty());
   cluster.start(followers[0]);
   EXPECT_TRUE(cluster.run_until([&] { return joins == followers[1]; }, 5s));
 }

@@ -162,7 +162,7 @@ std::optional<Reply> submit_raft_remove(LocalCall& call, std::uint64_t request) 
 
 // Each node makes its own snapshots, so any node accepts this command.
 std::optional<Reply> submit_raft_snapshot(LocalCall& call, std::uint64_t request) {
-  call.services.replica.submit({call.client.id, request}, MakeSnapshot());
+  call.services.replica.submit({call.client.id, request}, replica::SnapshotRequest());
   return std::nullopt;
 }
 

@@ -41,12 +41,12 @@ Reply do_script_kill(LocalCall&) {
 Reply do_bgsave(LocalCall& call) {
   const bool is_scheduled = call.args.size() == 2 && same_word(call.args[1], "schedule");
   if (call.args.size() > 1 && !is_scheduled) return syntax_error();
-  call.services.replica.submit({}, MakeSnapshot());
+  call.services.replica.submit({}, replica::SnapshotRequest());
   return Reply::status("Background saving started");
 }
 
 Reply do_bgrewriteaof(LocalCall& call) {
-  call.services.replica.submit({}, MakeSnapshot());
+  call.services.replica.submit({}, replica::SnapshotRequest());
   return Reply::status("Background append only file rewriting started");
 }
 

@@ -52,7 +52,6 @@ struct Read {
 struct LongMerge {
   replica::LongRead& job;
 };
-struct MakeSnapshot {};
 // Runs a local command at other nodes; see answer_peer(). The client's reply is combine() of
 // `own_reply` and the replies that arrive in time.
 struct AskPeers {
@@ -64,8 +63,9 @@ struct AskPeers {
   std::optional<kv::Reply> if_unanswered = {};
 };
 // A request of a connection to the replica. The views in it are valid only during submit().
-using Request = std::variant<Write, Read, LongMerge, replica::MemberRequest, MakeSnapshot,
-                             replica::FetchRequest, replica::EntriesRequest, AskPeers>;
+using Request =
+    std::variant<Write, Read, LongMerge, replica::MemberRequest, replica::SnapshotRequest,
+                 replica::FetchRequest, replica::EntriesRequest, AskPeers>;
 
 // The replica of this node.
 class LocalReplica {
@@ -74,12 +74,12 @@ class LocalReplica {
   // Submits a request. Its reply is passed to Connection::complete(), never before this call has
   // returned.
   virtual void submit(replica::RequestKey key, const Request& request) = 0;
-  // See replica::Replica::read_at_once() and can_log_reads().
+  // See replica::Replica::read_at_once() and replica::DiskSpace::can_commit().
   virtual std::optional<kv::Reply> read_at_once(const kv::Call& call) = 0;
   virtual bool can_log_reads() const = 0;
   // Whether the disks make this node refuse every request that needs the log.
   virtual bool is_log_blocked() const { return false; }
-  // The client no longer wants what this write takes for it. See replica::Replica::cancel_write().
+  // The client no longer wants what this write takes for it. See replica::WriteQueue::cancel().
   virtual void cancel_write(replica::RequestKey key) = 0;
   // None of the client's writes may be sent from now on; see replica::WriteQueue::withdraw().
   virtual void withdraw_writes(std::uint64_t /*client*/) {}
@@ -89,7 +89,7 @@ class LocalReplica {
   virtual std::uint64_t state_digest() = 0;
   // Whether this node knows a leader, and has applied all entries from before its start.
   virtual bool is_current() const = 0;
-  virtual bool may_be_wrong() const { return false; }  // see replica::Replica::may_be_wrong()
+  virtual bool may_be_wrong() const { return false; }  // see replica::StateCheck
   // Whether any user was changed, also by entries that are not applied yet since the start.
   virtual bool has_users() const = 0;
   // Whether entries from before the start that are not applied yet may change users.

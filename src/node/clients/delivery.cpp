@@ -125,11 +125,11 @@ void Delivery::serve_waiting_clients() {
 }
 
 void Delivery::wake_indexed_writers(Instant now) {
-  const replica::Replica& replica = node_.replica;
-  const kv::Indexer& indexer = replica.machine().indexer();
+  const replica::WriteQueue& writes = node_.replica.writes();
+  const kv::Indexer& indexer = node_.replica.machine().indexer();
   frontend::IndexPace& pace = shared_.index_pace;
-  pace.settle(indexer, {.submitted = replica.last_submitted_write(),
-                        .finished = replica.last_finished_write(),
+  pace.settle(indexer, {.submitted = writes.last_added(),
+                        .finished = writes.last_finished(),
                         .is_cut_off = node_.link == frontend::Link::kCutOff});
   while (const auto client = pace.take_next(indexer)) {
     if (frontend::is_far_client(*client)) {
@@ -143,7 +143,7 @@ void Delivery::wake_indexed_writers(Instant now) {
 // A closed connection that goes on may release the next one. They all share this turn's log entry.
 void Delivery::follow_abandoned_writes(Instant now) {
   frontend::AbandonedWrites& abandoned = shared_.abandoned_writes;
-  if (!abandoned.empty() && !node_.replica.has_writes_in_doubt()) abandoned.end_doubt();
+  if (!abandoned.empty() && !node_.replica.backlog().has_writes_in_doubt()) abandoned.end_doubt();
   for (auto woken = abandoned.take_woken(now); !woken.empty(); woken = abandoned.take_woken(now)) {
     for (const std::uint64_t client : woken)
       clients_.tell(now, client, &frontend::Connection::wake<frontend::CloseOrder>);

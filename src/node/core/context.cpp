@@ -18,8 +18,8 @@ std::size_t transaction_bytes_max(const Options& options) {
                   std::min(options.replica.pending_bytes_max, kEntryBytesMax));
 }
 
-replica::Config make_config(const Options& options, std::uint64_t seed,
-                            const Environment& machine) {
+replica::Config make_config(const Options& options, std::uint64_t seed, const Environment& machine,
+                            kv::LoadedValues::DiskWait disk_wait) {
   replica::Config config = options.replica;
   config.raft.id = options.id;
   config.raft.seed = seed;
@@ -28,6 +28,7 @@ replica::Config make_config(const Options& options, std::uint64_t seed,
   config.raft.disk_stall_max = stretched(config.raft.disk_stall_max);
   config.raft.commit_stall_max = stretched(config.raft.commit_stall_max);
   config.stopwatch = [&machine] { return machine.now(); };
+  config.disk_wait = std::move(disk_wait);
   // A nearby majority commits several entries in this time, and clients hardly notice such a delay.
   config.raft.spare_interval = std::chrono::milliseconds(3);
   // The operator expects other members; see Peers::has_forgotten_sender().
@@ -79,13 +80,14 @@ frontend::Settings make_settings(const Options& options) {
   return settings;
 }
 
-Context::Context(const Options& settings, Start& start, Environment& machine)
+Context::Context(const Options& settings, Start& start, Environment& machine,
+                 kv::LoadedValues::DiskWait disk_wait)
     : options(settings),
       environment(machine),
       started(environment.now()),
       peers(make_self(options, start)),
-      replica(make_config(options, Prng(start.seed).next(), machine), std::move(start.restored),
-              start.seed, started, std::move(start.initial)) {
+      replica(make_config(options, Prng(start.seed).next(), machine, std::move(disk_wait)),
+              std::move(start.restored), start.seed, started, std::move(start.initial)) {
   // A client may log in before the first turn has looked at the peers.
   if (!raft().membership().members.empty()) link = frontend::Link::kElecting;
 }

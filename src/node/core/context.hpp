@@ -35,9 +35,10 @@ struct Start {
 // The state that all parts of a Node work on. A test of one part needs only this and an
 // Environment.
 struct Context {
-  // Moves from `start.restored` and `start.initial.state`.
+  // Moves from `start.restored` and `start.initial.state`. For `disk_wait`, see replica::Config.
   // REQUIRES: the references outlive this object.
-  Context(const Options& settings, Start& start, Environment& machine);
+  Context(const Options& settings, Start& start, Environment& machine,
+          kv::LoadedValues::DiskWait disk_wait = nullptr);
 
   Instant now() const { return environment.now(); }
   std::uint64_t unix_ms() const { return environment.unix_time_us() / 1000; }
@@ -80,7 +81,7 @@ struct Context {
   }
   // The longest time that a client's request can take, including its wait behind long commands.
   Duration work_time_max() const {
-    return replica.work_patience() + 2 * options.replica.request_timeout;
+    return replica::work_patience(replica.machine()) + 2 * options.replica.request_timeout;
   }
   void connect_to_peers();  // to the members of this cluster, and to `far_peers`
   // Queues the messages. They are sent at the end of the event-loop turn.

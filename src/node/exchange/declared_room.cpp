@@ -30,7 +30,7 @@ DeclaredRoom::DeclaredRoom(Context& node)
 // One measurement of a busy disk can be far off: files change while they are counted, and deleted
 // ones free their space late. Declaring it would evict keys or refuse writes for no reason.
 kv::MemberRoom DeclaredRoom::steady_room() {
-  kv::MemberRoom room = node_.replica.own_room();
+  kv::MemberRoom room = node_.replica.tiering_room().declared;
   if (room.disk_bytes == 0) return room;
   if (node_.now() >= sample_at_) {
     sample_at_ = node_.now() + kDiskSamplePause;

@@ -93,8 +93,9 @@ std::array<MemberRoom, 2> own_rooms(const Context& node) {
   std::uint64_t heap = std::max<std::uint64_t>(node.environment.allocated_bytes(), data);
   if (is_tiered) {
     limits.maxmemory -= limits.maxmemory / 8;
-    const std::uint64_t buffers = bytes_beyond(heap, data + node.replica.cooling_buffer_bytes());
-    data = node.replica.pinned_bytes();
+    const replica::TieringRoom room = node.replica.tiering_room();
+    const std::uint64_t buffers = bytes_beyond(heap, data + room.buffer_bytes);
+    data = room.pinned_bytes;
     heap = data + buffers;
   }
   const bool limits_data = is_tiered || evicts_at_maxmemory(node);
@@ -117,7 +118,7 @@ std::array<MemberRoom, 2> own_rooms(const Context& node) {
 // which eviction begins. A node without a memory limit cools nothing, so its snapshots hold all
 // data.
 std::array<MemberRoom, 2> own_disk_rooms(const Context& node) {
-  const std::uint64_t limit = node.replica.own_room().disk_bytes;
+  const std::uint64_t limit = node.replica.tiering_room().declared.disk_bytes;
   const std::uint64_t data = node.replica.machine().footprint_on_disk();
   const auto with = [&](std::uint64_t used) {
     const std::uint64_t bytes =

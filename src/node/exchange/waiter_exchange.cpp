@@ -56,7 +56,7 @@ void WaiterExchange::receive(NodeId from, const wire::Waiters& message) {
 }
 
 void WaiterExchange::pass_on_announcements() {
-  if (node_.exit || node_.replica.has_unsent_writes()) return;
+  if (node_.exit || node_.replica.backlog().has_unsent_writes()) return;
   for (const auto& [awaited, elements] : std::exchange(received_, {})) {
     waiters_.expect(awaited, elements);
   }

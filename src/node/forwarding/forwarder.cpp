@@ -40,7 +40,7 @@ std::uint64_t Forwarder::epochs_opened(ShardId shard) const {
 }
 
 bool Forwarder::is_in_doubt(ShardId shard) const {
-  return shard == state().own ? node_.replica.has_writes_in_doubt()
+  return shard == state().own ? node_.replica.backlog().has_writes_in_doubt()
                               : upstreams_.at(shard).is_in_doubt();
 }
 
@@ -76,7 +76,7 @@ void Forwarder::receive(NodeId from, forwarded::Results&& results) {
     if (const auto* news = std::get_if<forwarded::NewSlots>(&result)) note_owners(news->slots);
   }
   const bool has_written = upstream_of(shard_of(from)).receive(from, std::move(results));
-  has_probed_ |= has_written && node_.replica.has_writes_in_doubt();
+  has_probed_ |= has_written && node_.replica.backlog().has_writes_in_doubt();
 }
 
 void Forwarder::note_owners(const kv::SlotMap& slots) {
@@ -91,7 +91,7 @@ void Forwarder::note_owners(const kv::SlotMap& slots) {
 
 void Forwarder::note_own_state() {
   note_owners(state().slots);
-  has_probed_ &= node_.replica.has_writes_in_doubt();
+  has_probed_ &= node_.replica.backlog().has_writes_in_doubt();
 }
 
 void Forwarder::note_report(const ShardReport& report) {

@@ -122,7 +122,7 @@ void ForwardingHost::begin_outage() {
   if (!has_epochs() || !state().is_sharded()) return;
   for (Downstream& stream : streams_ | std::views::values) interrupt(stream);
   // A node's own request only opens an epoch, which does no harm at any time.
-  node_.replica.withdraw_writes_if([](std::uint64_t client) {
+  node_.replica.writes().withdraw_if([](std::uint64_t client) {
     return frontend::is_far_client(client) && Downstream::number_of(client) != 0;
   });
   requests_.refuse_held(needs_new_epoch());

@@ -43,7 +43,8 @@ class ForwardingHost final : public FarClients {
  private:
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
   bool serves() const {
-    return !node_.is_asking_shards && !node_.shard_refusal && !node_.replica.may_be_wrong();
+    return !node_.is_asking_shards && !node_.shard_refusal &&
+           !node_.replica.state_check().may_be_wrong();
   }
   bool has_epochs() const { return kv::has(node_.rules(), kv::feature::kForwarding); }
   template <class M>

@@ -53,7 +53,7 @@ void ClusterFounder::maybe_begin_cluster() {
       bootstrap.membership(replica::new_cluster_id(prng_.next(), bootstrap.floor()));
   node_.log(LogLevel::kInfo, "a new cluster begins: {}", raft::to_string(membership));
   first_nodes_.clear();
-  node_.replica.begin_cluster(now, membership);
+  node_.replica.elections().begin_cluster(now, membership);
   identity_.follow(membership);
   node_.has_work = true;
 }

@@ -215,7 +215,7 @@ void Identity::end_as_outdated() {
 // has crashed, until the others have committed its removal. That takes a majority without this
 // node, which then has all committed entries.
 bool Identity::can_replace_damaged_data() const {
-  const std::set<NodeId>& healthy = node_.replica.healthy_nodes();
+  const std::set<NodeId>& healthy = node_.replica.state_check().healthy_nodes();
   const raft::Core& core = node_.raft();
   // Perhaps no other node has the newest membership yet. By an older one, this node may be needed.
   const bool is_committed = core.membership_index() <= core.commit_index();

@@ -24,7 +24,7 @@ PutBackWatch::PutBackWatch(Context& node, const Start& start)
   }
   if (members.empty()) return;
   wait_ = Wait{.missing = std::move(members), .looked_at = node_.started};
-  node_.replica.hold_back(node_.started, true);
+  node_.replica.elections().hold_back(node_.started, true);
 }
 
 void PutBackWatch::add_to(wire::Hello& hello) const {
@@ -109,7 +109,7 @@ void PutBackWatch::continue_wait(Instant now) {
   wait_->left -= std::min(passed, wire::kReportInterval * 5 / 4);
   if (!wait_->missing.empty() && wait_->left > Duration()) return;
   wait_.reset();
-  node_.replica.hold_back(now, false);
+  node_.replica.elections().hold_back(now, false);
 }
 
 void PutBackWatch::follow_suspicion() {

@@ -50,7 +50,7 @@ void Shutdown::begin(const std::string& reason) {
   const Instant now = node_.now();
   const bool leads = node_.raft().is_leader();
   stop_ = Stop{Stop::Step::kTransfer, now + stretched(kTransferTime), leads};
-  if (leads && node_.replica.transfer_leadership(now))
+  if (leads && node_.replica.elections().transfer_leadership(now))
     node_.log(LogLevel::kInfo, "transferring leadership");
 }
 
@@ -96,7 +96,7 @@ bool Shutdown::has_transferred() {
   if (now >= stop_->deadline) return true;
   if (!core.is_leader()) return static_cast<bool>(core.leader());
   // If the target does not answer, another one is tried until the deadline.
-  return !core.is_transferring() && !node_.replica.transfer_leadership(now);
+  return !core.is_transferring() && !node_.replica.elections().transfer_leadership(now);
 }
 
 bool Shutdown::has_answered() const {

@@ -120,7 +120,7 @@ bool HeldRequests::release(Instant now, Held& held, std::vector<replica::Complet
   const Instant held_since = held.deadline - node_.options.replica.request_timeout;
   if (held_since < now - config::far_outage_time(node_.options) &&
       !frontend::is_far_client(client) && clients_.state_of(client).has_hung_up)
-    node_.replica.withdraw_writes(client);
+    node_.replica.writes().withdraw(client);
   const auto words = kv::decoded_command(held.command);
   const kv::Call call = kv::parse_logged_call(words);
   held.is_for_log ? node_.replica.submit_write(node_.submission_time(), held.key, call)

@@ -58,7 +58,7 @@ bool Pops::follow_rules(Instant now) {
 
 void Pops::log_counts(Instant now) {
   log_at_ = now + std::chrono::seconds(1);
-  const kv::Removals& removals = node_.replica.removals();
+  const kv::Removals removals = node_.replica.status().removals;
   const kv::PopCounts before =
       std::exchange(logged_, {removals.pops_returned, removals.pops_in_doubt});
   if (logged_.returned > before.returned) {

@@ -22,7 +22,7 @@ struct LongRead {
   std::size_t lane() const { return kv::lane_of(read.work); }
 };
 
-// Returns the argument for Replica::read_done(). May be called on any thread.
+// Returns the argument for Replica::job_done(). May be called on any thread.
 inline Completion execute(LongRead job) {
   if (job.abandoned.stop_requested()) return std::move(job.completion);
   // This is allocated first. Behind the reply's items, it would keep the heap from shrinking.

@@ -87,11 +87,11 @@ struct Output {
   std::size_t script_call_bytes = 0;                  // beyond a limit, further calls are left out
   std::vector<FailedScriptCall> failed_script_calls;  // at most a thousand
   std::vector<AuditedScript> audited_scripts;
-  // To be run by the SnapshotWorker in this order; the results go to Replica::snapshot_done().
+  // To be run by the SnapshotWorker in this order; the results go to Replica::job_done().
   std::vector<SnapshotJob> snapshot_jobs;
-  // To be executed in any order; the results go to Replica::read_done().
+  // To be executed in any order; the results go to Replica::job_done().
   std::vector<LongRead> long_reads;
-  // To be executed side by side; the results go to Replica::cold_read_done().
+  // To be executed side by side; the results go to Replica::job_done().
   std::vector<kv::ColdRead> cold_reads;
   // The clients whose search has begun to wait for a thread.
   std::vector<std::uint64_t> delayed_searches;

@@ -16,7 +16,13 @@
 
 namespace holdfast::replica {
 
-// A client's request for a part of a snapshot's file, from which it makes a backup.
+// A client's request to make a snapshot even if the log is small. It is completed when a snapshot
+// of the present state, or of a later one, is durable.
+struct SnapshotRequest {};
+
+// A client's request for a part of a snapshot's file, from which it makes a backup. The reply is an
+// array: index and term of the snapshot's last entry, the snapshot's number, the file's size in
+// bytes, and the requested bytes. The error "SNAPSHOTGONE …" means that this snapshot was deleted.
 struct FetchRequest {
   std::uint64_t offset = 0;  // in bytes
   std::size_t size = 0;      // in bytes
@@ -29,7 +35,7 @@ struct FetchRequest {
 inline constexpr std::uint64_t kExcusedBaseAttempts = 2;
 
 // A client's request for committed log entries, which it adds to an archive. Without an option, it
-// also says that the archive can restore the state before `first`.
+// also says that the archive can restore the state before `first`. ArchiveFeed describes the reply.
 struct EntriesRequest {
   Index first;
   // If this is set, it is the term of the entry before `first`, and uncommitted entries count too.

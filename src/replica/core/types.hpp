@@ -16,6 +16,7 @@
 #include "kv/core/reply.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "kv/request/detached_read.hpp"
+#include "kv/store/loaded_values.hpp"
 #include "raft/types.hpp"
 #include "replica/core/command_bytes.hpp"
 
@@ -101,6 +102,8 @@ struct Config {
   kv::Activity* activity = nullptr;  // the same for the request, also if it is a read
   // Reads a monotonic clock to time commands. Their results never depend on it.
   std::function<Instant()> stopwatch = [] { return Instant(); };
+  // Is used for each cold value that was not loaded ahead, and so blocks the caller's thread.
+  kv::LoadedValues::DiskWait disk_wait = nullptr;
 };
 
 // A node's limits of memory, in bytes. Zero means that there is none.

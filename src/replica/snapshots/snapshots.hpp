@@ -36,18 +36,14 @@ class Snapshots {
   Snapshots(const Config& config, std::uint64_t nonce, const storage::SnapshotId& newest,
             raft::Core& core, kv::StateMachine& machine, Output& output);
 
-  // Makes a snapshot even if the log is small. The request is completed when a snapshot of the
-  // present state, or of a later one, is durable.
-  void request(RequestKey key);
-  // Completes the request with a part of a snapshot's file; see Replica::submit_fetch.
+  void request(RequestKey key);  // see SnapshotRequest
   void fetch(RequestKey key, FetchRequest request);
   ArchiveFeed& archive_feed() { return archive_feed_; }
   SnapshotTurns& turns() { return maker_.turns(); }
   // The log and the snapshots may take this many bytes together.
   void set_disk_bytes(std::uint64_t bytes) { disk_bytes_ = bytes; }
-  void set_loading_bytes_max(std::uint64_t bytes) {
-    loading_bytes_max_ = bytes;
-  }  // see CoolingPlanner
+  // See CoolingPlanner::loading_bytes_max().
+  void set_loading_bytes_max(std::uint64_t bytes) { loading_bytes_max_ = bytes; }
   // Makes a snapshot even if nothing has changed, unless one is being made.
   void renew() {
     if (!maker_.is_making() && machine_.applied_index()) maker_.replace();

@@ -53,7 +53,7 @@ class WriteQueue {
   void set_memory_budget(const kv::MemoryBudget& budget) { memory_ = budget; }
   // Replaces a blocking command by a write that changes nothing and replies with null. If it was
   // sent already, the leader may have either of the two. Both have the same number, so replicas
-  // execute only one.
+  // execute only one. Does nothing if there is no such write.
   void cancel(RequestKey key);
   // Keeps the writes of some clients from being sent, or sent again. A write that has no number yet
   // gets withdrawn_reply() at once. One that has a number is replaced as by cancel(), so its reply
