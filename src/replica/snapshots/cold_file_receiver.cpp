@@ -28,31 +28,29 @@ std::uint64_t ColdFileReceiver::window_end() const {
   return std::min(files_.front().bytes, on_disk_ + config_.snapshot_send_window_bytes);
 }
 
-void ColdFileReceiver::step(Instant now, NodeId leader, Output& output) {
-  constexpr Duration kCatchUpTimeMax = std::chrono::milliseconds(20);
+void ColdFileReceiver::step(Instant now, NodeId leader) {
   if (!snapshot_) return;
   if (now >= repeat_at_) asked_ = arrived_;
-  if (!leader) ask_at_ = now + config_.resend_interval;
-  const std::uint64_t rate = config_.snapshot_bytes_per_second << earlier_rounds_;
-  while (may_ask() && now >= ask_at_) {
+  if (!leader) rate_.set_next_at(now + config_.resend_interval);
+  while (may_ask() && now >= rate_.next_at()) {
     const kv::ListedFile& file = files_.front();
     const std::uint64_t size =
         std::min<std::uint64_t>(config_.snapshot_send_chunk_bytes, file.bytes - asked_);
-    output.messages.push_back({leader, wire::ColdFileRequest{file.id, asked_, size}});
+    output_.messages.push_back({leader, wire::ColdFileRequest{file.id, asked_, size}});
     if (asked_ == arrived_) repeat_at_ = now + config_.resend_interval + raft::travel_time(size);
     asked_ += size;
-    ask_at_ = std::max(ask_at_, now - kCatchUpTimeMax) + Duration(size * 1'000'000 / rate);
+    rate_.count(now, size, config_.snapshot_bytes_per_second << earlier_rounds_);
   }
 }
 
-void ColdFileReceiver::on(Instant now, const wire::ColdFileChunk& chunk, Output& output) {
+void ColdFileReceiver::on(Instant now, const wire::ColdFileChunk& chunk) {
   if (!snapshot_ || chunk.file != files_.front().id) return;
   const std::uint64_t size = chunk.bytes.size();
   if (chunk.offset < arrived_ || chunk.offset >= window_end()) return;
   if (size == 0 || size > files_.front().bytes - chunk.offset) return;
   early_.emplace(chunk.offset, chunk.bytes);
   while (auto next = early_.extract(arrived_)) {
-    output.snapshot_jobs.emplace_back(
+    output_.snapshot_jobs.emplace_back(
         job::ReceiveColdBytes{files_.front(), arrived_, next.mapped()});
     ++jobs_under_way_;
     arrived_ += next.mapped().size();
@@ -62,18 +60,17 @@ void ColdFileReceiver::on(Instant now, const wire::ColdFileChunk& chunk, Output&
 }
 
 std::optional<result::ReceivedIsWhole> ColdFileReceiver::on(Instant now,
-                                                            result::ColdBytesReceived& received,
-                                                            Output& output) {
-  std::ranges::move(received.warnings, std::back_inserter(output.warnings));
+                                                            result::ColdBytesReceived& received) {
+  std::ranges::move(received.warnings, std::back_inserter(output_.warnings));
   --jobs_under_way_;
   const bool is_stale = stale_jobs_ > 0;
   if (is_stale) --stale_jobs_;
   if (is_stale || !snapshot_) return std::nullopt;
   if (received.failure) {
     std::string trouble = "a cold file could not be received: " + *received.failure;
-    if (trouble != trouble_) output.warnings.push_back(trouble);
+    if (trouble != trouble_) output_.warnings.push_back(trouble);
     trouble_ = std::move(trouble);
-    ask_at_ = now + config_.snapshot_retry_min;
+    rate_.set_next_at(now + config_.snapshot_retry_min);
     begin_file(0);
     return std::nullopt;
   }
@@ -88,7 +85,7 @@ std::optional<result::ReceivedIsWhole> ColdFileReceiver::on(Instant now,
 
 Instant ColdFileReceiver::next_deadline() const {
   if (!snapshot_) return Instant::max();
-  return std::min(may_ask() ? ask_at_ : Instant::max(),
+  return std::min(may_ask() ? rate_.next_at() : Instant::max(),
                   asked_ > arrived_ ? repeat_at_ : Instant::max());
 }
 

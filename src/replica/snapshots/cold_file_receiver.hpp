@@ -7,6 +7,7 @@
 #include <string>
 
 #include "replica/core/output.hpp"
+#include "replica/snapshots/rate_limit.hpp"
 
 namespace holdfast::replica {
 
@@ -17,7 +18,8 @@ namespace holdfast::replica {
 // mostly the same files, so each round has less to fetch.
 class ColdFileReceiver {
  public:
-  explicit ColdFileReceiver(const Config& config) : config_(config) {}
+  // The arguments must outlive this object.
+  ColdFileReceiver(const Config& config, Output& output) : config_(config), output_(output) {}
 
   // REQUIRES: files are missing.
   void begin(result::ReceivedIsWhole snapshot);
@@ -25,11 +27,10 @@ class ColdFileReceiver {
   // The snapshot whose files are being fetched, if there is one.
   const std::optional<result::ReceivedIsWhole>& snapshot() const { return snapshot_; }
 
-  void step(Instant now, NodeId leader, Output& output);
-  void on(Instant now, const wire::ColdFileChunk& chunk, Output& output);
+  void step(Instant now, NodeId leader);
+  void on(Instant now, const wire::ColdFileChunk& chunk);
   // Returns the snapshot when the last of its files is durable.
-  std::optional<result::ReceivedIsWhole> on(Instant now, result::ColdBytesReceived& received,
-                                            Output& output);
+  std::optional<result::ReceivedIsWhole> on(Instant now, result::ColdBytesReceived& received);
   Instant next_deadline() const;
 
   // The progress of the fetch, in bytes of the files that this node lacked.
@@ -43,6 +44,7 @@ class ColdFileReceiver {
   bool may_ask() const { return asked_ < window_end(); }
 
   const Config& config_;
+  Output& output_;
   std::optional<result::ReceivedIsWhole> snapshot_;
   std::deque<kv::ListedFile> files_;  // the first is being fetched
   // These are offsets in that file: on_disk_ <= arrived_ <= asked_.
@@ -52,7 +54,7 @@ class ColdFileReceiver {
   std::map<std::uint64_t, Payload> early_;  // by offset: the chunks after a missing one
   std::size_t jobs_under_way_ = 0;
   std::size_t stale_jobs_ = 0;  // their results are about an earlier attempt
-  Instant ask_at_;
+  RateLimit rate_;
   Instant repeat_at_;  // the requests are repeated if no chunk has arrived by then
   std::uint64_t finished_bytes_ = 0;
   std::uint64_t total_bytes_ = 0;

@@ -13,8 +13,6 @@ namespace {
 constexpr std::size_t kCopiedPerSecond = 64 << 20;
 // A copy that gives way to the log is this many times slower.
 constexpr std::size_t kGivingWayFactor = 8;
-// A copy that was delayed by long turns catches up by at most this much.
-constexpr Duration kCatchUpMax = std::chrono::milliseconds(20);
 // Clients are served after this many bytes, also while the copy catches up.
 constexpr std::size_t kCopiedInTurnMax = 256 << 10;
 constexpr std::size_t kUrgentInTurnMax = 1 << 20;  // the same if it ignores the rate
@@ -22,10 +20,6 @@ constexpr Duration kRetryPause = std::chrono::seconds(5);
 // A node stops waiting for its turn at this multiple of the log that made its snapshot due. The
 // wait should outlast a follower that catches up, and then the turns of the other nodes.
 constexpr std::uint64_t kOverdueFactor = 3;
-
-Duration time_for(std::size_t bytes) {
-  return Duration(std::chrono::seconds(1)) * bytes / kCopiedPerSecond;
-}
 
 // Whether the log or the snapshot on disk has the cluster's membership. Until one has it, restored
 // nodes compare the numbers of their snapshots to check that they have the same backup, so the
@@ -125,7 +119,7 @@ void SnapshotMaker::copy(Instant now, kv::StateMachine& machine, std::uint64_t w
   const std::size_t window = window_bytes(machine, work_in_turn);
   const std::size_t urgent_max = window > config_.state_window_bytes ? window : kUrgentInTurnMax;
   for (std::size_t copied = 0; unwritten_bytes_ < window && copied < urgent_max;) {
-    const bool must_wait = now < next_chunk_ || copied >= kCopiedInTurnMax;
+    const bool must_wait = now < rate_.next_at() || copied >= kCopiedInTurnMax;
     if (must_wait && !ignores_rate_limit(machine)) return;
     const bool is_urgent = is_far_behind(machine);
     const bool is_slowed = !is_urgent && gives_way(now, machine);
@@ -134,8 +128,11 @@ void SnapshotMaker::copy(Instant now, kv::StateMachine& machine, std::uint64_t w
     std::string chunk = machine.next_state_chunk(config_.state_chunk_bytes);
     // A small chunk may have taken as long as a full one, because parts of the state were skipped.
     const std::size_t bytes = std::max(chunk.size(), config_.state_chunk_bytes);
-    next_chunk_ = is_slowed ? now + time_for(kGivingWayFactor * bytes)
-                            : std::max(next_chunk_, now - kCatchUpMax) + time_for(bytes);
+    if (is_slowed) {
+      rate_.set_next_at(now + RateLimit::time_for(kGivingWayFactor * bytes, kCopiedPerSecond));
+    } else {
+      rate_.count(now, bytes, kCopiedPerSecond);
+    }
     if (chunk.empty()) {
       is_copied_ = true;
       jobs.emplace_back(job::FinishSnapshot{machine.take_snapshot_files()});
@@ -186,7 +183,7 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
   is_copied_ = false;
   copied_bytes_ = 0;
   unwritten_bytes_ = 0;
-  next_chunk_ = Instant();
+  rate_ = {};
   log_bytes_at_begin_ = std::exchange(log_bytes_, 0);
   work_at_begin_ = std::exchange(work_, 0);
   changes_at_begin_ = machine.change_count();
@@ -246,7 +243,7 @@ void SnapshotMaker::complete_if(bool has_begun, const kv::Reply& reply) {
 
 Instant SnapshotMaker::next_deadline() const {
   const bool has_room = unwritten_bytes_ < config_.state_window_bytes;
-  return making_ && !is_copied_ && has_room ? next_chunk_ : Instant::max();
+  return making_ && !is_copied_ && has_room ? rate_.next_at() : Instant::max();
 }
 
 }  // namespace holdfast::replica

@@ -8,6 +8,7 @@
 #include "replica/core/snapshot_jobs.hpp"
 #include "replica/core/types.hpp"
 #include "replica/snapshots/log_limits.hpp"
+#include "replica/snapshots/rate_limit.hpp"
 #include "replica/snapshots/slow_sync_watch.hpp"
 #include "replica/snapshots/snapshot_turns.hpp"
 
@@ -141,9 +142,9 @@ class SnapshotMaker {
   bool is_copied_ = false;           // there are jobs for all of its chunks
   std::size_t copied_bytes_ = 0;     // of its chunks so far
   std::size_t unwritten_bytes_ = 0;  // of chunks that the worker has not written yet
-  Instant next_chunk_;     // earliest time for the next chunk, unless ignores_rate_limit()
-  bool replaces_ = false;  // see replace()
-  Instant not_before_;     // earliest time for the next attempt after a failure
+  RateLimit rate_;                   // of the copy, unless ignores_rate_limit()
+  bool replaces_ = false;            // see replace()
+  Instant not_before_;               // earliest time for the next attempt after a failure
   std::vector<Waiting> waiting_;
   std::vector<Completion> completions_;
 };

@@ -14,11 +14,14 @@ namespace holdfast::replica {
 // or an election continues where it stopped if a leader offers the same file again.
 class SnapshotReceiver {
  public:
-  // These functions add jobs, and acknowledgements for the leader, to `output`.
+  // Adds jobs, and acknowledgements for the leader, to `output`. The arguments must outlive this
+  // object.
+  SnapshotReceiver(const raft::Core& core, Output& output) : core_(core), output_(output) {}
+
   // REQUIRES: `from` is the leader of the current term.
-  void on(NodeId from, const wire::SnapshotChunk& chunk, Output& output);
-  void on(const raft::Core& core, const result::ReceiveProgress& received, Output& output);
-  void on(const raft::Core& core, const result::ReceiveFailed& failed, Output& output);
+  void on(NodeId from, const wire::SnapshotChunk& chunk);
+  void on(const result::ReceiveProgress& received);
+  void on(const result::ReceiveFailed& failed);
   // The snapshot was received completely, or is no longer needed.
   void end();
 
@@ -46,8 +49,10 @@ class SnapshotReceiver {
     bool is_complete = false;
   };
 
-  void acknowledge(const raft::Core& core, std::uint64_t received, Output& output);
+  void acknowledge(std::uint64_t received);
 
+  const raft::Core& core_;
+  Output& output_;
   std::optional<Incoming> incoming_;
   std::string trouble_;  // the operator is warned only when it changes
 };

@@ -9,6 +9,7 @@
 #include "replica/core/output.hpp"
 #include "replica/core/snapshot_jobs.hpp"
 #include "replica/core/types.hpp"
+#include "replica/snapshots/rate_limit.hpp"
 
 namespace holdfast::replica {
 
@@ -33,12 +34,14 @@ namespace holdfast::replica {
 // also gets a snapshot; see ColdRepair.
 class SnapshotSender {
  public:
-  explicit SnapshotSender(const Config& config) : config_(config) {}
+  // The arguments must outlive this object.
+  SnapshotSender(const Config& config, raft::Core& core, Output& output)
+      : config_(config), core_(core), output_(output) {}
 
   // Begins transfers, sends what is due and ends those that are finished. On a follower it only
   // ends the transfers. It also pins the snapshots in `leased`.
-  void step(Instant now, raft::Core& core, const storage::SnapshotId& newest,
-            std::vector<storage::SnapshotId> leased, Output& output);
+  void step(Instant now, const storage::SnapshotId& newest,
+            std::vector<storage::SnapshotId> leased);
   // Each of these peers needs a snapshot that includes the given entry, even if this node's log
   // has all entries that the peer lacks.
   void set_halted_peers(std::map<NodeId, Index> peers) { halted_peers_ = std::move(peers); }
@@ -46,11 +49,10 @@ class SnapshotSender {
   // Transfers of an older snapshot begin again with `newest`, so that the older one's files can go.
   void drop_older(const storage::SnapshotId& newest);
   // Returns true if the peer received the whole file but could not use it: the file may be damaged.
-  bool on(Instant now, raft::Core& core, NodeId from, const wire::SnapshotAck& ack, Output& output);
+  bool on(Instant now, NodeId from, const wire::SnapshotAck& ack);
   // A part of a file was read, or could not be. A failed read of the newest snapshot counts as a
   // failure; after a failed read of an older one the transfer starts anew with the newest.
-  void on(Instant now, raft::Core& core, result::ChunkRead chunk, const storage::SnapshotId& newest,
-          Output& output);
+  void on(Instant now, result::ChunkRead chunk, const storage::SnapshotId& newest);
   // Messages to and from this peer may have been lost.
   void link_reset(NodeId peer);
 
@@ -69,36 +71,32 @@ class SnapshotSender {
     std::uint64_t read = 0;    // bytes for which there was a job::ReadChunk
     bool is_accepted = false;  // the peer has answered the offer
     bool is_offered = false;
-    Instant progress_at;                // when something was sent or acknowledged last
+    Instant progress_at = {};           // when something was sent or acknowledged last
     Duration patience{};                // without progress for this long, the file is offered again
     std::uint32_t failures = 0;         // in a row
     std::uint32_t times_overtaken = 0;  // by the log; each one doubles the rate
-    std::optional<Instant> paused_until;  // the end of the pause after a failure
+    std::optional<Instant> paused_until = {};  // the end of the pause after a failure
   };
   bool needs_file(const Transfer& transfer) const;
-  void pin(std::vector<storage::SnapshotId> pinned, Output& output);
-  void begin(raft::Core& core, NodeId peer, Transfer& transfer, const storage::SnapshotId& newest);
-  void send(Instant now, const raft::Core& core, NodeId peer, Transfer& transfer, Output& output);
-  void fail(Instant now, raft::Core& core, NodeId peer, Transfer& transfer,
-            const std::string& reason, Output& output);
-  void offer(Instant now, const raft::Core& core, NodeId peer, Transfer& transfer, Output& output);
+  void pin(std::vector<storage::SnapshotId> pinned);
+  void begin(NodeId peer, Transfer& transfer, const storage::SnapshotId& newest);
+  void send(Instant now, NodeId peer, Transfer& transfer);
+  void fail(Instant now, NodeId peer, Transfer& transfer, const std::string& reason);
+  void offer(Instant now, NodeId peer, Transfer& transfer);
   bool awaits_answer(const Transfer& transfer) const;
   Instant offer_again_at(const Transfer& transfer) const;
   bool is_within_window(const Transfer& transfer) const;
-  std::uint64_t next_chunk(const Transfer& transfer) const;
   std::uint64_t bytes_per_second() const;
-  void refill_budget(Instant now);
-  Instant allowed_at(std::uint64_t bytes) const;
 
   const Config& config_;
+  raft::Core& core_;
+  Output& output_;
   std::map<NodeId, Transfer> transfers_;
   std::vector<storage::SnapshotId> pinned_;
   std::uint64_t accepted_ = 0;
   std::map<NodeId, Index> halted_peers_;
   bool is_tiered_ = false;
-  // Bytes that may be sent now under Config::snapshot_bytes_per_second, as computed at budget_at_.
-  std::uint64_t budget_ = 0;
-  Instant budget_at_;
+  RateLimit rate_;  // for all peers together
 };
 
 }  // namespace holdfast::replica

@@ -16,7 +16,6 @@ Snapshots::Snapshots(const Config& config, std::uint64_t nonce, const storage::S
       machine_(machine),
       output_(output),
       maker_(nonce, config, machine),
-      sender_(config),
       archive_feed_(core, output),
       newest_(newest) {}
 
@@ -56,7 +55,7 @@ Index Snapshots::needless_until() const {
 
 void Snapshots::abandon_receive() {
   receiver_.end();
-  fetcher_.end();
+  cold_files_.end();
   output_.snapshot_jobs.emplace_back(job::AbandonReceive{});
 }
 
@@ -77,12 +76,12 @@ void Snapshots::step(Instant now, bool is_disk_full) {
   maker_.set_disk_full(is_disk_full, newest_.bytes);
   if (core_.has_unreadable_entries()) maker_.replace();
   if (maker_.are_files_lost()) maybe_save_later_entries(now);
-  const auto& fetched = fetcher_.snapshot();
-  if (fetched && !receiver_.has_whole(fetched->id)) fetcher_.end();  // another one is arriving
+  const auto& fetched = cold_files_.snapshot();
+  if (fetched && !receiver_.has_whole(fetched->id)) cold_files_.end();  // another one is arriving
   if (receiver_.is_overtaken_by(needless_until()) ||
       (fetched && (fetched->id.last.index <= needless_until() || core_.is_leader())))
     abandon_receive();
-  fetcher_.step(now, core_.leader(), output_);
+  cold_files_.step(now, core_.leader());
   const bool is_tiered = machine_.tiering().is_on || machine_.cold_totals().keys > 0;
   sender_.set_tiered(is_tiered);
   if (is_tiered && is_disk_full) sender_.drop_older(newest_);
@@ -97,7 +96,7 @@ void Snapshots::step(Instant now, bool is_disk_full) {
   // A node that receives a snapshot can't help to commit, so the others should keep their disks
   // free.
   if (is_receiving() || is_ahead_of_core_) maker_.turns().leave(is_receiving());
-  sender_.step(now, core_, newest_, leases_.step(now, is_disk_full), output_);
+  sender_.step(now, newest_, leases_.step(now, is_disk_full));
 }
 
 // Drops the entries that only followers and archives need, if the disk has no room for them.
@@ -134,7 +133,7 @@ std::size_t Snapshots::log_bytes_for_peers() {
 
 Instant Snapshots::next_deadline() const {
   return std::min({maker_.next_deadline(), sender_.next_deadline(), leases_.next_deadline(),
-                   fetcher_.next_deadline()});
+                   cold_files_.next_deadline()});
 }
 
 void Snapshots::fetch(RequestKey key, FetchRequest request) {
@@ -154,7 +153,7 @@ void Snapshots::receive(Instant now, NodeId from, const wire::SnapshotChunk& chu
     core_.install(now, {.last = chunk.last, .membership = {}});
     return;
   }
-  receiver_.on(from, chunk, output_);
+  receiver_.on(from, chunk);
 }
 
 void Snapshots::receive(NodeId from, const wire::ColdFileRequest& request) {
@@ -173,7 +172,7 @@ void Snapshots::read(result::ColdBytesRead& read) {
 
 void Snapshots::receive(Instant now, NodeId from, const wire::SnapshotAck& ack) {
   if (ack.term != core_.term()) return;
-  const bool is_suspect = sender_.on(now, core_, from, ack, output_);
+  const bool is_suspect = sender_.on(now, from, ack);
   if (is_suspect && ack.number == newest_.number) {
     replace_newest("node " + std::to_string(from.value()) + " got the whole file and can't use it");
   }
@@ -193,12 +192,12 @@ bool Snapshots::done(Instant now, SnapshotResult result) {
                    maker_.on(now, r);
                  },
                  [&](result::ChunkRead& r) { read(now, r); },
-                 [&](const result::ReceiveProgress& r) { receiver_.on(core_, r, output_); },
+                 [&](const result::ReceiveProgress& r) { receiver_.on(r); },
                  [&](const result::ReceiveFailed& r) { receive_failed(r); },
                  [&](result::ReceivedIsWhole& r) { checked(now, r); },
                  [&](result::ColdBytesRead& r) { read(r); },
                  [&](result::ColdBytesReceived& r) {
-                   if (const auto whole = fetcher_.on(now, r, output_)) make_room(now, *whole);
+                   if (const auto whole = cold_files_.on(now, r)) make_room(now, *whole);
                  },
                  [](const result::ColdValuesWritten& /*for_cooling*/) {},
                  [](const result::ColdFilesTidied& /*for_cooling*/) {},
@@ -246,7 +245,7 @@ bool Snapshots::free_dropped() {
 
 void Snapshots::read(Instant now, result::ChunkRead& chunk) {
   if (!chunk.bytes && chunk.id == newest_) replace_newest(chunk.bytes.error().message());
-  sender_.on(now, core_, std::move(chunk), newest_, output_);
+  sender_.on(now, std::move(chunk), newest_);
 }
 
 void Snapshots::loaded(result::EntriesLoaded& loaded) {
@@ -281,7 +280,7 @@ void Snapshots::checked(Instant now, result::ReceivedIsWhole& whole) {
   // The old cold files may be deleted for the new ones, so the snapshot must be acceptable.
   if (!core_.accepts({.last = whole.id.last, .membership = {}, .terms = whole.terms})) return;
   output_.trace.push_back("fetches " + std::to_string(whole.missing_files.size()) + " cold files");
-  fetcher_.begin(std::move(whole));
+  cold_files_.begin(std::move(whole));
 }
 
 void Snapshots::make_room(Instant now, const result::ReceivedIsWhole& whole) {
@@ -304,7 +303,7 @@ void Snapshots::make_room(Instant now, const result::ReceivedIsWhole& whole) {
 
 void Snapshots::receive_failed(const result::ReceiveFailed& failed) {
   if (keys_ == Keys::kBeingBuilt) keys_ = Keys::kMissing;
-  receiver_.on(core_, failed, output_);
+  receiver_.on(failed);
 }
 
 // The received snapshot is durable, so the log may be compacted and the state replaced.
@@ -369,11 +368,11 @@ void Snapshots::describe(Status& status) const {
   status.unsaved_changes = machine_.change_count() - maker_.saved_changes();
   status.snapshots_sending = sender_.count();
   status.snapshots_accepted = sender_.accepted();
-  status.snapshot_received = receiver_.received() + fetcher_.received();
-  status.snapshot_total = receiver_.total() + fetcher_.total();
+  status.snapshot_received = receiver_.received() + cold_files_.received();
+  status.snapshot_total = receiver_.total() + cold_files_.total();
   status.snapshot_trouble = core_.is_leader() ? sender_.trouble() : receiver_.trouble();
-  if (fetcher_.snapshot() && !fetcher_.trouble().empty())
-    status.snapshot_trouble = fetcher_.trouble();
+  if (cold_files_.snapshot() && !cold_files_.trouble().empty())
+    status.snapshot_trouble = cold_files_.trouble();
 }
 
 }  // namespace holdfast::replica

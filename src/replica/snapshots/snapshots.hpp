@@ -51,7 +51,7 @@ class Snapshots {
   // See ColdRepair::halted_peers(). To be called before each step().
   void serve_halted_peers(const std::map<NodeId, Index>& peers);
   void receive(NodeId from, const wire::ColdFileRequest& request);
-  void receive(Instant now, const wire::ColdFileChunk& chunk) { fetcher_.on(now, chunk, output_); }
+  void receive(Instant now, const wire::ColdFileChunk& chunk) { cold_files_.on(now, chunk); }
   void receive(Instant now, NodeId from, const wire::SnapshotChunk& chunk);
   void receive(Instant now, NodeId from, const wire::SnapshotAck& ack);
   // Messages to and from this peer may have been lost.
@@ -112,10 +112,10 @@ class Snapshots {
   Output& output_;
 
   SnapshotMaker maker_;
-  SnapshotSender sender_;
+  SnapshotSender sender_{config_, core_, output_};
   BackupLeases leases_;
-  SnapshotReceiver receiver_;
-  ColdFileReceiver fetcher_{config_};
+  SnapshotReceiver receiver_{core_, output_};
+  ColdFileReceiver cold_files_{config_, output_};
   ArchiveFeed archive_feed_;
   std::uint64_t loading_bytes_max_ = UINT64_MAX;
   std::uint64_t disk_bytes_ = UINT64_MAX;
