@@ -328,8 +328,7 @@ Output Replica::take_output(Instant now) {
   s.send_writes();
   s.run_core();
   s.machine.indexer().step(s.config.turn_work_max, now);
-  s.reads.resume_searches(now);
-  s.reads.resume_fetches(now);
+  s.reads.resume(now);
   if (const auto fresh = s.local_reads.freshness(now)) s.reads.note_freshness(*fresh);
   if (s.holds_results || s.cooling.holds_reads()) {
     s.reads.postpone();

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "base/check.hpp"
+#include "base/overload.hpp"
 #include "kv/core/call.hpp"
 #include "kv/core/string_items.hpp"
 #include "kv/index/indexer.hpp"
@@ -192,9 +193,9 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
     return;
   }
   if (const auto busy = busy_.find(read.key.client); busy != busy_.end()) {
-    if (fetcher_.is_needed() && read.values == nullptr && fetcher_.has_room_ahead() &&
-        !fetcher_.is_full())
-      read.values = std::make_unique<kv::ValueHold>(fetcher_.fetch_ahead(parse(read)));
+    if (loader_.is_needed() && read.values == nullptr && loader_.has_room_ahead() &&
+        !loader_.is_full())
+      read.values = std::make_unique<kv::ValueHold>(loader_.fetch_ahead(parse(read)));
     return busy->second.next_reads.push_back(std::move(read));
   }
   const auto client = work_by_client_.find(read.key.client);
@@ -209,7 +210,7 @@ void ReadQueue::answer(Read& read, const kv::StateMachine& state, Instant asked,
     return completions_.push_back({read.key, cancelled_search()});
   }
   if ((read.time_ms != 0 || is_search) && maybe_hold(read, call, state)) return;
-  if (fetcher_.is_needed() && maybe_await_values(read, call)) return;
+  if (loader_.is_needed() && maybe_await_values(read, call)) return;
   bytes_ -= cost(read);
   Completion& done = completions_.emplace_back(read.key);
   std::uint64_t work = 0;
@@ -258,57 +259,78 @@ kv::Call ReadQueue::parse(const Read& read) {
 // does the read of a client that was woken, because it must come before the next change.
 bool ReadQueue::maybe_await_values(Read& read, const kv::Call& call) {
   constexpr std::uint8_t kFetchesMax = 4;
-  if (read.was_woken || read.fetches == kFetchesMax || !fetcher_.needs_cold_values(call))
+  if (read.was_woken || read.fetches == kFetchesMax || !loader_.needs_cold_values(call))
     return false;
-  if (read.fetches == 0 && fetcher_.is_full() && fetcher_.lacks_values(call)) {
+  if (read.fetches == 0 && loader_.is_full() && loader_.lacks_values(call)) {
     read.values.reset();  // see fetch_for_waiting()
   } else {
-    kv::ValueHold values = fetcher_.fetch(call);
+    kv::ValueHold values = loader_.fetch(call);
     read.values = std::make_unique<kv::ValueHold>(std::move(values));
     if (read.values->is_complete()) return false;
     ++read.fetches;
   }
-  BusyClient& waiting = busy_[read.key.client];
-  waiting.awaits_values_until = resumed_at_ + config_.request_timeout;
-  waiting.next_reads.push_back(std::move(read));
+  hold(read, AwaitsValues{resumed_at_ + config_.request_timeout});
   return true;
 }
 
-// If a wait times out, the later reads of that client are refused too if their values are late.
-void ReadQueue::resume_fetches(Instant now) {
+// REQUIRES: the read's client does not wait yet.
+void ReadQueue::hold(Read& read, Wait wait) {
+  BusyClient& client =
+      busy_.emplace(read.key.client, BusyClient{std::move(wait), {}}).first->second;
+  client.next_reads.push_back(std::move(read));
+}
+
+// The reads of a released client are examined from the start, and may then wait again.
+template <class Condition>
+void ReadQueue::resume_if(Condition is_released) {
   if (busy_.empty()) return;
   std::vector<Read> resumed;
   for (auto at = busy_.begin(); at != busy_.end();) {
-    const std::optional<Instant> until = at->second.awaits_values_until;
-    std::vector<Read>& reads = at->second.next_reads;
-    const bool has_values = until && reads.front().values && reads.front().values->is_complete();
-    const bool is_late = until && !has_values && extension_.end_of(*until) <= now;
-    if (is_late) {
-      drop_if(reads, [&, first = reads.front().key](const Read& read) {
-        if (read.key != first && (read.values == nullptr || read.values->is_complete()))
-          return false;
-        completions_.push_back({read.key, late_value()});
-        return true;
-      });
-    }
-    if (has_values || is_late) std::ranges::move(reads, std::back_inserter(resumed));
-    at = has_values || is_late ? busy_.erase(at) : std::next(at);
+    const bool goes_on = is_released(at->second);
+    if (goes_on) std::ranges::move(at->second.next_reads, std::back_inserter(resumed));
+    at = goes_on ? busy_.erase(at) : std::next(at);
   }
-  if (!resumed.empty()) put_first(resumed);
+  put_first(resumed);
+}
+
+void ReadQueue::resume(Instant now) {
+  resumed_at_ = now;
+  resume_if([&](BusyClient& client) {
+    return std::visit(Overload{
+                          [](const AwaitsLongRead&) { return false; },  // see long_read_done()
+                          [](AwaitsExpiry) { return false; },           // see end_expiry_round()
+                          [](AwaitsIndex) { return true; },
+                          [&](AwaitsValues values) { return try_end(values, client.next_reads); },
+                      },
+                      client.wait);
+  });
+}
+
+// If a wait times out, the later reads of that client are refused too if their values are late.
+bool ReadQueue::try_end(AwaitsValues wait, std::vector<Read>& reads) {
+  if (reads.front().values && reads.front().values->is_complete()) return true;
+  if (resumed_at_ < extension_.end_of(wait.until)) return false;
+  drop_if(reads, [&, first = reads.front().key](const Read& read) {
+    if (read.key != first && (read.values == nullptr || read.values->is_complete())) return false;
+    completions_.push_back({read.key, late_value()});
+    return true;
+  });
+  return true;
 }
 
 // Fetches the values of the reads that have found the ValueLoader full, the oldest first.
 void ReadQueue::fetch_for_waiting() {
-  if (fetcher_.is_full()) return;
+  if (loader_.is_full()) return;
   std::vector<Read*> waiting;
   for (auto& [client, busy] : busy_) {
-    if (busy.awaits_values_until && busy.next_reads.front().values == nullptr)
+    if (std::holds_alternative<AwaitsValues>(busy.wait) &&
+        busy.next_reads.front().values == nullptr)
       waiting.push_back(&busy.next_reads.front());
   }
   std::ranges::stable_sort(waiting, {}, &Read::deadline);
   for (Read* read : waiting) {
-    if (fetcher_.is_full()) break;
-    read->values = std::make_unique<kv::ValueHold>(fetcher_.fetch(parse(*read)));
+    if (loader_.is_full()) break;
+    read->values = std::make_unique<kv::ValueHold>(loader_.fetch(parse(*read)));
     ++read->fetches;
     is_postponed_ |= read->values->is_complete();
   }
@@ -323,36 +345,23 @@ void ReadQueue::continue_search(Instant now, LongRead job) {
 
 void ReadQueue::add_long_read(LongRead job, LongReadLanes::Place place) {
   bytes_ += long_read_bytes(job.completion);
-  BusyClient& busy = busy_[job.completion.key.client];
-  busy.expiry_round = 0;
-  busy.awaits_index = false;
-  job.abandoned = busy.abandon.get_token();
+  Wait& wait = busy_[job.completion.key.client].wait;
+  job.abandoned = wait.emplace<AwaitsLongRead>().abandon.get_token();
   long_reads_.add(std::move(job), place);
 }
 
 // Returns true if it has taken the read, because that must wait for an expiry or an index.
 bool ReadQueue::maybe_hold(Read& read, kv::Call& call, const kv::StateMachine& state) {
   if (read.time_ms != 0 && state.may_see_due_key(call, std::exchange(read.time_ms, 0))) {
-    busy_[read.key.client].expiry_round = last_expiry_round_ + 1;
     wants_expiry_ = true;
-  } else {
-    // The state is new enough for the read now, so an index need not catch up with later writes.
-    call.indexer_turn = read.indexer_turn = std::min(read.indexer_turn, state.indexer().turn());
-    if (resumed_at_ >= extension_.end_of(read.deadline) || !state.awaits_indexer(call))
-      return false;
-    busy_[read.key.client].awaits_index = true;
+    hold(read, AwaitsExpiry{last_expiry_round_ + 1});
+    return true;
   }
-  BusyClient& waiting = busy_[read.key.client];
-  waiting.next_reads.push_back(std::move(read));
+  // The state is new enough for the read now, so an index need not catch up with later writes.
+  call.indexer_turn = read.indexer_turn = std::min(read.indexer_turn, state.indexer().turn());
+  if (resumed_at_ >= extension_.end_of(read.deadline) || !state.awaits_indexer(call)) return false;
+  hold(read, AwaitsIndex());
   return true;
-}
-
-void ReadQueue::resume_searches(Instant now) {
-  resumed_at_ = now;
-  for (auto at = busy_.begin(); at != busy_.end();) {
-    if (at->second.awaits_index) put_first(at->second.next_reads);
-    at = at->second.awaits_index ? busy_.erase(at) : std::next(at);
-  }
 }
 
 bool ReadQueue::has_woken() const {
@@ -384,12 +393,10 @@ std::uint64_t ReadQueue::begin_expiry_round() {
 }
 
 void ReadQueue::end_expiry_round(std::uint64_t round) {
-  for (auto at = busy_.begin(); at != busy_.end();) {
-    const bool ends =
-        round == kAllExpiryRounds ? at->second.expiry_round != 0 : at->second.expiry_round == round;
-    if (ends) put_first(at->second.next_reads);
-    at = ends ? busy_.erase(at) : std::next(at);
-  }
+  resume_if([&](const BusyClient& client) {
+    const auto* expiry = std::get_if<AwaitsExpiry>(&client.wait);
+    return expiry != nullptr && (expiry->round == round || round == kAllExpiryRounds);
+  });
 }
 
 bool ReadQueue::needs_entries_after(Index index) const {
@@ -456,7 +463,7 @@ void ReadQueue::forget_client(std::uint64_t client) {
   gone_.insert(client);
   const auto is_gone = [&](const Read& read) { return gone_.contains(read.key.client); };
   if (const auto busy = busy_.extract(client)) {
-    busy.mapped().abandon.request_stop();
+    if (auto* read = std::get_if<AwaitsLongRead>(&busy.mapped().wait)) read->abandon.request_stop();
     long_reads_.cancel_search(client);
     drop_if(busy.mapped().next_reads, is_gone);
   }
@@ -484,11 +491,8 @@ void ReadQueue::drop_if(std::vector<Read>& reads, Condition condition) {
 std::size_t ReadQueue::size() const {
   std::size_t size = unrequested_.size() + ready_.size();
   for (const Group& group : groups_) size += group.reads.size();
-  for (const auto& [client, busy] : busy_) {
-    const bool has_long_read =
-        busy.expiry_round == 0 && !busy.awaits_index && !busy.awaits_values_until;
-    size += (has_long_read ? 1 : 0) + busy.next_reads.size();
-  }
+  for (const auto& [client, busy] : busy_)
+    size += (std::holds_alternative<AwaitsLongRead>(busy.wait) ? 1 : 0) + busy.next_reads.size();
   return size;
 }
 
@@ -496,8 +500,10 @@ Instant ReadQueue::next_deadline() const {
   Instant next = long_reads_.next_deadline();
   for (const Read& read : unrequested_) next = std::min(next, read.deadline);
   for (const Group& group : groups_) next = std::min(next, group.reads.front().deadline);
-  for (const auto& [client, busy] : busy_)
-    next = std::min(next, busy.awaits_values_until.value_or(next));
+  for (const auto& [client, busy] : busy_) {
+    if (const auto* values = std::get_if<AwaitsValues>(&busy.wait))
+      next = std::min(next, values->until);
+  }
   next = extension_.end_of(next);
   if (awaits_answer()) next = std::min(next, asked_at_ + resend_after_);
   return next;

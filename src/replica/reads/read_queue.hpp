@@ -6,7 +6,9 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "base/prng.hpp"
@@ -47,7 +49,7 @@ class ReadQueue {
   ReadQueue(std::uint64_t nonce, const Config& config, const kv::StateMachine& machine,
             const LoadLimits& load_limits)
       : config_(config),
-        fetcher_(machine, load_limits, ValueLoader::For::kReads),
+        loader_(machine, load_limits, ValueLoader::For::kReads),
         resend_after_(config.resend_interval),
         prng_(nonce),
         last_read_id_(prng_.next() / 2),
@@ -63,7 +65,7 @@ class ReadQueue {
                                std::optional<std::uint64_t> local_ms = {});
   kv::Reply execute_at_once(const kv::StateMachine& state, const kv::Call& call,
                             std::uint64_t local_ms);
-  bool lacks_values(const kv::Call& call) const { return fetcher_.lacks_values(call); }
+  bool lacks_values(const kv::Call& call) const { return loader_.lacks_values(call); }
   // The id of a read-index request that the caller must make now; zero if none is needed. While too
   // many requests are open it is zero as well, and the reads that arrive then share the next one.
   std::uint64_t next_read_request(Instant now);
@@ -78,12 +80,8 @@ class ReadQueue {
   // that a pipeline of reads does not delay the other clients by their sum. The same happens to
   // all reads when the replies of one call have some megabytes.
   void answer(const kv::StateMachine& state, bool notes_keys);
-  // A search waits while its index is behind the keys, until its timeout. This lets the next
-  // answer() look at such reads again.
-  void resume_searches(Instant now);
-  // Lets the next answer() go on with the reads whose cold values have arrived, and refuses those
-  // that have waited too long.
-  void resume_fetches(Instant now);
+  // Lets the next answer() go on with the clients whose waits are over. To be called in each turn.
+  void resume(Instant now);
   void postpone() { is_postponed_ = true; }                            // instead of answer()
   bool has_ready() const { return !ready_.empty() || is_postponed_; }  // answer() must be called
   bool has_woken() const;
@@ -141,14 +139,22 @@ class ReadQueue {
     std::uint8_t fetches = 0;                    // how often it has waited for cold values
     std::unique_ptr<kv::ValueHold> values = {};  // null until they are fetched
   };
-  // A client whose long read is being executed, or whose next read waits for an expiry, an index or
-  // cold values.
-  struct BusyClient {
+  // These are the reasons for which a client's reads wait.
+  struct AwaitsLongRead {
     std::stop_source abandon;
+  };
+  struct AwaitsExpiry {
+    std::uint64_t round = 0;
+  };
+  struct AwaitsIndex {};  // a search waits while its index is behind, at most until its timeout
+  struct AwaitsValues {
+    Instant until;
+  };
+  using Wait = std::variant<AwaitsLongRead, AwaitsExpiry, AwaitsIndex, AwaitsValues>;
+  // Unless the client awaits a long read, the first of `next_reads` is the cause of its wait.
+  struct BusyClient {
+    Wait wait;
     std::vector<Read> next_reads;
-    std::uint64_t expiry_round = 0;  // zero unless it waits for an expiry
-    bool awaits_index = false;
-    std::optional<Instant> awaits_values_until;
   };
   struct Group {
     std::uint64_t number = 0;  // rises along groups_
@@ -165,6 +171,10 @@ class ReadQueue {
   }
   void answer(Group& group, const kv::StateMachine& state);
   void answer(Read& read, const kv::StateMachine& state, Instant asked, Instant granted);
+  void hold(Read& read, Wait wait);
+  template <class Condition>
+  void resume_if(Condition is_released);
+  bool try_end(AwaitsValues wait, std::vector<Read>& reads);
   bool maybe_hold(Read& read, kv::Call& call, const kv::StateMachine& state);
   kv::Call parse(const Read& read);
   bool maybe_await_values(Read& read, const kv::Call& call);
@@ -179,7 +189,7 @@ class ReadQueue {
   void drop_if(std::vector<Read>& reads, Condition condition);
 
   const Config& config_;
-  ValueLoader fetcher_;
+  ValueLoader loader_;
   DeadlineExtension extension_;
   Duration resend_after_;
   Prng prng_;
@@ -208,7 +218,7 @@ class ReadQueue {
   std::set<std::uint64_t> gone_;  // clients whose reads may still be here; see forget_client()
   std::uint64_t last_expiry_round_ = 0;
   bool wants_expiry_ = false;
-  Instant resumed_at_;  // see resume_searches()
+  Instant resumed_at_;  // see resume()
   kv::MemoryBudget memory_;
   LongReadLanes long_reads_;
   std::vector<Completion> completions_;
