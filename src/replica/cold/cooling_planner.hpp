@@ -66,7 +66,6 @@ class CoolingPlanner {
   // The memory of loaded copies and of batches, which can be freed at any time.
   std::uint64_t buffer_bytes() const;
   std::uint64_t file_bytes() const { return tidied_.bytes; }
-  std::uint64_t maxmemory() const { return maxmemory_; }
   void describe(TieringStatus& status) const;
 
  private:

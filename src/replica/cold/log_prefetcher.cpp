@@ -8,9 +8,9 @@ namespace holdfast::replica {
 // If the disk hangs, the request is executed after Config::request_timeout all the same. The node's
 // thread then hangs too, so another node becomes the leader.
 bool LogPrefetcher::must_wait(Instant now, const kv::Call& request) {
-  const bool is_hot = !fetcher_.needs_cold_values(request);
+  const bool is_hot = !loader_.needs_cold_values(request);
   hot_requests_ = is_hot ? hot_requests_ + 1 : 0;
-  if (!is_hot || due_.bytes() > 0) due_ = fetcher_.fetch(request);
+  if (!is_hot || due_.bytes() > 0) due_ = loader_.fetch(request);
   if (due_.is_complete() || (wait_ends_ && now >= *wait_ends_)) {
     wait_ends_.reset();
   } else if (!wait_ends_) {
@@ -38,11 +38,11 @@ void LogPrefetcher::end_turn(std::span<const raft::Committed> committed) {
   }
   // Looking ahead parses each request once more, which does not pay while all of them are hot.
   if (!is_needed() || hot_requests_ > kHotRequestsMax) return;
-  for (std::size_t left = kExaminedMax; left > 0 && fetcher_.has_room_ahead(); --left) {
+  for (std::size_t left = kExaminedMax; left > 0 && loader_.has_room_ahead(); --left) {
     if (!requests_.next(words_)) {
       if (!examine_next_entry(committed)) return;
     } else if (const Place place{examined_, requests_.position()}; place >= next) {
-      kv::ValueHold values = fetcher_.fetch_ahead(kv::parse_logged_call(words_));
+      kv::ValueHold values = loader_.fetch_ahead(kv::parse_logged_call(words_));
       if (values.bytes() > 0) ahead_.push_back({place, std::move(values)});
     }
   }

@@ -25,9 +25,9 @@ class LogPrefetcher {
       : config_(config),
         core_(core),
         machine_(machine),
-        fetcher_(machine, limits, ValueLoader::For::kWrites) {}
+        loader_(machine, limits, ValueLoader::For::kWrites) {}
 
-  bool is_needed() const { return fetcher_.is_needed(); }
+  bool is_needed() const { return loader_.is_needed(); }
   // Called before a request is executed. Returns true if its entry must pause until resume_at().
   bool must_wait(Instant now, const kv::Call& request);
   // When entries may be applied again, unless the values arrive earlier. The time may be past.
@@ -50,7 +50,7 @@ class LogPrefetcher {
   const Config& config_;
   const raft::Core& core_;
   const kv::StateMachine& machine_;
-  ValueLoader fetcher_;
+  ValueLoader loader_;
   kv::ValueHold due_;                 // the values of the request that is executed next
   std::optional<Instant> wait_ends_;  // nullopt unless that request has paused its entry
   std::uint64_t hot_requests_ = 0;    // executed since the last one that needed a cold value

@@ -16,7 +16,7 @@ struct LoadLimits {
 
 // Starts background reads of the cold values that requests declare, so that the node's thread need
 // not wait for the disk when it executes them. It limits the memory of the values that it holds.
-// Each queue of requests has a fetcher of its own, so that one can't starve another.
+// Each queue of requests has a loader of its own, so that one can't starve another.
 // REQUIRES: the object outlives the holds that it returns.
 class ValueLoader {
  public:

@@ -4,6 +4,7 @@
 #include <expected>
 
 #include "base/patience.hpp"
+#include "kv/core/common_replies.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {
@@ -171,11 +172,8 @@ std::expected<Membership, std::string> target_of(const MemberRequest& request,
 }
 
 kv::Reply join_reply(const raft::Core& core) {
-  const auto number = [](std::uint64_t value) {
-    return kv::Reply::integer(static_cast<std::int64_t>(value));
-  };
-  return kv::Reply::array({number(core.term().value()), number(core.id().value()),
-                           number(core.commit_index().value())});
+  return kv::Reply::array({kv::size_reply(core.term().value()), kv::size_reply(core.id().value()),
+                           kv::size_reply(core.commit_index().value())});
 }
 
 kv::Reply leadership_lost(bool is_begun) {

@@ -1,9 +1,12 @@
 #include "replica/snapshots/archive_feed.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "base/check.hpp"
+#include "kv/core/common_replies.hpp"
 
 namespace holdfast::replica {
 
@@ -13,14 +16,6 @@ constexpr std::size_t kNeedsMax = 16;
 // Entries are split into strings of this size, because one entry may exceed the longest string that
 // clients accept.
 constexpr std::size_t kEntriesStringBytesMax = 64 << 20;
-
-std::string cluster_id_text(std::uint64_t cluster) {
-  std::string text(16, '0');
-  for (auto digit = text.rbegin(); cluster != 0; ++digit, cluster >>= 4) {
-    *digit = "0123456789abcdef"[cluster & 0xf];
-  }
-  return text;
-}
 
 }  // namespace
 
@@ -99,10 +94,10 @@ void ArchiveFeed::answer(const Request& request, std::span<const raft::Entry> en
     put_entry_view({entry.term, entry.kind, entry.payload.view()}, out);
   }
   Reply::Array items;
-  items.push_back(Reply::bulk(cluster_id_text(core_.membership().cluster)));
+  items.push_back(Reply::bulk(fmt::format("{:016x}", core_.membership().cluster)));
   for (const std::uint64_t number :
        {core_.log().first_index().value(), core_.commit_index().value(), request.unix_ms}) {
-    items.push_back(Reply::integer(static_cast<std::int64_t>(number)));
+    items.push_back(kv::size_reply(number));
   }
   std::string_view rest = bytes;
   for (; rest.size() > kEntriesStringBytesMax; rest.remove_prefix(kEntriesStringBytesMax)) {

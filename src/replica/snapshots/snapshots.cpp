@@ -5,6 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
+#include "kv/core/common_replies.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {
@@ -354,12 +355,9 @@ void Snapshots::answer_fetch(result::FetchResult& fetched) {
                                {"this snapshot was deleted, or none was made yet"}));
   }
   if (!fetched.bytes) return answer(Reply::error("ERR " + fetched.bytes.error().message()));
-  const auto number = [](std::uint64_t value) {
-    return Reply::integer(static_cast<std::int64_t>(value));
-  };
   // The snapshot's number uses all 64 bits, which a signed integer of the protocol can't hold.
-  answer(Reply::array({number(id.last.index.value()), number(id.last.term.value()),
-                       Reply::bulk(std::to_string(id.number)), number(fetched.backup_bytes),
+  answer(Reply::array({kv::size_reply(id.last.index.value()), kv::size_reply(id.last.term.value()),
+                       Reply::bulk(std::to_string(id.number)), kv::size_reply(fetched.backup_bytes),
                        Reply::bulk(std::move(*fetched.bytes))}));
 }
 

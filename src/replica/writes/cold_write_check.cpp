@@ -8,7 +8,7 @@
 namespace holdfast::replica {
 
 void ColdWriteCheck::add(const kv::Call& write) {
-  if (!fetcher_.needs_cold_values(write)) return;
+  if (!loader_.needs_cold_values(write)) return;
   waiting_.push_back({writes_.last_added(), kv::ValueHold()});
   writes_.hold_from(waiting_.front().write);
 }
@@ -22,10 +22,10 @@ void ColdWriteCheck::step() {
   writes_.hold_from(waiting_.empty() ? WriteQueue::kNoWrite : waiting_.front().write);
   if (waiting_.empty()) return;
   fetched_ = std::max<std::size_t>(fetched_, 1);
-  for (; fetched_ < waiting_.size() && fetcher_.has_room_ahead(); ++fetched_) {
+  for (; fetched_ < waiting_.size() && loader_.has_room_ahead(); ++fetched_) {
     const auto words = writes_.words_of_unsent(waiting_[fetched_].write);
     if (!words.empty())
-      waiting_[fetched_].values = fetcher_.fetch_ahead(kv::parse_logged_call(words));
+      waiting_[fetched_].values = loader_.fetch_ahead(kv::parse_logged_call(words));
   }
 }
 
@@ -35,7 +35,7 @@ bool ColdWriteCheck::try_finish(Waiting& waiting) {
   if (words.empty()) return true;  // the write has timed out
   if (!waiting.values.is_complete()) return false;
   const kv::Call call = kv::parse_logged_call(words);
-  waiting.values = fetcher_.fetch(call);
+  waiting.values = loader_.fetch(call);
   if (!waiting.values.is_complete()) return false;
   if (!machine_.can_read_values_of(call, limits_.request_bytes_max))
     writes_.refuse(waiting.write, kv::unreadable_value());

@@ -17,7 +17,7 @@ class ColdWriteCheck {
       : machine_(machine),
         limits_(limits),
         writes_(writes),
-        fetcher_(machine, limits, ValueLoader::For::kWrites) {}
+        loader_(machine, limits, ValueLoader::For::kWrites) {}
 
   // A later step() checks this write. REQUIRES: it is the last one that was added to the queue.
   void add(const kv::Call& write);
@@ -34,7 +34,7 @@ class ColdWriteCheck {
   const kv::StateMachine& machine_;
   const LoadLimits& limits_;
   WriteQueue& writes_;
-  ValueLoader fetcher_;
+  ValueLoader loader_;
   std::deque<Waiting> waiting_;
   std::size_t fetched_ = 0;  // this many at the front of waiting_ have asked for their values
 };

@@ -328,10 +328,8 @@ void WriteQueue::opened(std::uint64_t nonce, Index epoch) {
   waiting_.insert(waiting_.begin(), std::move_iterator(numbered_.begin()),
                   std::move_iterator(numbered_.end()));
   numbered_.clear();
-  sent_ = 0;
-  sent_bytes_ = 0;
+  send_again();
   gap_seen_at_ = 0;
-  waiting_since_.reset();
   resend_after_ = config_.resend_interval;
 }
 
@@ -362,18 +360,13 @@ std::uint64_t WriteQueue::next_client(Index epoch) const {
 }
 
 Instant WriteQueue::oldest_added_at() const {
-  if (given_up_ < numbered_.size()) return numbered_[given_up_].deadline - config_.request_timeout;
-  return waiting_.empty() ? Instant::max() : waiting_.front().deadline - config_.request_timeout;
+  const Write* oldest = oldest_unanswered();
+  return oldest == nullptr ? Instant::max() : oldest->deadline - config_.request_timeout;
 }
 
 Instant WriteQueue::next_deadline() const {
-  Instant next = Instant::max();
-  if (given_up_ < numbered_.size()) {
-    next = numbered_[given_up_].deadline;
-  } else if (!waiting_.empty()) {
-    next = waiting_.front().deadline;
-  }
-  next = end_of(next);
+  const Write* oldest = oldest_unanswered();
+  Instant next = oldest == nullptr ? Instant::max() : end_of(oldest->deadline);
   if (waiting_since_) next = std::min(next, *waiting_since_ + answer_time());
   return next;
 }

@@ -112,8 +112,8 @@ class WriteQueue {
   // The writes are numbered from 1 as they are added. All up to last_finished() have their replies.
   std::uint64_t last_added() const { return arrivals_; }
   std::uint64_t last_finished() const {
-    if (given_up_ < numbered_.size()) return numbered_[given_up_].arrival - 1;
-    return waiting_.empty() ? arrivals_ : waiting_.front().arrival - 1;
+    const Write* oldest = oldest_unanswered();
+    return oldest == nullptr ? arrivals_ : oldest->arrival - 1;
   }
   std::size_t unsent_bytes() const { return bytes_ - sent_bytes_; }
   // When the oldest write without a reply was added; Instant::max() if there is none.
@@ -134,6 +134,10 @@ class WriteQueue {
   };
   static std::size_t cost(const Write& write) {
     return write.command.size() + kRequestOverheadBytes;
+  }
+  const Write* oldest_unanswered() const {
+    if (given_up_ < numbered_.size()) return &numbered_[given_up_];
+    return waiting_.empty() ? nullptr : &waiting_.front();
   }
   // After this long without an answer, writes that were sent count as lost.
   Duration answer_time() const { return resend_after_ + raft::travel_time(sent_bytes_); }
