@@ -203,7 +203,6 @@ struct FetchResult {
   bool is_last_part = false;
 };
 struct ColdBytesReceived {
-  std::uint64_t file = 0;
   std::uint64_t bytes = 0;                  // on disk by now
   std::optional<std::string> failure = {};  // the file must be fetched again from its start
   std::vector<std::string> warnings = {};

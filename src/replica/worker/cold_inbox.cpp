@@ -36,7 +36,7 @@ std::vector<MissingColdFile> ColdInbox::expect(ColdFolder& folder,
 }
 
 result::ColdBytesReceived ColdInbox::receive(ColdFolder& folder, const job::ReceiveColdBytes& job) {
-  result::ColdBytesReceived result{.file = job.file.id};
+  result::ColdBytesReceived result;
   storage::IoResult<void> done;
   if (job.offset == 0) done = begin_file(folder, job.file, result.warnings);
   const bool fits = partial_ && partial_->file == job.file && partial_->draft.size() == job.offset;
