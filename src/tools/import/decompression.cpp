@@ -1,3 +1,6 @@
+// Each format is decoded by its own library. libarchive would read all five, but in Debian 12 and
+// 13 it ignores gzip's checksum, and takes a damaged header of a later member for the file's end.
+
 #include <bzlib.h>
 #include <lz4frame.h>
 #include <lzma.h>
