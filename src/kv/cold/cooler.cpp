@@ -104,11 +104,8 @@ bool Cooler::collect_misplaced(bool warms, std::uint64_t bytes, CoolingBatch& ba
     if (!entry->is_cold()) return false;
     if (warms && !keyspace.tables().cold_rule().allows(*entry)) {
       read_bytes += kBytesPerRead + entry->value_weight();
-      try {
-        keyspace.stored().warm(entry);
-      } catch (const UnreadableValue&) {
-        return read_bytes >= bytes;  // LoadedValues has noted the damage
-      }
+      if (!entry->is_readable()) return read_bytes >= bytes;
+      keyspace.stored().warm(entry);
     } else if (entry->cold().place.file()->is_being_emptied()) {
       add_to_batch(batch, keyspace, *entry);
     }
@@ -209,12 +206,7 @@ std::optional<std::string> Cooler::find_record(std::string_view key,
                                                const ValueSummary& summary) const {
   for (const Keyspace& keyspace : std::as_const(databases_)) {
     const Entry* entry = keyspace.tables().find(key);
-    if (!has_value(entry, summary)) continue;
-    try {
-      return record_of(*entry);
-    } catch (const UnreadableValue&) {
-      continue;  // LoadedValues has noted the damage
-    }
+    if (has_value(entry, summary) && entry->is_readable()) return record_of(*entry);
   }
   return std::nullopt;
 }

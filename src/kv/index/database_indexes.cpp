@@ -129,14 +129,13 @@ bool DatabaseIndexes::warm(Keyspace& keyspace, std::string_view key, std::uint64
   const auto found = keyspace.stored().tables().locate(key).entry;
   if (!found || !(**found)->is_cold() || indexed_weight(keyspace, key) == 0) return true;
   work += kDiskReadWork;
-  try {
-    keyspace.stored().warm(**found);
-    return true;
-  } catch (const UnreadableValue&) {
+  if (!(**found)->is_readable()) {
     keyspace.dirty_keys().note(key);
     lacks_unreadable_key_ = true;
     return false;
   }
+  keyspace.stored().warm(**found);
+  return true;
 }
 
 // Queues the key's current value for the indexes that cover the key, and returns the work done.

@@ -1,4 +1,4 @@
-// The state machine's functions that read the keys outside the log. They all catch UnreadableValue.
+// The state machine's functions that read the keys outside the log. None throws UnreadableValue.
 
 #include <algorithm>
 #include <array>
@@ -128,12 +128,11 @@ void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max
 }
 
 bool StateMachine::can_read_values_of(const Call& call, std::uint64_t bytes_max) const {
-  try {
+  const auto load_all = [&] {
     for_each_cold_value(call, bytes_max, [](const Entry& entry) { entry.content(); });
     return true;
-  } catch (const UnreadableValue&) {
-    return false;
-  }
+  };
+  return read_or(load_all, false);
 }
 
 std::uint64_t StateMachine::take_value_lookups() {
@@ -143,34 +142,26 @@ std::uint64_t StateMachine::take_value_lookups() {
 // If a stream can't be read, the client does not wait, and its command then meets the damage.
 std::optional<Waiting> StateMachine::waiting_of(const Call& call,
                                                 std::span<std::string> words) const {
-  try {
-    return kv::waiting_of(state_->databases, call, words);
-  } catch (const UnreadableValue&) {
-    return std::nullopt;
-  }
+  return read_or([&] { return kv::waiting_of(state_->databases, call, words); }, std::nullopt);
 }
 
 std::uint64_t StateMachine::available(const Awaited& awaited) const {
-  try {
-    return kv::available(state_->databases, awaited);
-  } catch (const UnreadableValue&) {
-    return UINT64_MAX;
-  }
+  return read_or([&] { return kv::available(state_->databases, awaited); }, UINT64_MAX);
 }
 
 // A few estimates need the value itself. If it is on the disk, the stubs' sizes are used instead.
 std::uint64_t StateMachine::estimate_work(const Call& call) const {
   if (!call.is_valid() || !call.row->work.may_be_long()) return 0;
   const Keyspace& keys = keyspace(call.database);
-  try {
+  const auto estimate = [&] {
     const LoadedValues::WithoutDisk without_disk;
-    return work_with_reply(*call.row, keys, call.args);
-  } catch (const UnreadableValue&) {
-    std::uint64_t work = 0;
-    for_each_key(call.row->keys, call.args,
-                 [&](std::size_t at) { work += work_of_value(keys, call.args[at]); });
-    return work;
-  }
+    return std::optional(work_with_reply(*call.row, keys, call.args));
+  };
+  if (const auto work = read_or(estimate, std::nullopt)) return *work;
+  std::uint64_t work = 0;
+  for_each_key(call.row->keys, call.args,
+               [&](std::size_t at) { work += work_of_value(keys, call.args[at]); });
+  return work;
 }
 
 bool StateMachine::may_see_due_key(const Call& call, std::uint64_t time_ms) const {

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "kv/store/content.hpp"
@@ -116,6 +117,18 @@ std::optional<Content> decode_record(std::string_view record, const ValueSummary
 
 // Thrown when a cold value can't be read. Values are loaded in the middle of commands, which know
 // nothing of disks and so can't return this error. The state machine catches it for each request.
+// All other code asks Entry::is_readable() before it uses a value, or calls read_or().
 struct UnreadableValue {};
+
+// Returns the result of `read`, or `otherwise` if it meets a cold value that can't be read.
+// LoadedValues has then noted the damage, so the node asks the other members for the value.
+template <class Read>
+auto read_or(const Read& read, std::invoke_result_t<Read> otherwise) {
+  try {
+    return read();
+  } catch (const UnreadableValue&) {
+    return otherwise;
+  }
+}
 
 }  // namespace holdfast::kv

@@ -58,6 +58,11 @@ std::string record_of(const Entry& entry) {
   return record;
 }
 
+bool Entry::is_readable() const {
+  const WorkMeter hidden;
+  return read_or([&] { return &content(); }, nullptr) != nullptr;
+}
+
 const Content& Entry::loaded_content() const {
   return cold().place.file()->loaded_values().load(*this);
 }

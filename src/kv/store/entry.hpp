@@ -38,7 +38,7 @@ struct ValueSize {
 // The elements of a collection are elsewhere, too.
 //
 // A cold entry has a ColdValue in place of the Content. content(), view() and value() then load the
-// value, and may throw UnreadableValue. No other function reads the disk.
+// value, and may throw UnreadableValue. Only these and is_readable() read the disk.
 class [[gnu::packed]] Entry {
  public:
   // At ten million changes a second, a keyspace would need 228 years to get here.
@@ -67,6 +67,9 @@ class [[gnu::packed]] Entry {
     if (is_short_) return kShortString;
     return is_cold_ ? loaded_content() : stored_content();
   }
+  // Loads a cold value, and returns false if it is damaged. After true, this entry throws no
+  // UnreadableValue until LoadedValues::trim() is called.
+  bool is_readable() const;
   // Returns the collection if it has this type and is not cold, and otherwise null.
   template <class T>
   const T* resident() const {

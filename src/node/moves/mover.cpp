@@ -52,13 +52,15 @@ void Mover::end_turn(Instant now) {
   if (!step_ || step_->copier.was_flushed() || !moves().plan.gives(outgoing->span, outgoing->to))
     return abort(*outgoing, {});
   if (!step_->stream.failure().empty()) return abort(*outgoing, step_->stream.failure());
-  try {
+  const auto send_keys = [&] {
     if (outgoing->phase == StepPhase::kCopying) {
       copy(now, *outgoing);
     } else {
       hand_over(now, *outgoing);
     }
-  } catch (const kv::UnreadableValue&) {
+    return true;
+  };
+  if (!kv::read_or(send_keys, false)) {
     // The node now asks the other members for the value, so a later attempt finds it repaired.
     paused_until_ = now + 5 * kMoverPause;
     meter_.note_trouble(fmt::format("node {} can't read a cold value in the slots {}; see its log",
