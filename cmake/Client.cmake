@@ -22,13 +22,29 @@ set(headers_folder ${CMAKE_INSTALL_INCLUDEDIR}/holdfast)
 foreach(module IN LISTS client_modules)
   install(TARGETS holdfast_${module} EXPORT holdfast-targets
           ARCHIVE COMPONENT client INCLUDES DESTINATION ${headers_folder})
-  install(DIRECTORY src/${module} DESTINATION ${headers_folder} COMPONENT client
-          FILES_MATCHING PATTERN *.hpp)
 endforeach()
+
+# Installs HEADER and, recursively, the headers of src/ that it includes.
+function(holdfast_install_header header)
+  get_property(installed GLOBAL PROPERTY HOLDFAST_INSTALLED_HEADERS)
+  if(header IN_LIST installed)
+    return()
+  endif()
+  set_property(GLOBAL APPEND PROPERTY HOLDFAST_INSTALLED_HEADERS ${header})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/${header})
+  cmake_path(GET header PARENT_PATH module)
+  install(FILES src/${header} DESTINATION ${headers_folder}/${module} COMPONENT client)
+  file(STRINGS src/${header} includes REGEX "^#include \"")
+  list(TRANSFORM includes REPLACE "^#include \"([^\"]+)\".*" "\\1")
+  foreach(included IN LISTS includes)
+    holdfast_install_header(${included})
+  endforeach()
+endfunction()
+holdfast_install_header(client/clerk.hpp)
 
 set(config_folder ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)
 install(EXPORT holdfast-targets NAMESPACE holdfast:: DESTINATION ${config_folder} COMPONENT client)
-# A program that was written for one release works with all later ones.
+# A program that follows the manual of one release works with the next, so accept a newer version.
 write_basic_package_version_file(holdfast-config-version.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES cmake/holdfast-config.cmake ${PROJECT_BINARY_DIR}/holdfast-config-version.cmake
         DESTINATION ${config_folder} COMPONENT client)

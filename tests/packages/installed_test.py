@@ -21,6 +21,15 @@ def output(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
+def of_last_release(path):
+    commit = (ROOT / "tests/upgrade/COMMIT").read_text().strip()
+    shown = subprocess.run(["git", "-c", "safe.directory=*", "-C", ROOT, "show", f"{commit}:{path}"],
+                           capture_output=True, text=True)
+    if shown.returncode != 0:
+        pytest.skip(f"this clone lacks the last release: {shown.stderr}")
+    return shown.stdout
+
+
 @pytest.fixture(scope="session")
 def prefix(holdfast):
     """Yields the installation prefix. A program in a build directory is first installed into a temporary prefix."""
@@ -101,6 +110,12 @@ class Installed:
                 assert node.stop() == 0
                 assert manager.recv(100) == b"STOPPING=1"
 
+    @only_files
+    def test_Headers_AreThoseThatTheExampleIncludes(self, prefix):
+        folder = prefix / "include/holdfast"
+        included = output("c++", "-std=c++23", "-MM", f"-I{folder}", prefix / "share/doc/holdfast/examples/clerk.cpp")
+        assert set(map(str, folder.rglob("*.hpp"))) == set(re.findall(r"\S+\.hpp", included))
+
     @not_in("single", reason="one node has no failover")
     def test_ClientByFindPackage_SurvivesAFailover(self, prefix, program, tmp_path, new_shape):
         example = self.build_example(tmp_path, f"-DCMAKE_PREFIX_PATH={prefix}")
@@ -118,15 +133,15 @@ class Installed:
             self.run_example(example, cluster, cluster)
 
     def build_example(self, project, *options, repository=None):
-        """Builds the example client in a CMake project that is made from the snippets in docs/install.md."""
-        blocks = re.findall(r"```cmake\n(.*?)```", (ROOT / "docs/install.md").read_text(), re.DOTALL)
+        """Builds the last release's example in a CMake project that is made from the snippets in its manual."""
+        blocks = re.findall(r"```cmake\n(.*?)```", of_last_release("docs/install.md"), re.DOTALL)
         text = blocks[0]
         if repository:
             url, branch = repository
             fetch = re.sub(r"GIT_REPOSITORY \S+ GIT_TAG \w+", f"GIT_REPOSITORY {url} GIT_TAG {branch}", blocks[1])
             text = re.sub(r"find_package.*\n", fetch, text)
         (project / "CMakeLists.txt").write_text(text)
-        shutil.copy(ROOT / "examples/clerk.cpp", project)
+        (project / "clerk.cpp").write_text(of_last_release("examples/clerk.cpp"))
         generator = ["-G", "Ninja"] if shutil.which("ninja") else []
         output("cmake", *generator, "-S", project, "-B", project / "build", *options)
         output("cmake", "--build", project / "build")
