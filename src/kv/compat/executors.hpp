@@ -2,8 +2,8 @@
 
 #include "kv/request/executor.hpp"
 
-// The code in kv/compat executes requests as earlier releases did. It is needed to replay old logs,
-// and while a member of the cluster still runs an earlier release. No new features are added here.
+// The code in kv/compat executes requests as earlier releases did. It is needed to replay old logs
+// and archives. No new features are added here.
 namespace holdfast::kv {
 
 // Returns the executor for this version of the rules. `is_of_first_release` says whether Holdfast's

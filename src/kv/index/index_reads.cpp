@@ -31,7 +31,6 @@ Reply array_of_words(const std::vector<std::string>& words) {
 
 Reply read_definitions(const Call& call, const Reading& reading) {
   const IndexDefinitions& definitions = reading.databases.indexes();
-  if (call.row->name == kIndexHasRead) return Reply::ok();
   if (call.row->name == kIndexExists)
     return flag_reply(definitions.find(call.database, call.args[1]) != nullptr);
   const bool lists_names = call.row->name == "ft._list";
@@ -139,9 +138,6 @@ std::optional<search::Verb> verb_of(const Command& row) {
 }
 
 bool awaits_index(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call) {
-  if (call.row->name == kIndexHasRead)
-    return !indexer.have_read(call.database, call.args[1],
-                              std::min(call.indexer_turn, indexer.turn()));
   if (reads_only_definitions(*call.row)) return false;
   const auto* defined = definitions.find(call.database, call.args[1]);
   if (defined == nullptr) return false;
@@ -239,8 +235,6 @@ constexpr Command kIndexReadCommands[] = {
      .summary = "Returns the commands that create the selected database's indexes and aliases."},
     {.name = kIndexExists, .arity = 2, .flags = kReadsIndex, .reach = Reach::kAllKeys,
      .run = refuse_logged_search},
-    {.name = kIndexHasRead, .arity = 2, .flags = kReadsIndex, .keys = one_key(Use::kLook),
-     .run = refuse_logged_search, .feature = feature::kSearchSteps},
     {.name = kIndexedKeys, .arity = 2, .flags = kReadsIndex, .reach = Reach::kAllKeys,
      .run = refuse_logged_search, .checked_as = &kDropIndexRight},
 };

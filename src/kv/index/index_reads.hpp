@@ -17,10 +17,6 @@ namespace holdfast::kv {
 class IndexDefinitions;
 class Indexer;
 
-// The internal read `|ft-has-read key` is answered once the indexes that cover the key have
-// processed all earlier writes. Nodes of release 0.6.0 send it to slow their clients.
-inline constexpr std::string_view kIndexHasRead = "|ft-has-read";
-
 std::optional<search::Verb> verb_of(const Command& row);
 // Whether the read must wait, because Indexer::step() has not yet brought its index up to date.
 bool awaits_index(const Indexer& indexer, const IndexDefinitions& definitions, const Call& call);

@@ -10,8 +10,7 @@
 namespace holdfast::kv {
 
 // Throttles scripts exactly as release 0.5.0 did, so the behavior must not change. This class is
-// needed to replay old logs, and while any member still runs 0.5.0. Throttle replaces it from
-// feature::kMeasuredThrottle on.
+// needed to replay old logs. Throttle replaces it from feature::kMeasuredThrottle on.
 class Runaways {
  public:
   struct Record {

@@ -98,10 +98,10 @@ TEST_F(IndexerTest, ManyIndexesOfALongText_ShareTheWorkOfATurn) {
     machine.run({"FT.CREATE", "t" + std::to_string(i), "SCHEMA", "t", "TEXT"});
   settle();
   machine.run({"HSET", "d:1", "t", text, "n", "1"});
-  const std::vector<std::string_view> writer{kIndexHasRead, "d:1"};
+  const std::uint64_t written_in = indexer().turn();
   int turns = 0;
   int turns_without_the_number = 0;
-  for (; machine.state().awaits_indexer(parse_logged_call(writer)); ++turns) {
+  for (; !indexer().have_read(0, "d:1", written_in); ++turns) {
     indexer().step(100'000);
     turns_without_the_number += count_ones() == counted(1) ? 0 : 1;
   }
