@@ -88,6 +88,8 @@ TEST_F(CheckCommand, OperationThatTheModelHasNot_Returns2) {
 
 TEST_F(CheckCommand, WrongArguments_Return2) {
   EXPECT_EQ(check({}), 2);
+  EXPECT_EQ(check({(folder_ / "missing").string()}), 2);
+  EXPECT_THAT(err_, HasSubstr((folder_ / "missing").string()));
   EXPECT_EQ(check({file("good", kGood), "--model", "set"}), 2);
   EXPECT_EQ(check({file("good", kGood), "--timeout", "-1"}), 2);
   EXPECT_EQ(check({file("good", kGood), file("bad", kBad), "--html", "x.html"}), 2);

@@ -37,6 +37,17 @@ TEST(SimCommand, ShardsThatARunCannotHave_AreRefused) {
   EXPECT_EQ(sim({"--shards", "2", "--show-shard", "3"}), 2);
 }
 
+TEST(SimCommand, Scenario_IsListedAndRunsByItsName) {
+  testing::internal::CaptureStdout();
+  EXPECT_EQ(sim({"--list"}), 0);
+  EXPECT_TRUE(testing::internal::GetCapturedStdout().contains("InitialElection"));
+  testing::internal::CaptureStdout();
+  EXPECT_EQ(sim({"--scenario=InitialElection", "--seed=3"}), 0);
+  EXPECT_TRUE(
+      testing::internal::GetCapturedStdout().contains("InitialElection passed with seed 3"));
+  EXPECT_EQ(sim({"--scenario=Unknown"}), 2);
+}
+
 // The numbers of faults have a meaning only for a single seed.
 TEST(SimCommand, KeepWithSeveralSeeds_IsRefused) {
   EXPECT_EQ(sim({"--seeds", "2", "--keep", "1"}), 2);

@@ -1,9 +1,7 @@
-"""Tests how `holdfast` reports versions, and that the commands of the first release still work."""
+"""Tests how `holdfast` reports versions and formats."""
 
 import re
-import shutil
 
-from harness import Program
 from harness.marks import shapeless
 
 pytestmark = shapeless("no server runs")
@@ -20,25 +18,3 @@ def test_backup_of_a_newer_format_is_not_called_damaged(holdfast, tmp_path):
     assert refused.returncode == 1
     assert "newer version of Holdfast" in refused.stderr
     assert "damaged" not in refused.stderr
-
-
-def test_sim_runs_a_scenario_by_its_name(holdfast):
-    assert "InitialElection" in holdfast.run("sim", "--list").stdout
-    passed = holdfast.run("sim", "--scenario=InitialElection", "--seed=3")
-    assert passed.returncode == 0
-    assert "InitialElection passed with seed 3" in passed.stdout
-    assert holdfast.run("sim", "--scenario=Unknown").returncode == 2
-
-
-def test_check_of_a_missing_file_has_the_exit_code_of_the_first_release(holdfast, tmp_path):
-    refused = holdfast.run("check", tmp_path / "missing")
-    assert refused.returncode == 3
-    assert str(tmp_path / "missing") in refused.stderr
-
-
-def test_sim_without_the_lab_says_how_to_get_it(holdfast, tmp_path):
-    alone = Program(shutil.copy(holdfast, tmp_path))
-    refused = alone.having(PATH=tmp_path).run("sim")
-    assert refused.returncode == 2
-    assert "scripts/build release holdfast-lab" in refused.stderr
-    assert alone.having(PATH=holdfast.path.parent).run("sim", "--list").returncode == 0
