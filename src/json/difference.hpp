@@ -27,8 +27,7 @@ class Difference {
   // for comparing two elements of a collection.
   std::uint64_t effort() const { return effort_; }
   bool is_done() const { return gaps_.empty(); }
-  // Estimates of the splices and bytes that next() has yet to return.
-  std::uint64_t splices_left() const { return gaps_.size(); }
+  // An estimate of the bytes that next() has yet to return.
   std::uint64_t bytes_left() const;
   // Returns the next splice, which inserts at most about `bytes` bytes. REQUIRES: !is_done().
   Splice next(std::size_t bytes);

@@ -14,10 +14,9 @@ constexpr std::uint64_t kHourMs = 3'600'000;
 constexpr std::uint64_t kRecordedBytesMax = 4'000'000'000;
 
 constexpr std::array<LimitSetting, 3> kLimitSettings{{
-    {kWorkSetting, &RequestLimits::work_ms, 1, kHourMs, false},
-    {kReplySetting, &RequestLimits::reply_bytes, 1 << 10, kRecordedBytesMax, true},
-    {kScriptMemorySetting, &RequestLimits::script_memory_bytes, 1 << 20, script::kMemoryBytesMax,
-     true},
+    {kWorkSetting, &RequestLimits::work_ms, 1, kHourMs},
+    {kReplySetting, &RequestLimits::reply_bytes, 1 << 10, kRecordedBytesMax},
+    {kScriptMemorySetting, &RequestLimits::script_memory_bytes, 1 << 20, script::kMemoryBytesMax},
 }};
 
 }  // namespace

@@ -42,7 +42,6 @@ struct LimitSetting {
   std::uint64_t RequestLimits::*field;
   std::uint64_t min;
   std::uint64_t max;
-  bool is_memory;  // its value may have a unit such as "mb"
 
   bool allows(std::uint64_t value) const { return min <= value && value <= max; }
 };
