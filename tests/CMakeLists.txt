@@ -70,6 +70,9 @@ holdfast_tests(node      FOLDERS storage frontend node sim toolsim tools server
 holdfast_tests(programs  FOLDERS scenarios commands cli bench
                          MODULES ${simulated} scenarios cli commands)
 holdfast_use_jemalloc(node_tests)
+# Raft's scripts show messages as the explorer does. Its whole library may need the simulator.
+target_sources(raft_tests PRIVATE ${CMAKE_SOURCE_DIR}/lab/explore/message_text.cpp)
+target_include_directories(raft_tests PRIVATE ${CMAKE_SOURCE_DIR}/lab)
 target_include_directories(kv_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 target_include_directories(programs_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 

@@ -1,6 +1,6 @@
 #include "explore/script.hpp"
 
-#include "raft/message_text.hpp"
+#include "explore/message_text.hpp"
 
 namespace holdfast::explore {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/overload.hpp"
-#include "raft/message_text.hpp"
+#include "explore/message_text.hpp"
 #include "raft/script_messages.hpp"
 
 namespace holdfast::raft {

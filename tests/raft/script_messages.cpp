@@ -4,7 +4,7 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "raft/message_text.hpp"
+#include "explore/message_text.hpp"
 
 namespace holdfast::raft {
 

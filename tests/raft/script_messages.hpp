@@ -8,7 +8,7 @@
 
 namespace holdfast::raft {
 
-// Reads a message as a script writes it (see raft/message_text.hpp).
+// Reads a message as a script writes it (see explore/message_text.hpp).
 Message parse_message(const std::vector<std::string>& words);
 // Whether the message has this name and these fields.
 bool matches(const Message& message, const std::vector<std::string>& words);

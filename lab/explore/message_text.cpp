@@ -1,4 +1,4 @@
-#include "raft/message_text.hpp"
+#include "explore/message_text.hpp"
 
 #include "base/overload.hpp"
 
