@@ -87,7 +87,10 @@ void Cluster::restore_backup(NodeId id) {
   const std::string entry = make_entry(options_.backup_keys);
   monitor_.set_backup_entry(entry);
   CHECK(storage::create_durably(disk, path, make_backup(entry)));
-  CHECK(storage::restore_backup(disk, path, kFolder, storage::new_identity(id, next_seed())));
+  const auto file = disk.open(path, storage::OpenMode::kRead);
+  CHECK(file);
+  CHECK(
+      storage::restore_backup(disk, **file, path, kFolder, storage::new_identity(id, next_seed())));
 }
 
 std::uint64_t Cluster::lose_data(NodeId id) {

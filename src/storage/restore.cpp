@@ -44,14 +44,6 @@ std::expected<void, StorageError> reset_log(Disk& disk, const std::string& dir,
 
 }  // namespace
 
-std::expected<Snapshot, StorageError> restore_backup(Disk& disk, const std::string& path,
-                                                     const std::string& dir,
-                                                     const Identity& identity) {
-  const auto file = disk.open(path, OpenMode::kRead);
-  if (!file) return std::unexpected(file.error());
-  return restore_backup(disk, **file, path, dir, identity);
-}
-
 std::expected<Snapshot, StorageError> restore_backup(Disk& disk, File& backup,
                                                      const std::string& path,
                                                      const std::string& dir,

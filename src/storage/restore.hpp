@@ -27,20 +27,15 @@ constexpr std::uint64_t backup_tag_of(std::uint64_t directory) {
   return tag >> 20 == kBackupTagPrefix ? tag : 0;
 }
 
-// Creates the data folder DIR for a node of a new cluster, with the backup at `path` as its first
-// snapshot. The snapshot has the position, the number and the state of the backup, and no members:
-// the cluster begins when its nodes start. Fails if DIR exists and is not empty.
+// Creates the data folder DIR for a node of a new cluster, with `backup` as its first snapshot. The
+// snapshot has the position, the number and the state of the backup, and no members: the cluster
+// begins when its nodes start. Fails if DIR exists and is not empty.
 //
-// Verifies the whole backup file; an error names the damaged place. REQUIRES: the caller has
-// checked that the contents of the file are a complete state.
+// Verifies the whole backup file; an error names `path` and the damaged place. REQUIRES: the caller
+// has checked that the contents of the file are a complete state.
 //
 // If the call is interrupted, no node can start with a part of the backup: DataFolder::open()
 // refuses DIR, or treats it as a new folder.
-[[nodiscard]] std::expected<Snapshot, StorageError> restore_backup(Disk& disk,
-                                                                   const std::string& path,
-                                                                   const std::string& dir,
-                                                                   const Identity& identity);
-// The same for a backup that is open. Errors call it `path`.
 [[nodiscard]] std::expected<Snapshot, StorageError> restore_backup(Disk& disk, File& backup,
                                                                    const std::string& path,
                                                                    const std::string& dir,

@@ -26,6 +26,12 @@ std::unique_ptr<sim::VirtualDisk> disk_with_backup() {
   return disk;
 }
 
+std::expected<Snapshot, StorageError> restore_into_folder(Disk& disk) {
+  const auto file = disk.open(kBackup, OpenMode::kRead);
+  if (!file) return std::unexpected(file.error());
+  return restore_backup(disk, **file, kBackup, kDir, kNew);
+}
+
 // The contents of a data folder, as a node finds them when it starts.
 struct Started {
   Identity identity;
@@ -62,7 +68,7 @@ void expect_restored(Disk& disk, const Started& started) {
 
 TEST(Restore, NewFolder_HasTheBackupAsItsSnapshot) {
   const auto disk = disk_with_backup();
-  const auto restored = restore_backup(*disk, kBackup, kDir, kNew);
+  const auto restored = restore_into_folder(*disk);
   ASSERT_TRUE(restored) << restored.error().message;
   Prng prng(1);
   disk->power_on(Unsynced::kLost, prng);
@@ -73,9 +79,9 @@ TEST(Restore, NewFolder_HasTheBackupAsItsSnapshot) {
 
 TEST(Restore, FolderWithAnythingInIt_IsRefusedAndLeftAlone) {
   const auto disk = disk_with_backup();
-  ASSERT_TRUE(restore_backup(*disk, kBackup, kDir, kNew));
+  ASSERT_TRUE(restore_into_folder(*disk));
   const auto before = disk->paths();
-  const auto again = restore_backup(*disk, kBackup, kDir, kNew);
+  const auto again = restore_into_folder(*disk);
   ASSERT_FALSE(again);
   EXPECT_EQ(again.error().kind, Kind::kForeign);
   EXPECT_EQ(disk->paths(), before);
@@ -86,7 +92,7 @@ TEST(Restore, EveryCutOfTheBackup_IsRefusedAndNoNodeStartsFromIt) {
   for (std::size_t size = 0; size < whole.size(); ++size) {
     sim::VirtualDisk disk;
     disk.set_contents(kBackup, whole.substr(0, size));
-    const auto restored = restore_backup(disk, kBackup, kDir, kNew);
+    const auto restored = restore_into_folder(disk);
     ASSERT_FALSE(restored) << size;
     EXPECT_EQ(restored.error().kind, Kind::kDamaged) << restored.error().message;
     EXPECT_TRUE(restored.error().message.starts_with(kBackup + " at offset "));
@@ -101,7 +107,7 @@ TEST(Restore, EveryFlippedBitOfTheBackup_IsRefused) {
   for (std::uint64_t bit = 0; bit < bits; ++bit) {
     auto disk = disk_with_backup();
     disk->flip_bit(kBackup, bit);
-    EXPECT_FALSE(restore_backup(*disk, kBackup, kDir, kNew)) << bit;
+    EXPECT_FALSE(restore_into_folder(*disk)) << bit;
   }
 }
 
@@ -109,14 +115,14 @@ TEST(Restore, EveryFlippedBitOfTheBackup_IsRefused) {
 TEST(Restore, PowerLossAtEveryStep_LeavesTheWholeBackupOrNothing) {
   const auto prepared = disk_with_backup();
   const auto before = prepared->clone();
-  ASSERT_TRUE(restore_backup(*before, kBackup, kDir, kNew));
+  ASSERT_TRUE(restore_into_folder(*before));
   const auto steps = before->operations();
   int refused = 0;
   for (std::uint64_t step = 1; step <= steps + 1; ++step) {
     for (const auto unsynced : {Unsynced::kLost, Unsynced::kKept, Unsynced::kRandom}) {
       const auto disk = prepared->clone();
       disk->power_off_at(step);
-      const bool is_done = restore_backup(*disk, kBackup, kDir, kNew).has_value();
+      const bool is_done = restore_into_folder(*disk).has_value();
       Prng prng(step);
       disk->power_on(unsynced, prng);
       const auto started = start(*disk);
@@ -138,7 +144,7 @@ TEST(Restore, PowerLossAtEveryStep_LeavesTheWholeBackupOrNothing) {
 TEST(Restore, DiskThatFails_IsNamed) {
   const auto disk = disk_with_backup();
   disk->fail_next("write", IoError::Kind::kNoSpace);
-  const auto restored = restore_backup(*disk, kBackup, kDir, kNew);
+  const auto restored = restore_into_folder(*disk);
   ASSERT_FALSE(restored);
   EXPECT_EQ(restored.error().kind, Kind::kIo);
   EXPECT_NE(restored.error().message.find(kDir), std::string::npos) << restored.error().message;

@@ -58,7 +58,6 @@ class Sessions {
   std::size_t size() const { return by_id_.size(); }
   std::size_t reply_bytes() const { return reply_bytes_; }  // recorded by all sessions
   std::uint64_t last_id() const { return last_id_; }        // the highest id so far
-  const Limits& limits() const { return limits_; }
   std::uint64_t digest() const;
   std::size_t bytes() const;  // approximate size of a snapshot of the sessions
 
