@@ -72,6 +72,9 @@ def offered(program: Program) -> set[str]:
             names.update(commands(node.connect()), fields(node.connect(), role), metrics(node))
         for call in (["log", cluster[1].data], ["status"], ["member list"]):
             names.update(printed_fields(cluster.tool, *call))
+        # The doctor's exit code tells of its warnings.
+        report = json.loads(cluster.tool.run("doctor", "--json").stdout)
+        names.update(f"holdfast doctor --json: {field}" for field in report)
         # A backup compacts the log, so it must come after `holdfast log`, which needs entries to print.
         cluster.tool.must("backup", cluster.folder / "backup")
         names.update(printed_fields(program, "verify", cluster.folder / "backup"))
@@ -95,13 +98,20 @@ def words_of(name: str) -> list[str]:
     return re.split(r" \$| (?=-)", name)
 
 
+def code_in(markdown: str) -> str:
+    return "\n".join(code for _, code in re.findall(r"(?s)(```|`)(.+?)\1", markdown))
+
+
 def shown_in_manual(commit: str, names: set[str]) -> list[str]:
     """Returns the names that the code in the users' pages of `commit` contains, inline or in blocks."""
     pages = subprocess.check_output(["git", "-C", ROOT, "grep", "-h", "", commit, "--", "README.md",
                                      ":(glob)docs/*.md"], text=True)
-    code = "\n".join(text for _, text in re.findall(r"(?s)(```|`)(.+?)\1", pages))
+    all_code = code_in(pages)
+    # Many fields of JSON have common words as their names, so they count only beside the flag.
+    json_code = code_in("\n".join(paragraph for paragraph in pages.split("\n\n") if "`--json`" in paragraph))
 
-    def is_shown(word: str) -> bool:
-        return re.search(rf"(?<![\w-])(--|HOLDFAST_)?{re.escape(word)}(?![\w-])", code) is not None
+    def is_shown(name: str) -> bool:
+        code = json_code if "--json: " in name else all_code
+        return all(re.search(rf"(?<![\w-])(--|HOLDFAST_)?{re.escape(word)}(?![\w-])", code) for word in words_of(name))
 
-    return sorted(name for name in names if all(map(is_shown, words_of(name))))
+    return sorted(filter(is_shown, names))
