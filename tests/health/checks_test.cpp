@@ -7,6 +7,7 @@
 #include <functional>
 #include <set>
 
+#include "health/busy.hpp"
 #include "health/serving.hpp"
 #include "health/stopping.hpp"
 #include "health/text.hpp"
