@@ -134,9 +134,9 @@ std::optional<Facts> decode_facts(std::string_view bytes) {
   Facts facts;
   bool may_end = false;
   for_each_field(facts, [&](const char* name, auto& field) {
-    // The encoding of release 0.7.0 ends before "wrong_data".
-    may_end = may_end || std::string_view(name) == "wrong_data";
     if (!may_end || !in.at_end()) FieldReader{in}.read(field);
+    // Earlier releases send fewer fields. This one tells a tool whether it must refuse the node.
+    may_end = may_end || std::string_view(name) == "rules_known";
   });
   return in.ok() ? std::optional(std::move(facts)) : std::nullopt;
 }

@@ -318,12 +318,12 @@ TEST(Serving, AllNodesRefuseReadsOrWrites_ReadinessAndVerdictAgree) {
   expect(true, [](Facts& f) { f.disk.is_full = true; });
 }
 
-TEST(Encoding, FactsOfTheLastRelease_AreTheShortestThatAreRead) {
-  const std::string bytes = encode(Facts{.build = "0.7.0"});
-  const std::string other = encode(Facts{.build = "0.7.0", .obstacles = {.wrong_data = "differs"}});
+TEST(Encoding, FactsOfAnEarlierRelease_AreReadIfTheyNameItsRules) {
+  const std::string bytes = encode(Facts{.raft = {.rules_known = 8}});
+  const std::string other = encode(Facts{.raft = {.rules_known = 8}, .disk = {.size_bytes = 1}});
   const auto end =
       static_cast<std::size_t>(std::ranges::mismatch(bytes, other).in1 - bytes.begin());
-  EXPECT_EQ(decode_facts(bytes.substr(0, end)).value().build, "0.7.0");
+  EXPECT_EQ(decode_facts(bytes.substr(0, end)).value().raft.rules_known, 8U);
   for (std::size_t size = 0; size < end; ++size)
     EXPECT_FALSE(decode_facts(bytes.substr(0, size))) << size;
 }
