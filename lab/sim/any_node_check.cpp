@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <list>
 
+#include "base/version.hpp"
 #include "sim/talk.hpp"
 
 namespace holdfast::sim {
@@ -34,13 +35,11 @@ AnyNodeCheck::AnyNodeCheck(World& world) : world_(world) {
 }
 
 bool AnyNodeCheck::is_steady() const {
-  const kv::Feature needed =
-      world_.plan().shards > 1 ? kv::feature::kForwarding : kv::feature::kSubscriberCounts;
   return !members_.empty() && std::ranges::all_of(members_, [&](const Endpoint& member) {
     if (!member.cluster->is_up(member.node)) return false;
     const replica::Replica& replica =
         member.cluster->process(member.node).program()->node()->replica();
-    return kv::has(replica.machine().rules(), needed) &&
+    return are_served(replica.machine().rules()) &&
            replica.core().membership() == memberships_.at(member.cluster->shard());
   });
 }

@@ -98,13 +98,8 @@ std::int64_t CacheClient::keys_in_states_without_caches() {
 // EXISTS go through the log, behind any eviction that is already there.
 void CacheClient::count_keys(std::int64_t at_least, Then then) {
   ask({{"DEL", prefix() + "none"}, with_all_keys("EXISTS")},
-      [this, at_least, then = std::move(then)](std::int64_t count) {
-        // Tolerate missing keys in one case: under older rules, an eviction in flight still takes
-        // effect if a maxmemory-policy is set. A plan with `has_drift` may set such a policy.
-        const Plan& plan = world_.plan();
-        const bool may_be_old = plan.begins_old || plan.has_fault(FaultKind::kOtherVersion);
-        if (count < at_least && !(plan.has_drift && may_be_old))
-          throw Monitor::Violation("a key was evicted from no cache");
+      [at_least, then = std::move(then)](std::int64_t count) {
+        if (count < at_least) throw Monitor::Violation("a key was evicted from no cache");
         then(count);
       });
 }

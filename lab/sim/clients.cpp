@@ -76,10 +76,8 @@ void Clients::add_recorded_clients(Rng& rng) {
                        rng.fork());
       continue;
     }
-    const PipelineOptions options{
-        .exactly_once = rng.chance(0.4),
-        .cluster_aware = rng.chance(0.3),
-        .meets_older_rules = plan_.begins_old || plan_.has_fault(FaultKind::kOtherVersion)};
+    const PipelineOptions options{.exactly_once = rng.chance(0.4),
+                                  .cluster_aware = rng.chance(0.3)};
     add<PipelineClient>(world_, recorder_, operations, number, options, plan_.pace, rng.fork());
   }
   for (const char family : std::string_view("akkcmxlsz")) {

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "base/version.hpp"
 #include "health/serving.hpp"
 #include "sim/talk.hpp"
 
@@ -56,8 +57,7 @@ void check_that_reads_go_on(World& world, Endpoint leader) {
 void check_deleted_folders(World& world) {
   Cluster& cluster = world.cluster(world.moves().owner_of(kFolderKey));
   const Endpoint leader{&cluster, cluster.leader()};
-  if (!leader.node || !kv::has(cluster.state_of(leader.node)->rules(), kv::feature::kTaggedReport))
-    return;
+  if (!leader.node || !are_served(cluster.state_of(leader.node)->rules())) return;
   const raft::Membership members = cluster.membership();
   const Term term = cluster.process(leader.node).program()->core().term();
 

@@ -86,7 +86,7 @@ void MessageClient::check_push(const std::vector<resp::Value>& items) {
   const std::int64_t value = std::stoll(text(2));
   if (value == std::exchange(last_message_, value))
     throw Monitor::Violation("a subscriber got a message twice");
-  if (is_ordered() && known_ && value != *known_ + 1) {
+  if (known_ && value != *known_ + 1) {
     throw Monitor::Violation("a subscriber got message " + text(2) + " after " +
                              std::to_string(*known_));
   }
@@ -94,7 +94,7 @@ void MessageClient::check_push(const std::vector<resp::Value>& items) {
 }
 
 void MessageClient::check_read(std::int64_t value) {
-  if (is_ordered() && known_ && value != *known_) {
+  if (known_ && value != *known_) {
     throw Monitor::Violation(std::string(subscribes_ ? "a subscriber" : "a client with a cache") +
                              " was not told that a value changed from " + std::to_string(*known_) +
                              " to " + std::to_string(value));

@@ -17,8 +17,6 @@ namespace holdfast::sim {
 //
 //  - It subscribes. Then it must get each value once and in order, and before a read shows it.
 //  - It caches the counter (CLIENT TRACKING). Then it must be told before a read shows a new value.
-//
-// Before feature::kForwarding, shards promise only that no message comes twice.
 class MessageClient final : public Client, private StreamEnd {
  public:
   MessageClient(World& world, std::uint64_t client, Rng rng);
@@ -34,9 +32,6 @@ class MessageClient final : public Client, private StreamEnd {
   void later(void (MessageClient::*step)());
   void send(const std::vector<std::string>& words);
   void send_next();
-  bool is_ordered() const {
-    return world_.plan().shards == 1 || world_.always_has(kv::feature::kForwarding);
-  }
   void check_push(const std::vector<resp::Value>& items);
   void check_read(std::int64_t value);
   void stream_connected(StreamId id) override;

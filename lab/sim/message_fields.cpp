@@ -127,12 +127,9 @@ Fields fields_of(const wire::PeerMessage& message) {
                     {"microseconds", static_cast<std::uint64_t>(m.lasts.count())}};
           },
           [](const wire::Report& m) { return fields_of(m); },
-          [](const wire::OlderReport& m) { return fields_of(m.report); },
           [](const wire::ChannelFrame& m) -> Fields {
             return {{"fragment", m.fragment}, {"received", m.received}, {"bytes", m.bytes.size()}};
-          },
-          [](const wire::Question&) { return Fields(); },
-          [](const wire::Answer&) { return Fields(); }},
+          }},
       message);
 }
 

@@ -6,7 +6,6 @@
 
 #include "base/check.hpp"
 #include "base/checksum.hpp"
-#include "kv/core/rules.hpp"
 
 namespace holdfast::sim {
 
@@ -170,9 +169,7 @@ void Monitor::turn_ended(Program& program) {
   check_commits(core, node);
   check_snapshot(core);
   check_state(program, node);
-  if (program.node() == nullptr) return;
-  const std::uint32_t rules = program.node()->replica().machine().rules();
-  if (kv::has(rules, kv::feature::kLoggedCommits)) node.logs_commits = true;
+  if (program.node() != nullptr) node.logs_commits = true;
 }
 
 // Several nodes may begin a cluster, for example because the first one has lost its disk before any

@@ -38,7 +38,7 @@ namespace holdfast::sim {
 //  13. A request that a limit or the rights of its user have refused has changed nothing; see
 //      check_refusals().
 //  14. A node that starts treats no uncommitted entry as committed. It knows the commit index that
-//      it had when it wrote its last durable record, if the rules in force let it store that.
+//      it had when it wrote its last durable record.
 //
 // The monitor counts majorities with its own code, not with that of the Raft core.
 class Monitor {

@@ -97,11 +97,8 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::ValueCopy>(message)) return "ValueCopy";
   if (std::holds_alternative<wire::Alive>(message)) return "Alive";
   if (std::holds_alternative<wire::Report>(message)) return "HeartbeatReport";
-  if (std::holds_alternative<wire::OlderReport>(message)) return "HeartbeatOlderReport";
   if (std::holds_alternative<wire::LeaseRequest>(message)) return "HeartbeatLeaseRequest";
   if (std::holds_alternative<wire::LeaseGrant>(message)) return "HeartbeatLeaseGrant";
-  if (std::holds_alternative<wire::Question>(message)) return "Question";
-  if (std::holds_alternative<wire::Answer>(message)) return "Answer";
   if (std::holds_alternative<wire::ChannelFrame>(message)) return "Channel";
   using View = std::string_view;
   return std::visit(

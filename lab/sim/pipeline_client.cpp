@@ -259,11 +259,6 @@ void PipelineClient::take_error(Request request, const std::string& error) {
     moved_to_ = node;
     return settle(std::move(request), true, error);
   }
-  const bool may_be_recorded = options_.exactly_once && options_.meets_older_rules &&
-                               request.command.size() > 5 && request.command[5] == "EVAL";
-  if (stopped_ && may_be_recorded && is_error(error, resp::ErrorCode::kOutOfMemory)) {
-    return recorder_.lost(request.id);
-  }
   if (is_temporary_error(error)) {
     // A node that is not a member, or is damaged, may always refuse, so try another node. At a
     // joining node, the client waits until the run ends: it may have been removed meanwhile.

@@ -17,8 +17,7 @@ struct PipelineOptions {
   // Without this option, the outcome of a command is unknown if its connection breaks.
   bool exactly_once = false;
   Duration reply_timeout = std::chrono::seconds(6);  // how long it waits for a reply
-  bool cluster_aware = false;      // sends CLUSTER SLOTS first, and follows MOVED to the leader
-  bool meets_older_rules = false;  // under which a session records the OOM of a script
+  bool cluster_aware = false;  // sends CLUSTER SLOTS first, and follows MOVED to the leader
 };
 
 // A client without a client library. It sends several commands at once to any node and reads the

@@ -200,7 +200,6 @@ void draw_memory(Plan& plan, Rng rng) {
   if (!plan.has_small_memory) return;
   plan.has_low_limits = plan.has_drift = plan.has_feed = plan.has_caches = false;
   plan.queue_clients = plan.message_clients = 0;
-  plan.begins_old = false;  // older rules have no feeds with MAXBYTES
 }
 
 // Each node talks to all others, so a store has smaller clusters, fewer clients and less time.
@@ -224,7 +223,6 @@ void draw_shards(Plan& plan, Rng rng) {
     fault.lasts = fault.kind == FaultKind::kClockJump ? fault.lasts / 6 : fault.lasts * 2 / 3;
     fault.shard = ShardId(rng.between(1, plan.shards));
   }
-  plan.require(kv::feature::kShards);
   for (std::uint64_t number = 1; number <= plan.shards && plan.begins_old; ++number) {
     if (rng.chance(0.8)) add_fault(plan, FaultKind::kRollingUpgrade, rng, ShardId(number));
   }
@@ -364,13 +362,10 @@ std::string_view to_string(FaultKind kind) {
 }
 
 Plan Plan::draw(std::uint64_t seed, std::size_t shards) {
-  constexpr std::array kReleasedRules{kv::feature::kUndo, kv::feature::kShards,
-                                      kv::feature::kCollections, kv::feature::kForwarding};
   Rng rng(seed);
   Plan plan;
   plan.seed = seed;
   plan.shards = shards;
-  plan.old_rules = kReleasedRules[seed / 2 % kReleasedRules.size()].since;
   plan.nodes = rng.pick(std::vector<std::size_t>{1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7});
   plan.duration = rng.between(seconds(4), seconds(12));
   Rng conditions = rng.fork(), machines = rng.fork(), config = rng.fork();

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/version.hpp"
 #include "replica/core/types.hpp"
 #include "sim/clerk_client.hpp"
 #include "sim/log_pipe.hpp"
@@ -128,7 +129,7 @@ struct Plan {
   bool has_tiering = false;  // see use_tiering()
   Configure configure;       // changes the options of a node at each start; may be empty
   bool begins_old = false;   // all nodes begin with an older version of Holdfast
-  std::uint32_t old_rules = kv::feature::kShards.since;  // those of that version
+  std::uint32_t old_rules = kOldestServedRules;  // those of that version
 
   std::vector<Workload> workloads;
   bool has_moves = true;      // with shards, an operator moves slots while the faults last

@@ -85,7 +85,6 @@ std::expected<StartedProgram, node::StartError> start(node::Options options, con
   options.id = boot.id;
   options.data = kFolder;
   options.replica.rules = std::min(options.replica.rules, boot.known_rules);
-  if (!kv::has(options.replica.rules, kv::feature::kTiering)) options.data_tiering.reset();
   options.segment_bytes = kSegmentBytes;
   options.disk_reserve_bytes = kReserveBytes;
   options.repair |= boot.repairs;

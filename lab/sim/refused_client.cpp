@@ -120,8 +120,7 @@ void RefusedClient::exceed_limit() {
 // Tests that an endless script gets throttled.
 //
 // First, turn `runaway-script-guard` off and on, to clear earlier throttling. Lasting throttling
-// would stop this client's other scripts before they reach the limits that they test. If the
-// cluster's rules are too old for the guard, CONFIG SET fails, and the test is skipped.
+// would stop this client's other scripts before they reach the limits that they test.
 void RefusedClient::run_away() {
   first_ = connect();
   const std::vector<std::string> call{rng_.chance(0.7) ? "EVAL" : "EVAL_RO", kEndless, "0"};
@@ -147,15 +146,9 @@ void RefusedClient::repeat_endless(const std::vector<std::string>& call, int ful
   });
 }
 
-// Checks that throttling ends, by repeating the script until it gets a full run again. The check
-// needs feature::kMeasuredThrottle, because older rules throttle a script for a whole minute.
+// Checks that throttling ends, by repeating the script until it gets a full run again.
 void RefusedClient::await_full_run(const std::vector<std::string>& call, int throttled_runs) {
   constexpr int kThrottledRunsMax = 60;
-  const auto measures = [this](ShardId shard) {
-    const kv::StateMachine* state = world_.newest_state(shard);
-    return state != nullptr && kv::has(state->rules(), kv::feature::kMeasuredThrottle);
-  };
-  if (!std::ranges::all_of(world_.shards(), measures)) return pause();
   if (throttled_runs > kThrottledRunsMax) throw Monitor::Violation("a throttle does not end");
   first_->ask({call}, [this, call, throttled_runs](const auto& reply) {
     const std::string* error = reply ? error_text(*reply) : nullptr;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/version.hpp"
 #include "kv/state/declarations.hpp"
 #include "kv/state/eviction.hpp"
 
@@ -59,15 +60,13 @@ void SettingsDrift::watch(Cluster& cluster) {
 }
 
 // Restarts the members one by one, and waits until the cluster has recorded their new settings.
-// Returns false if the membership changed meanwhile, or a member lacks kDeclaredSettings.
+// Returns false if the membership changed meanwhile, or a member does not serve yet.
 bool SettingsDrift::restart_all(Cluster& cluster) {
   const raft::Membership membership = cluster.membership();
   std::vector<NodeId> left;
   for (const raft::Member& member : membership.members) {
     node::Node* node = node_of(cluster, member.id);
-    if (node == nullptr ||
-        !kv::has(node->replica().machine().rules(), kv::feature::kDeclaredSettings))
-      return false;
+    if (node == nullptr || !are_served(node->replica().machine().rules())) return false;
     left.push_back(member.id);
   }
   if (left.empty() || membership.is_joint()) return false;
@@ -77,13 +76,11 @@ bool SettingsDrift::restart_all(Cluster& cluster) {
     const kv::Declarations& declared = node->replica().machine().declarations();
     const auto values = declared.values_of(setting_);
     const Line line = values.contains(member.id) ? Line(values.at(member.id)) : std::nullopt;
-    // A node declares a setting only once its feature is active.
-    const auto lacks = [&](std::string_view setting, kv::Feature feature) {
-      return kv::has(node->replica().machine().rules(), feature) &&
-             !declared.values_of(setting).contains(member.id);
+    const auto lacks = [&](std::string_view setting) {
+      return !declared.values_of(setting).contains(member.id);
     };
-    if (has_read_mode_ && lacks(kv::kReadModeSetting, kv::feature::kLocalReads)) return false;
-    if (has_tiering_ && lacks(kv::kTieringSetting, kv::feature::kTiering)) return false;
+    if (has_read_mode_ && lacks(kv::kReadModeSetting)) return false;
+    if (has_tiering_ && lacks(kv::kTieringSetting)) return false;
     return line == lines_.at(member.id) &&
            (declared.members().empty() ||
             (declared.has_declared(member.id) &&

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "storage/cold/cold_format.hpp"
-
 namespace holdfast::sim {
 
 Upgrades::Upgrades(Cluster& cluster, const Plan& plan) : cluster_(cluster), plan_(plan) {
@@ -42,11 +40,6 @@ void Upgrades::check_way_back(Cluster& judged) const {
   for (const NodeId old : never_upgraded_) {
     if (cluster_.was_to_be_removed(old)) continue;
     for (const NodeId node : judged.nodes()) {
-      if (judged.process(node).disk().list(storage::cold_dir(kFolder))) {
-        throw Monitor::Violation(
-            fmt::format("node {} has cold files, although node {} was never upgraded", node.value(),
-                        old.value()));
-      }
       Program* program = judged.process(node).program();
       if (program == nullptr ||
           !kv::are_newer(program->node()->replica().machine().rules(), plan_.old_rules))

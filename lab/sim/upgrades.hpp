@@ -20,7 +20,7 @@ class Upgrades {
   void upgrade(NodeId node);
   void upgrade_all_but(NodeId node);
   // Checks that a downgrade is still possible. Throws Monitor::Violation if the shard `judged` has
-  // enabled newer rules or has cold files, although a member of cluster_ was never upgraded.
+  // enabled newer rules, although a member of cluster_ was never upgraded.
   // `judged` may be any shard.
   void check_way_back(Cluster& judged) const;
 

@@ -348,10 +348,6 @@ Endpoint World::any_node(Rng& rng) {
   return cluster(store_.size() == 1 ? kHomeShard : rng.pick(shards())).any_node(rng);
 }
 
-bool World::always_has(kv::Feature feature) const {
-  return !plan_.has_faults_at_birth() && (!plan_.begins_old || kv::has(plan_.old_rules, feature));
-}
-
 bool World::keys_may_expire_early() const {
   return std::ranges::any_of(
       sites_, [](const auto& site) { return site->cluster.keys_may_expire_early(); });

@@ -89,8 +89,6 @@ class World {
   Endpoint any_node(Rng& rng);
   // Returns the most up-to-date state among the shard's running nodes, or null if none runs.
   const kv::StateMachine* newest_state(ShardId shard) { return cluster(shard).newest_state(); }
-  // Returns whether `feature` is active on all shards throughout the run.
-  bool always_has(kv::Feature feature) const;
   // Whether nodes with wrong wall clocks have become a majority of any shard, through a membership
   // change. That shard's time may then be wrong, and its keys may expire early.
   bool keys_may_expire_early() const;

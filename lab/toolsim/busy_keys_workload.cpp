@@ -14,7 +14,6 @@ constexpr std::uint64_t kBusyFillSteps = 60;
 // Applies a fixed sequence of numbered edits. It skips those already applied, so it is idempotent.
 // ARGV[2]: the last edit to apply.
 // ARGV[3]: the edits up to this number only add elements.
-// ARGV[4]: whether JSON paths may use the operator =~.
 constexpr const char* kBusyEditScript = R"lua(
 local tag, call = KEYS[1], redis.call
 local list, hash, set, zset, stream, text = tag..'l', tag..'h', tag..'s', tag..'z', tag..'x', tag..'t'
@@ -55,7 +54,7 @@ local function change_document(step)
   call('json.arrpop', json, '$.list', below(100))
   call('json.set', json, '$.list[' .. below(100) .. ']', cjson.encode(member()))
   call('json.del', json, '$.names.n' .. below(300))
-  if ARGV[4] == 'yes' and below(20) == 0 then
+  if  below(20) == 0 then
     call('json.del', json, '$.names[?(@[0] =~ "^' .. below(300) .. '[.]+$")]')
   end
   call('json.numincrby', json, '$.sum', step)
@@ -138,7 +137,7 @@ class BusyKeys {
 
   void edit_up_to(std::uint64_t step, std::uint32_t database) {
     must({"EVAL", kBusyEditScript, "1", kBusyTag, std::to_string(seed_), std::to_string(step),
-          std::to_string(kBusyFillSteps), world_.plan().begins_old ? "no" : "yes"},
+          std::to_string(kBusyFillSteps)},
          database);
   }
 
@@ -179,8 +178,6 @@ class BusyKeys {
 
 void prepare_busy_keys(Plan& plan, Rng& rng) {
   plan.has_clients = plan.has_moves = false;
-  plan.require(kv::feature::kMovedChanges);
-  plan.require(kv::feature::kIndexes);
   plan.require_right_clocks();
   plan.replica.state_chunk_bytes = rng.between(500, 8000);
 }

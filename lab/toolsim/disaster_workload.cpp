@@ -181,7 +181,6 @@ class Disaster {
 
 void prepare_disaster(Plan& plan, Rng& /*rng*/) {
   plan.has_clients = plan.has_moves = false;
-  plan.require(kv::feature::kShardRecovery);
   // When the lost machines return, they must find the other shards at the old addresses. So provide
   // no spare nodes to which a shard could move.
   plan.spares = 0;

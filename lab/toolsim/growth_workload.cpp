@@ -139,7 +139,6 @@ void run_growth(World& world) {
 void prepare_growth(Plan& plan, Rng&) {
   plan.has_clients = false;
   plan.late_shards = plan.shards - 1;
-  plan.require(kv::feature::kForwarding);
   plan.require_right_clocks();
   plan.remove_faults(FaultKind::kToolKilled);
 }

@@ -8,7 +8,6 @@ Promise::Promise(World& world, std::string name, std::vector<std::string> keys)
 }
 
 void Promise::prepare(Plan& plan, Rng& /*rng*/) {
-  plan.require(kv::feature::kForwarding);
   plan.has_clients = false;
   plan.duration = std::max<Duration>(plan.duration, std::chrono::seconds(10));
 }

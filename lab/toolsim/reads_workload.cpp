@@ -94,7 +94,6 @@ void check_reads(World& world) {
 // may still hold a lease.
 void prepare_reads(Plan& plan, Rng& rng) {
   Promise::prepare(plan, rng);
-  plan.begins_old = false;
   plan.use_local_reads();
   for (Duration at = 1s; at < plan.duration; at += rng.between(1s, 3s)) {
     const ShardId shard(rng.between(1, plan.shards));

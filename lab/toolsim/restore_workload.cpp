@@ -150,7 +150,6 @@ class RestoreTrial {
 void prepare_restore(Plan& plan, Rng& rng) {
   plan.has_clients = plan.has_moves = plan.restored = false;
   plan.late_shards = 0;
-  plan.require(kv::feature::kLiveRestore);
   plan.require_right_clocks();
   plan.add_faults(FaultKind::kToolKilled, 6, {}, rng);
   // Lower the maximum value size, so that even a small backup takes many requests to restore.

@@ -17,7 +17,6 @@ class SmallTarget {
   static void prepare(Plan& plan, Rng& rng) {
     plan.has_clients = plan.has_moves = false;
     plan.late_shards = 0;
-    plan.require(plan.has_tiering ? kv::feature::kTiering : kv::feature::kMoveRoom);
     plan.require_right_clocks();
     plan.replica.pending_bytes_max = 1 << 20;
     plan.replica.state_chunk_bytes = rng.between(2000, 20'000);

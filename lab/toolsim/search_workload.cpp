@@ -232,7 +232,6 @@ void check_searches(World& world) {
 
 void prepare_searches(Plan& plan, Rng& rng) {
   Promise::prepare(plan, rng);
-  plan.require(kv::feature::kIndexes);
   // A small work budget per event-loop turn makes the indexes lag behind the keys.
   if (rng.chance(0.5)) plan.replica.turn_work_max = rng.between(200, 5'000);
   // Sometimes drop most faults, so that more slot moves overlap with successful searches.

@@ -25,9 +25,8 @@ std::string stored_document(const std::string& text) {
 
 }  // namespace
 
-// A run that begins with an older Holdfast version can't store JSON documents.
 bool SourceDocuments::are_part_of(const Plan& plan) {
-  return !plan.begins_old && plan.seed % 3 != 0;
+  return plan.seed % 3 != 0;
 }
 
 SourceDocuments::Words SourceDocuments::write(const std::string& key, std::uint64_t number,

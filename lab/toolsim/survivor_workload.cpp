@@ -179,7 +179,6 @@ class SurvivorTrial {
 void prepare_survivor(Plan& plan, Rng& rng) {
   plan.has_moves = false;
   plan.nodes = std::max<std::size_t>(plan.nodes, 2);
-  plan.require(kv::feature::kLiveRestore);
   plan.require_right_clocks();
   prepare_for_tool(plan, rng);
   // Drop the faults that put a foreign cluster at a node's address. The tool is given all addresses

@@ -71,7 +71,6 @@ void add_workload(Plan& plan, const Workload& workload) {
   plan.restored = false;
   plan.has_low_limits = plan.has_small_memory = plan.has_drift = plan.has_caches = false;
   plan.replica.limits = {.checkpoint_interval = plan.replica.limits.checkpoint_interval};
-  plan.require(kv::feature::kShards);
   if (workload.prepare != nullptr) workload.prepare(plan, rng);
 }
 

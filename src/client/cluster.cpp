@@ -20,14 +20,10 @@ constexpr Duration kNoticeInterval = std::chrono::seconds(30);
 constexpr Duration kMembersInterval = std::chrono::minutes(1);
 constexpr Duration kTimeToRaiseRules = std::chrono::seconds(5);
 
-bool is_served(std::uint64_t version) {
-  return version >= kOldestServedRules;
-}
-
 }  // namespace
 
 void refuse_old_node(const Link& link, std::uint64_t known) {
-  if (!is_served(known)) throw TooOld(link.name() + ": " + old_node_refusal());
+  if (!are_served(known)) throw TooOld(link.name() + ": " + old_node_refusal());
 }
 
 void Cluster::admit(Node& node, std::uint64_t cluster) {
@@ -95,7 +91,7 @@ std::uint64_t Cluster::await_served_rules() {
     const Instant end = environment_.now() + stretched(kTimeToRaiseRules);
     for (;; environment_.pause(std::chrono::milliseconds(20))) {
       const auto status = NodeStatus::of_pairs(node.link.demand({"RAFT", "STATUS"}));
-      if (is_served(status.number("rules"))) return status.number("rules");
+      if (are_served(status.number("rules"))) return status.number("rules");
       if (environment_.now() < end) continue;
       // A node without a leader, or one that lags, may not know the cluster's present rules.
       if (status.number("leader") == 0 ||

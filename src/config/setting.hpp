@@ -9,7 +9,6 @@
 #include <variant>
 
 #include "config/options.hpp"
-#include "kv/core/rules.hpp"
 
 namespace holdfast::config {
 
@@ -103,7 +102,6 @@ struct Setting {
   // Checks a text, and returns it in the form in which it is stored.
   Parsed<std::string> (*normalize)(std::string_view) = nullptr;
   Owner owner = Owner::kNode;
-  kv::Feature feature = {};  // the cluster must support this feature to use the setting
   Changes changes = Changes::kNever;
   Secret secret = Secret::kNo;
   // Whether all nodes should have the same value; `holdfast doctor` warns if they don't. For a

@@ -201,8 +201,7 @@ constexpr Setting kFailoverRows[] = {
      .help = "Address at which clients reach --shard-listen. By default, it has the host of "
              "--advertise"},
     {.name = kv::kCrossSlotSetting, .type = kChoice, .field = at<&Options::cross_slot_commands>,
-     .choices = kCrossSlotModes, .owner = Owner::kCluster, .feature = kv::feature::kStoreScope,
-     .changes = kAnyTime,
+     .choices = kCrossSlotModes, .owner = Owner::kCluster, .changes = kAnyTime,
      .in_force = [](const Situation& now) {
        return std::string(now.status.request_limits.splits_commands ? "split" : "refuse");
      },
@@ -256,7 +255,7 @@ constexpr Setting kClientRows[] = {
              "it, clients are told to drop some. 0: no limit"},
     {.name = kv::kKeyEventsSetting, .field = at<&Options::key_events>,
      .normalize = normalize_key_events, .owner = Owner::kCluster,
-     .feature = kv::feature::kMessages, .changes = kAnyTime,
+     .changes = kAnyTime,
      .in_force = [](const Situation& now) { return now.status.key_events; },
      .help = "The events of keys that are published, in the letters of Redis, such as KEA",
      .see = "messages.md"},
@@ -277,22 +276,22 @@ constexpr Setting kLimitRows[] = {
      .is_shared = true,
      .help = "Maximum size of a value", .see = "limits.md"},
     {.name = kv::kWorkSetting, .type = kNumber, .field = at<&Options::work_ms_max>,
-     .owner = Owner::kCluster, .feature = kv::feature::kLimitSettings, .changes = kAnyTime,
+     .owner = Owner::kCluster, .changes = kAnyTime,
      .in_force = limit_in_force<&kv::RequestLimits::work_ms>,
      .help = "Maximum work of a command, transaction or script, in milliseconds of an ordinary "
              "processor. It is counted and not measured",
      .see = "limits.md#limits-of-transactions-and-scripts"},
     {.name = kv::kReplySetting, .type = kSize, .field = at<&Options::reply_bytes_max>,
-     .owner = Owner::kCluster, .feature = kv::feature::kLimitSettings, .changes = kAnyTime,
+     .owner = Owner::kCluster, .changes = kAnyTime,
      .in_force = limit_in_force<&kv::RequestLimits::reply_bytes>,
      .help = "Maximum size of the replies of a transaction, and of the messages of a transaction "
              "or script"},
     {.name = kv::kScriptMemorySetting, .type = kSize, .field = at<&Options::script_bytes_max>,
-     .owner = Owner::kCluster, .feature = kv::feature::kLimitSettings, .changes = kAnyTime,
+     .owner = Owner::kCluster, .changes = kAnyTime,
      .in_force = limit_in_force<&kv::RequestLimits::script_memory_bytes>,
      .help = "Maximum memory of a script"},
     {.name = kv::kGuardSetting, .type = kSwitch, .field = at<&Options::guards_scripts>,
-     .owner = Owner::kCluster, .feature = kv::feature::kRunawayScripts, .changes = kAnyTime,
+     .owner = Owner::kCluster, .changes = kAnyTime,
      .in_force = [](const Situation& now) {
        return std::string(now.status.request_limits.guards_scripts ? "yes" : "no");
      },
@@ -319,7 +318,7 @@ constexpr Setting kMemoryRows[] = {
              "so set the same value on all. Default: it follows from --memory-limit. 0: no limit",
      .see = "memory.md#the-memory-limit"},
     {.name = kv::kTieringSetting, .type = kSwitch, .field = at<&Options::data_tiering>,
-     .owner = Owner::kCluster, .feature = kv::feature::kTiering, .changes = kAnyTime,
+     .owner = Owner::kCluster, .changes = kAnyTime,
      .in_force = [](const Situation& now) {
        return std::string(now.status.request_limits.tiers_data ? "yes" : "no");
      },
@@ -328,14 +327,14 @@ constexpr Setting kMemoryRows[] = {
      .see = "tiering.md"},
     {.name = kv::kPolicySetting, .type = kChoice, .field = at<&Options::maxmemory_policy>,
      .choices = kv::kMemoryPolicies, .owner = Owner::kCluster,
-     .feature = kv::feature::kCaches, .changes = kAnyTime,
+     .changes = kAnyTime,
      .in_force = [](const Situation& now) {
        return std::string(now.status.cache_settings.policy_of(now.database)); },
      .help = "Evict any key at --maxmemory, as Redis does. Needs --memory-limit or --maxmemory",
      .see = "memory.md#the-whole-store-as-in-redis"},
     {.name = kv::kCachesSetting, .type = kList, .field = at<&Options::caches>,
      .normalize = normalize_caches, .owner = Owner::kCluster,
-     .feature = kv::feature::kCaches, .changes = kAnyTime,
+     .changes = kAnyTime,
      .in_force = [](const Situation& now) { return now.status.cache_settings.caches(); },
      .help = "Keys that may be evicted, such as 'db=1 budget=1gb' or 'prefix=page: budget=256mb "
              "policy=lfu'", .see = "memory.md#caches-and-eviction"},
@@ -407,8 +406,7 @@ constexpr Setting kConsensusRows[] = {
      .help = "A request fails after waiting this long for a leader or a majority. At least "
              "--election-timeout-max"},
     {.name = kv::kReadModeSetting, .type = kChoice, .field = at<&Options::read_mode>,
-     .choices = kReadModes, .owner = Owner::kCluster, .feature = kv::feature::kLocalReads,
-     .changes = kAnyTime, .is_shared = true,
+     .choices = kReadModes, .owner = Owner::kCluster, .changes = kAnyTime, .is_shared = true,
      .in_force = [](const Situation& now) {
        if (now.status.request_limits.reads_locally) return std::string("local");
        return std::string(now.options.has_leader_lease() ? "lease" : "read-index");

@@ -464,7 +464,7 @@ Verdict Connection::enqueue(const ClientCall& call) {
 }
 
 Verdict Connection::run_transaction(const ClientCall& call) {
-  const bool is_read = only_reads(c_.services.machine, c_.client, call);
+  const bool is_read = only_reads(c_.client, call);
   if (is_read && data_.must_await_writes()) return c_.earlier.hold_for_all();
   return run_exec(c_, call, is_read && data_.may_bypass_log() ? Path::kRead : Path::kLog);
 }

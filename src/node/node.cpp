@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/version.hpp"
 #include "config/memory_limit.hpp"
 #include "replica/leases/local_reads.hpp"
 
@@ -238,8 +239,6 @@ void Node::tell_peers(Instant now) {
 
 void Node::begin_work() {
   is_working_ = true;
-  if (!kv::has(node_.rules(), kv::feature::kClockMessages))
-    return;  // a peer may not know the message
   node_.environment.begin_work({node_.raft().term(), node_.raft().is_leader()},
                                replica::work_patience(node_.replica.machine()));
 }
@@ -286,7 +285,7 @@ void Node::log_persisted(Ticket ticket) {
 }
 
 void Node::distribute(replica::Output output) {
-  for (const auto& script : output.audited_scripts) audit_.record_script(script, clients_);
+  for (const auto& script : output.audited_scripts) audit_.record_script(script);
   if (node_.exit) return;
   if (output.membership) identity_.follow(*output.membership);
   for (raft::Persist& batch : output.persist) {
@@ -402,16 +401,17 @@ wire::Hello Node::hello_to(NodeId peer) const {
 
 std::optional<std::string> Node::objection_to(const wire::Hello& hello,
                                               const wire::Hello* connected) {
+  if (!are_served(hello.rules))
+    return std::string("it runs a release of Holdfast before 0.7.0. ") + kHowToUpgrade;
   auto objection =
       shard_of(hello.from) ? shards_.objection_to(hello) : identity_.objection_to(hello, connected);
   if (objection) put_back_.refused(hello);
-  return objection ? objection : shards_.rules().objection_to(hello);
+  return objection;
 }
 
 void Node::peer_introduced(const wire::Hello& hello) {
   if (node_.exit) return;
   channels_.introduced(hello);
-  shards_.rules().introduced(hello);
   if (shard_of(hello.from)) return shards_.introduced(hello);
   if (node_.peers.add(hello)) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
@@ -438,7 +438,6 @@ void Node::peer_message(NodeId from, wire::PeerMessage message) {
   peer_monitor_.heard(from, now);
   if (!outages_.admits(now, from, message)) return;
   channels_.receive(from, message);
-  questions_.receive_older(from, message);
   if (const auto* report = std::get_if<wire::Report>(&message)) {
     peer_monitor_.receive(from, *report);
     put_back_.receive(from, *report);
@@ -469,7 +468,6 @@ void Node::peer_is_sending(NodeId from) {
 
 void Node::peer_lost(NodeId peer) {
   channels_.lost(peer);
-  shards_.rules().lost(peer);
   if (shard_of(peer)) return shards_.lost(peer);
   node_.log(LogLevel::kDebug, "peer {}: it closed its connections", peer.value());
   node_.replica.link_changed(node_.now(), peer, replica::link::Lost());

@@ -21,8 +21,7 @@ std::uint64_t monotonic_ms(Instant time) {
 
 }  // namespace
 
-ScriptWatch::ScriptWatch(Context& node)
-    : node_(node), topic_(node.own_writes.add({.needs = kv::feature::kMeasuredThrottle})) {}
+ScriptWatch::ScriptWatch(Context& node) : node_(node), topic_(node.own_writes.add()) {}
 
 void ScriptWatch::before_requests(Instant now) {
   node_.replica.machine().throttle_of_reads().advance(monotonic_ms(now));

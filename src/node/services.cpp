@@ -17,7 +17,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
   };
   const auto sender_in = [&](const kv::Call& call) {
     if (frontend::is_far_client(key.client)) return call.sender;
-    return frontend::sender_of(clients_.state_of(key.client), node_.rules());
+    return frontend::sender_of(clients_.state_of(key.client));
   };
   std::visit(
       Overload{
@@ -26,9 +26,7 @@ void Services::submit(replica::RequestKey key, const frontend::Request& request)
             settler_.before_write();
             kv::Call call = write.call;
             call.sender = sender_in(call);
-            if (!kv::has(node_.rules(), kv::feature::kForwarding)) call.routing = {};
             // The forwarding node's shard may have raised its rules before this shard.
-            if (!kv::has(node_.rules(), kv::feature::kScriptAddress)) call.limits.address = {};
             if (!call.pop.empty() && !kv::has(node_.rules(), kv::feature::kHolds)) call.pop = {};
             if (shards_.take_write(key, call)) return;
             node_.replica.submit_write(now(write.at), key, call);
@@ -99,7 +97,6 @@ frontend::NodeState Services::state_of(NodeId node) const {
   const auto known = node_.reports.find(node);
   state.silence =
       node_.now() - (known == node_.reports.end() ? node_.started : known->second.heard_at);
-  state.answers_questions = state.is_up && node_.knows_reports(node);
   if (const wire::ServingState* serving = node_.serving_state_of(node)) {
     state.is_current = serving->is_current;
     state.applied = serving->applied;

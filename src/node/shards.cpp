@@ -13,7 +13,7 @@ Shards::Shards(Context& node, Clients& clients, frontend::SharedState& shared, C
       channels_(channels),
       links_(node, channels, start.seed),
       calls_(node, links_, questions),
-      forwarder_(node, channels, clients, shared.waiters, links_, rules_),
+      forwarder_(node, channels, clients, shared.waiters, links_),
       host_(node, channels, clients, shared, forwarder_.results()) {
   channels.on<ShardReportMessage>([this](NodeId from, const ShardReportMessage& message) {
     receive_report(from, message.encoded);
@@ -31,7 +31,6 @@ void Shards::receive_report(NodeId from, std::string_view encoded) {
   const ShardReport* news = links_.receive(from, encoded);
   if (news == nullptr) return;
   keeper_.report_arrived();
-  rules_.note_report(*news);
   forwarder_.note_report(*news);
 }
 
@@ -55,8 +54,8 @@ void Shards::take_output(replica::Output& output) {
 }
 
 void Shards::end_turn(Instant now, bool clients_are_behind) {
-  rules_.end_turn(now);
   if (node_.exit) return;
+  rules_.end_turn(now);
   gate_.end_turn(now);
   spans_.end_turn(now);
   if (is_sharded()) {

@@ -9,6 +9,7 @@
 #include "node/shards/shard_keeper.hpp"
 #include "node/shards/shard_requests.hpp"
 #include "node/shards/span_watch.hpp"
+#include "node/shards/store_rules.hpp"
 
 namespace holdfast::node {
 
@@ -55,7 +56,7 @@ class Shards {
 
   frontend::Router& router() { return forwarder_; }
   ForwardingHost& host() { return host_; }
-  StoreRules& rules() { return rules_; }
+  const StoreRules& rules() const { return rules_; }
   ShardGate& gate() { return gate_; }
   ShardCalls& calls() { return calls_; }
   const ShardLinks& links() const { return links_; }

@@ -48,11 +48,7 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(call))) return;
   if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
   if (s.is_halted_alone() && s.refuses(key, kv::unreadable_value())) return;
-  // A node that replays its log may know neither the users nor the rules yet. All its clients are
-  // `default` then, and the replicas must check their writes.
-  const bool names_user = kv::has(s.machine.rules(), kv::feature::kRightsAtExecution) ||
-                          !s.machine.users().changed_at();
-  if (s.refuses(key, s.writes.add(now, key, call, names_user))) return;
+  if (s.refuses(key, s.writes.add(now, key, call))) return;
   if (s.must_check_writes()) s.cold_write_check.add(call);
 }
 

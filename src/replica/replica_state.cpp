@@ -51,6 +51,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
   CHECK(machine.applied_index() == core.snapshot().index);
   is_joining = find_out_whether_joining();
   if (loaded != nullptr) loaded->set_disk_wait(config.disk_wait);
+  core.log_commits();
   if (initial.has_cooled) snapshots.renew();  // otherwise each start would write the values again
 }
 
@@ -76,7 +77,7 @@ void Replica::State::notice_leader() {
 
 void Replica::State::send_writes() {
   if (core.fault()) return;
-  writes.set_rules(machine.rules());
+  writes.hold_epoch(!has_served_rules());
   writes.finish_withdrawals();
   if (const auto offset_ms = time.step(now)) proposer.set_clock_offset(*offset_ms);
   proposer.step(now);
@@ -140,13 +141,14 @@ void Replica::State::request_expiry() {
 }
 
 void Replica::State::request_read_index() {
-  if (!core.leader()) return;
+  if (!core.leader() || !has_served_rules()) return;
   if (const std::uint64_t read_id = reads.next_read_request(now)) core.read(read_id);
 }
 
 // See LocalReads::admit(). A new leader's clock is set by notice_leader().
 std::optional<std::uint64_t> Replica::State::admit_locally(const kv::Call& read, bool is_barrier) {
-  if (!local_reads.is_on() || !snapshots.has_keys() || leadership.term != core.term())
+  if (!local_reads.is_on() || !snapshots.has_keys() || leadership.term != core.term() ||
+      !has_served_rules())
     return std::nullopt;
   return local_reads.admit(now, read, is_barrier);
 }
@@ -270,7 +272,6 @@ void Replica::State::run_core() {
 
 void Replica::State::take_effects() {
   const auto cluster_time_ms = [this] { return clock.read(now, machine.cluster_time_ms()); };
-  if (kv::has(machine.rules(), kv::feature::kLoggedCommits)) core.log_commits();
   local_reads.before_effects(now, disk.can_commit());
   raft::Effects effects = core.take_effects(now);
   std::ranges::move(effects.persist, std::back_inserter(output.persist));

@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "base/version.hpp"
 #include "replica/cold/cold_repair.hpp"
 #include "replica/cold/cooling_planner.hpp"
 #include "replica/cold/log_prefetcher.hpp"
@@ -45,6 +46,8 @@ struct Replica::State {
     if (refusal) output.completions.push_back({key, std::move(*refusal)});
     return refusal.has_value();
   }
+  // Requests wait until a leader has raised the older rules of stored data, or of an empty state.
+  bool has_served_rules() const { return are_served(machine.rules()); }
   void send_writes();
   // A new member may run an older version, so the known rules must be set again after a change.
   void change_members() {

@@ -72,7 +72,6 @@ Status Replica::status() const {
                 .pending_bytes = pending_bytes(),
                 .rules = s.machine.rules(),
                 .rules_known = s.config.rules,
-                .rules_for_writes = std::max(s.machine.rules(), s.proposer.known_rules()),
                 .key_events = s.machine.key_events().letters(),
                 .request_limits = s.machine.request_limits(),
                 .snapshot_index = s.core.snapshot().index,

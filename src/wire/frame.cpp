@@ -4,6 +4,7 @@
 #include "base/checksum.hpp"
 #include "base/codec.hpp"
 #include "base/reserve.hpp"
+#include "base/version.hpp"
 #include "wire/message_codec.hpp"
 
 namespace holdfast::wire {
@@ -34,13 +35,15 @@ std::uint64_t fields_checksum(std::string_view fields, std::uint32_t payload_byt
 
 }  // namespace
 
-std::string_view to_string(FrameError error) {
+std::string to_string(FrameError error) {
   switch (error) {
     case FrameError::kNotAPeer:
       return "it does not speak the peer protocol";
     case FrameError::kOtherVersion:
-      return "its version of Holdfast speaks another version of the peer protocol, so this node "
-             "can't work together with it";
+      return std::string(
+                 "it speaks another version of the peer protocol. If it runs a release of "
+                 "Holdfast before 0.7.0: ") +
+             kHowToUpgrade;
     case FrameError::kTooLong:
       return "it sent a frame that is longer than the limit";
     case FrameError::kDamaged:
@@ -104,7 +107,7 @@ std::string encode(const Hello& hello) {
   fields.put_bytes(hello.replica_address);
   fields.put_bytes(hello.shard_address);
   fields.put_bytes(hello.testimony);
-  fields.put(std::uint8_t{hello.never_relays});
+  fields.put(std::uint8_t{1});  // 0.7.0 refuses a node of a store with shards without this byte
   fields.put(hello.heard.directory);
   fields.put(hello.heard.count);
   fields.put(hello.committed.index);
@@ -183,23 +186,17 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_he
   hello.first_nodes = fields.bytes();
   hello.backup = fields.u64();
   hello.is_settled = fields.u8() != 0;
-  if (!fields.finished()) {
-    hello.added_term = fields.id<Term>();
-    hello.membership_term = fields.id<Term>();
-  }
-  if (!fields.finished()) {
-    hello.sentinel_address = fields.bytes();
-    hello.replica_address = fields.bytes();
-  }
-  if (!fields.finished()) hello.shard_address = fields.bytes();
-  if (!fields.finished()) hello.testimony = fields.bytes();
-  if (!fields.finished()) hello.never_relays = fields.u8() != 0;
-  if (!fields.finished()) {
-    hello.heard = {fields.u64(), fields.u64()};
-    hello.committed = {fields.id<Index>(), fields.id<Term>()};
-  }
-  // A newer version of Holdfast may have added fields at the end.
   if (!fields.ok()) return std::unexpected(FrameError::kMalformed);
+  // Each release has added fields at the end. Those that the sender lacks are read as zero.
+  hello.added_term = fields.id<Term>();
+  hello.membership_term = fields.id<Term>();
+  hello.sentinel_address = fields.bytes();
+  hello.replica_address = fields.bytes();
+  hello.shard_address = fields.bytes();
+  hello.testimony = fields.bytes();
+  fields.u8();
+  hello.heard = {fields.u64(), fields.u64()};
+  hello.committed = {fields.id<Index>(), fields.id<Term>()};
   consume(kHelloHead + length);
   hello_received_ = true;
   return hello;

@@ -50,7 +50,7 @@ enum class FrameError : std::uint8_t {
   kDamaged,       // a checksum is wrong
   kMalformed,     // the checksums are correct, but the content is invalid
 };
-std::string_view to_string(FrameError error);
+std::string to_string(FrameError error);
 
 // Decodes the bytes that a peer sends: first its hello, then messages. The bytes may arrive in
 // chunks of any size. After an error, next() returns the same error again. The memory for a long

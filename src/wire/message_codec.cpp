@@ -4,7 +4,6 @@
 
 #include "base/overload.hpp"
 #include "wire/fields.hpp"
-#include "wire/older_reports.hpp"
 
 namespace holdfast::wire {
 
@@ -25,9 +24,7 @@ enum class Type : std::uint8_t {
   kSnapshotChunk = 12,
   kSnapshotAck = 13,
   kAlive = 17,
-  kQuestion = 20,
-  kAnswer = 21,
-  kReport = 23,  // the numbers in between are those of older_reports.cpp
+  kReport = 23,
   kChannelFrame = 24,
   kLeaseRequest = 25,
   kLeaseGrant = 26,
@@ -175,14 +172,6 @@ void fields(auto& io, Is<LeaseGrant> auto& m) {
   io.field(m.index);
   io.field(m.cluster_ms);
 }
-void fields(auto& io, Is<Question> auto& m) {
-  io.field(m.number);
-  io.field(m.words);
-}
-void fields(auto& io, Is<Answer> auto& m) {
-  io.field(m.number);
-  io.field(m.reply);
-}
 void fields(auto& io, Is<ChannelFrame> auto& m) {
   io.field(m.from);
   io.field(m.to);
@@ -196,11 +185,10 @@ void fields(auto& io, Is<ChannelFrame> auto& m) {
   io.field(m.bytes);
 }
 
-// A tag must never get another meaning. Releases up to 0.5.0 have used 12 and 13.
+// A tag must never get another meaning. The tags 3, 12 and 13 are retired.
 void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(1, m.serving);
   visit(2, m.unix_ms);
-  visit(3, m.health);
   visit(4, m.is_disk_full);
   visit(5, m.digests);
   visit(6, m.data_bytes_max);
@@ -215,7 +203,7 @@ void for_each_tagged(Is<Report> auto& m, const auto& visit) {
   visit(25, m.are_files_lost);
   visit(26, m.peers_down);
   visit(27, m.halted_at);
-  visit(28, m.compressed_health);
+  visit(28, m.health);
   visit(41, m.count);
   visit(42, m.is_suspect);
   visit(50, m.batch_round);
@@ -281,17 +269,15 @@ void put_fields(const PeerMessage& message, Writer& out, std::vector<Payload>& p
                  [&](const LeaseRequest& request) { put(Type::kLeaseRequest, request); },
                  [&](const LeaseGrant& grant) { put(Type::kLeaseGrant, grant); },
                  [&](const Report& report) { put(Type::kReport, report); },
-                 [&](const Question& question) { put(Type::kQuestion, question); },
-                 [&](const Answer& answer) { put(Type::kAnswer, answer); },
                  [&](const ChannelFrame& frame) { put(Type::kChannelFrame, frame); },
-                 [&](const OlderReport& older) { put_older_report(older, out, payloads); },
              },
              message);
 }
 
 std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::string payloads) {
   Reader in(bytes);
-  switch (static_cast<Type>(in.u8())) {
+  const auto type = static_cast<Type>(in.u8());
+  switch (type) {
     case Type::kVoteRequest:
       return get<raft::VoteRequest>(in, std::move(payloads));
     case Type::kVoteResponse:
@@ -340,14 +326,13 @@ std::expected<PeerMessage, FrameError> get_message(std::string_view bytes, std::
       return get<LeaseGrant>(in, std::move(payloads));
     case Type::kReport:
       return get<Report>(in, std::move(payloads));
-    case Type::kQuestion:
-      return get<Question>(in, std::move(payloads));
     case Type::kChannelFrame:
       return get<ChannelFrame>(in, std::move(payloads));
-    case Type::kAnswer:
-      return get<Answer>(in, std::move(payloads));
   }
-  return get_older_report(bytes, std::move(payloads));
+  // A node of 0.7.0 sends its report in parts with these types while it replays the start of a log.
+  // Whole reports follow, so the parts are ignored.
+  if (type > Type::kSnapshotAck && type < Type::kReport) return Report();
+  return std::unexpected(FrameError::kMalformed);
 }
 
 }  // namespace holdfast::wire

@@ -56,8 +56,7 @@ struct Hello {
   // The first entry of the cluster is committed, and on the disk of `from`. So the cluster exists
   // for good, and the data folder of `from` belongs to it for good.
   bool is_settled = false;
-  // The terms of the entries at `added_at` and `membership_index`. Zero if `from` runs an earlier
-  // version, which does not send them.
+  // The terms of the entries at `added_at` and `membership_index`.
   Term added_term;
   Term membership_term;
   // These are the addresses of the sentinel port and the replica port of `from`, as HOST:PORT.
@@ -66,11 +65,8 @@ struct Hello {
   std::string replica_address = {};
   std::string shard_address = {};  // the same for its shard port
   std::string testimony = {};      // for a node of another shard; see node::Testimony
-  // Releases up to 0.5.0 lack this. Under old rules they forward through relays, which later ones
-  // don't have; see node::StoreRules.
-  bool never_relays = false;
-  Count heard = {};               // the last count that `from` has heard from `to`
-  raft::Position committed = {};  // see raft::Core::last_committed()
+  Count heard = {};                // the last count that `from` has heard from `to`
+  raft::Position committed = {};   // see raft::Core::last_committed()
 
   bool operator==(const Hello&) const = default;
 };
@@ -116,7 +112,7 @@ struct SnapshotAck {
 };
 
 // A follower asks for a part of a cold file that the snapshot it has received lists. It gets no
-// answer if the part can't be read. This message and the next three need feature::kTiering.
+// answer if the part can't be read.
 struct ColdFileRequest {
   std::uint64_t file = 0;
   std::uint64_t offset = 0;
@@ -161,7 +157,7 @@ struct Alive {
 };
 
 // A follower's message about its lease for local reads; see docs/internals/local-reads.md. The
-// times are those of the follower's clock, and zero if there is none. From feature::kLocalReads on.
+// times are those of the follower's clock, and zero if there is none.
 struct LeaseRequest {
   Term term;
   std::uint64_t process = 0;  // a random number of the sender's process
@@ -219,8 +215,8 @@ struct ServingState {
 struct Waiters {
   bool is_complete = false;  // nobody waits for other keys; otherwise these have not changed
   // For each key: bytes key, u32 database, u8 type, for a stream bytes group, u8 number of places,
-  // and each place as u64. From feature::kTaggedReport on, the highest bit of the type marks an
-  // announcement, which has the two u64 of frontend::ExpectedElements instead of the places.
+  // and each place as u64. The highest bit of the type marks an announcement, which has the two u64
+  // of frontend::ExpectedElements instead of the places.
   Payload places;
 
   bool operator==(const Waiters&) const = default;
@@ -235,7 +231,7 @@ struct Waiters {
 struct Report {
   std::optional<ServingState> serving = {};
   std::optional<std::uint64_t> unix_ms = {};  // the wall clock; see replica::WallClocks
-  std::optional<Payload> health = {};         // for operators; written by health::encode()
+  std::optional<Payload> health = {};         // for operators; see node::CompressedFacts
   std::optional<bool> is_disk_full = {};
   std::vector<StateDigest> digests = {};
   // Follows from the sender's maxmemory, and is zero without a limit; see replica::DataLimit.
@@ -250,14 +246,12 @@ struct Report {
   std::optional<bool> can_serve = {};  // see node::Context::can_serve()
   std::optional<Payload> moves = {};   // see node::own_move_report()
   // These three count only together with `is_disk_full`, which is also true if files are lost.
-  // Releases up to 0.6.0 don't know them. See replica::MemberDisks.
+  // See replica::MemberDisks.
   bool is_reserve_used_up = false;
   bool are_files_lost = false;
   std::vector<NodeId> peers_down = {};  // empty while all disks have room
   // The sender can't apply this entry, because it needs a damaged value; see replica::ColdRepair.
   std::optional<std::uint64_t> halted_at = {};
-  // Under feature::kCompressedFacts, this is sent instead of `health`; see node::CompressedFacts.
-  std::optional<Payload> compressed_health = {};
   std::optional<Count> count = {};  // the sender's count for the receiver, which is on its disk
   bool is_suspect = false;          // valid only if `serving` is set; see raft/suspects.cpp
   // For node::BatchRound, the leader sends `batch_round`, and a follower sends `batches_sent`.
@@ -274,16 +268,7 @@ struct Report {
 };
 inline constexpr Duration kReportInterval = std::chrono::milliseconds(250);
 
-// A part of a report, in one of the messages that releases up to 0.3.0 know. It is only sent: the
-// reader turns it into a Report again. See older_reports.hpp.
-struct OlderReport {
-  std::uint8_t type = 0;
-  Report report;
-
-  bool operator==(const OlderReport&) const = default;
-};
-
-// A frame of node::Channels. It goes only to peers for which Channels::reaches() is true.
+// A frame of node::Channels.
 struct ChannelFrame {
   // These are the ids of the two ends of a session. `to` is zero until the sender knows one.
   // Without `from`, `bytes` is one message outside any session.
@@ -301,23 +286,8 @@ struct ChannelFrame {
   bool operator==(const ChannelFrame&) const = default;
 };
 
-// These two go only to releases up to 0.4.0; see node/channel/older_questions.hpp.
-struct Question {
-  std::uint64_t number = 0;
-  Payload words;  // written by kv::put_command()
-
-  bool operator==(const Question&) const = default;
-};
-struct Answer {
-  std::uint64_t number = 0;  // of the question
-  Payload reply;             // written by kv::encode()
-
-  bool operator==(const Answer&) const = default;
-};
-
 using PeerMessage =
-    std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, Alive, Report, Question,
-                 Answer, OlderReport, ChannelFrame, LeaseRequest, LeaseGrant, ColdFileRequest,
-                 ColdFileChunk, ValueRequest, ValueCopy>;
+    std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, Alive, Report, ChannelFrame,
+                 LeaseRequest, LeaseGrant, ColdFileRequest, ColdFileChunk, ValueRequest, ValueCopy>;
 
 }  // namespace holdfast::wire

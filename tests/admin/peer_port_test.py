@@ -88,6 +88,13 @@ def test_NodeOfAnotherClusterOrVersion_IsRefusedAndBothSidesCanSayWhy(peer):
         peer.assert_service()
 
 
+def test_NodeOfAnOlderRelease_IsRefusedWithTheWaysToUpgrade(peer):
+    with peer.greeting(rules=8) as connection:
+        assert read_until_closed(connection) == b""
+    peer.node.await_log("it runs a release of Holdfast before 0.7.0. Upgrade the nodes one by one to 0.7.0 first")
+    peer.assert_service()
+
+
 def test_NonMember_IsAcceptedAndItsPreVoteRequestChangesNothing(peer):
     """A node must accept connections from non-members, and apply the normal Raft rules to their messages.
 

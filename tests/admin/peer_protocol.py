@@ -19,7 +19,7 @@ def text(value):
     return struct.pack("<I", len(value)) + value.encode()
 
 
-def hello(*, version, sender, receiver, cluster=0, directory=0, client_address, peer_address="", rules=0):
+def hello(*, version, sender, receiver, cluster=0, directory=0, client_address, peer_address="", rules=9):
     """Encodes the handshake message of a peer connection, without its optional fields."""
     content = (struct.pack("<7Q", sender, receiver, cluster, directory, 0, 0, 0) + text(client_address)
                + text(peer_address) + struct.pack("<QII", 0, rules, 0) + text("") + struct.pack("<QB", 0, 0))

@@ -52,7 +52,7 @@ TEST(ClientId, OfAFarClient_IsNoConnection) {
 TEST(ClientId, OfANodeThatIsDown_IsRefusedBeforeAnyClientIsKilled) {
   Client client;
   client.node.states[NodeId(2)] = {.is_up = false};
-  client.node.states[NodeId(3)] = {.is_up = true, .answers_questions = true};
+  client.node.states[NodeId(3)] = {.is_up = true};
   EXPECT_THAT(client.call({"CLIENT", "KILL", "ID", "7", std::to_string(kFirstClientOfNode2)}),
               testing::StartsWith("-ERR the client ID belongs to node 2, "));
   EXPECT_EQ(client.node.kills, 0U);

@@ -23,7 +23,6 @@ struct FakeRouter final : Router {
     ++version;
   }
 
-  bool have_all_shards(kv::Feature /*feature*/) const override { return true; }
   const kv::SlotMap& owners() const override { return map; }
   std::uint64_t owners_version() const override { return version; }
   std::uint64_t refusals(ShardId /*shard*/) const override { return 7; }

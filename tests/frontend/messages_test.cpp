@@ -256,7 +256,6 @@ TEST(Redirected, ToAResp2Subscriber_InvalidationsAreMessages) {
 
 TEST(KeyEventSetting, IsWrittenToTheLog) {
   Client client;
-  client.node.fake_status.rules_for_writes = kv::kRules;
   client.node.fake_status.key_events = "AKE";
   EXPECT_THAT(client.call({"CONFIG", "GET", "notify-keyspace-events"}), HasSubstr("$3\r\nAKE\r\n"));
   EXPECT_THAT(client.call({"CONFIG", "SET", "notify-keyspace-events", "Q"}),

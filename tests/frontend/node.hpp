@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/overload.hpp"
+#include "base/version.hpp"
 #include "frontend/connection.hpp"
 #include "kv/machine.hpp"
 
@@ -26,7 +27,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     replica::MemberRequest change;
   };
 
-  FakeNode() { machine.raise_rules(kv::feature::kUsers.since); }
+  FakeNode() { machine.raise_rules(kOldestServedRules); }
 
   void submit(replica::RequestKey key, const Request& request) override {
     std::visit(Overload{

@@ -190,7 +190,7 @@ TEST(LocalCommandsInPipeline, EachRow_WaitsForEarlierRequestsOrSaysWhyNot) {
 
 TEST(LocalCommandsInPipeline, ChangeOfUsers_IsAnsweredBeforeTheNextCommandIsChecked) {
   Client client;
-  client.node.fake_status.rules = client.node.fake_status.rules_for_writes = kv::kRules;
+  client.node.fake_status.rules = kv::kRules;
   EXPECT_EQ(client.send("ACL SETUSER ann +get\r\nGET a\r\n"), "");
   ASSERT_EQ(client.node.submitted.size(), 1U);
   client.complete(kv::kOk);

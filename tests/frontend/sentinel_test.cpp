@@ -24,7 +24,6 @@ struct SentinelClient : Client {
     for (std::uint16_t id = 1; id <= 3; ++id) {
       node.states[NodeId(id)] = {.is_up = true,
                                  .is_current = true,
-                                 .answers_questions = id != 1,
                                  .sentinel_address = Address{"sentinel", id},
                                  .replica_address = Address{"replica", id}};
     }

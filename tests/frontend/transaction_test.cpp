@@ -50,7 +50,6 @@ TEST(Multi, LocalCommand_RunsAtExecAndKeepsItsPosition) {
 // CONFIG SET notify-keyspace-events would have to go through the log by itself.
 TEST(Multi, ConfigSet_ChangesSettingsOfThisNodeAtExec) {
   Client client;
-  client.node.fake_status.rules_for_writes = kv::kRules;
   client.send("MULTI\r\nCONFIG SET maxmemory 5\r\nCONFIG SET maxmemory x\r\n");
   EXPECT_EQ(client.send("CONFIG SET notify-keyspace-events K\r\n"), "+QUEUED\r\n");
   EXPECT_EQ(client.settings.maxmemory, 0u);

@@ -23,7 +23,9 @@ struct ChannelProcess {
 
   explicit ChannelProcess(std::uint64_t seed) : channels(node.context, seed) {
     node.environment.connected = kPeer;
-    introduce(kv::kRules);
+    wire::Hello hello;
+    hello.from = kPeer;
+    channels.introduced(hello);
     channels.on<TextMessage>([this](NodeId, const TextMessage& message) {
       if (on_text) on_text(message.text);
       events.emplace_back(message.text);
@@ -31,12 +33,6 @@ struct ChannelProcess {
     channels.on_reset([this](NodeId) { events.emplace_back("reset"); });
   }
 
-  void introduce(std::uint32_t rules, NodeId peer = kPeer) {
-    wire::Hello hello;
-    hello.from = peer;
-    hello.rules = rules;
-    channels.introduced(hello);
-  }
   void send(std::string_view text) { channels.send(kPeer, TextMessage{text}); }
   void receive(const std::vector<replica::Outgoing>& frames) {
     for (const replica::Outgoing& frame : frames) channels.receive(kPeer, frame.message);

@@ -176,15 +176,6 @@ TEST_F(ChannelTest, MuchDataForASilentPeer_IsFreedSoon) {
   EXPECT_EQ(a.channels.unconfirmed_bytes(kPeer), 0U);
 }
 
-TEST_F(ChannelTest, MemberOfAnOlderRelease_GetsNoFrame) {
-  a.introduce(kv::feature::kShards.since, NodeId(2));
-  a.channels.send(NodeId(2), TextMessage{"never"});
-  for (int turn = 0; turn < 10; ++turn) {
-    for (const replica::Outgoing& frame : a.turn(200ms)) EXPECT_EQ(frame.to, kPeer);
-  }
-  EXPECT_THAT(a.events, ElementsAre("reset"));
-}
-
 TEST_F(ChannelTest, Announcement_WaitsForNoOtherMessage) {
   a.send("lost");
   a.turn();
@@ -234,18 +225,6 @@ TEST_F(QuestionsTest, RepeatedFrame_IsExecutedOnce) {
   b.receive(frames);
   exchange_frames(a, b);
   EXPECT_EQ(executed, 1);
-  EXPECT_THAT(answered, ElementsAre(true));
-}
-
-TEST_F(QuestionsTest, MemberOfAnOlderRelease_IsAskedWithoutAChannel) {
-  constexpr NodeId kMember(2);
-  for (ChannelProcess* process : {&a, &b}) {
-    process->node.environment.connected = kMember;
-    process->introduce(kv::feature::kShards.since, kMember);
-  }
-  ask(Questions::Kind::kForNode, kMember);
-  b.questions.receive_older(kMember, std::get<wire::Question>(a.turn().at(0).message));
-  a.questions.receive_older(kMember, std::get<wire::Answer>(b.turn().at(0).message));
   EXPECT_THAT(answered, ElementsAre(true));
 }
 

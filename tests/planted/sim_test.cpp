@@ -257,7 +257,6 @@ constexpr auto kHuntsInTiering = std::to_array<Hunt>({
     {Bug("listed-cold-file-deleted"), 100},
     {Bug("used-cold-file-deleted"), 100},
     {Bug("expected-cold-file-deleted"), 500},
-    {Bug("cooled-before-upgrade"), 500},
     {Bug("backup-replaced-early"), 100},
 });
 
@@ -302,6 +301,26 @@ TEST(PlantedInEviction, Bugs_AreFoundByScenarios) {
   EXPECT_EQ(
       failure_with(Bug("shrinking-holds-writes"), kv_scenarios(), "WritesPassAShrinkingCache", 3),
       "a write waited until the cache had shrunk");
+}
+
+// Each of these workloads must notice the bug by its own promise.
+TEST(PlantedRoutingDropped, BreaksThePromisesOfThreeWorkloads) {
+  const auto is_found = [](std::string_view workload, std::string_view complaint) {
+    for (std::uint64_t seed = 1; seed <= 800; ++seed) {
+      Plan plan = plan_of_seed(seed, workload, 2);
+      plan.begins_old = false;
+      plan.faults.clear();
+      plan.nodes = 3;
+      plan.spares = 0;
+      if (run(plan).violation.value_or("").contains(complaint)) return true;
+    }
+    return false;
+  };
+  plant(Bug("routing-dropped"));
+  EXPECT_TRUE(is_found("unknown", "in spite of a probe"));
+  EXPECT_TRUE(is_found("jobs", "before its data"));
+  EXPECT_TRUE(is_found("evalsha", "without its script"));
+  plant(std::nullopt);
 }
 
 // These bugs need several events within one lease or one partition. Very few seeds have them, so

@@ -51,6 +51,13 @@ class EachRelease:
         expect_answers(cluster, [*stored.read("three"), [["GET", "undecided"], "$3\r\nold\r\n"]])
         expect_one_digest(cluster)
 
+    def test_only_a_quorum_starts_and_serves_by_the_rules_of_the_last_release(self, stored):
+        _, *quorum = stored.cluster("three")
+        serve(*quorum)
+        expect_answers(quorum, stored.read("three"))
+        assert quorum[0].ask("JSON.SET", "document", "$", "[1]") == "OK"
+        assert quorum[0].status()["rules"] >= 9
+
     def test_old_leader_is_elected_again_and_its_uncommitted_write_is_committed(self, stored):
         cluster = stored.cluster("three")
         serve(cluster[1], cluster[2])

@@ -42,6 +42,17 @@ def test_folders_open_whole_and_take_writes(stored):
     expect_whole(opened(stored.store("shards/settled")), stored.read("shards/settled"))
 
 
+@pytest.mark.parametrize("shard", [1, 2])
+def test_one_shard_starts_alone_and_serves_its_keys(stored, shard):
+    (node,) = stored.store("shards/settled")[shard]
+    key = f"{TAGS[shard - 1]}counter"
+    node.start()
+    node.await_answer("GET", key)
+    before = int(node.ask("GET", key))
+    assert node.ask("INCR", key) == before + 1
+    assert node.status()["rules"] >= 9
+
+
 @pytest.mark.parametrize("phase", PHASES)
 def test_move_that_was_under_way_ends_by_itself(stored, phase):
     def has_ended():

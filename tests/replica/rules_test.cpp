@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/version.hpp"
 #include "replica/test_cluster.hpp"
 
 // See kv::kRules.
@@ -60,6 +61,14 @@ TEST_F(Rules, WriteAtANodeThatHasJustStarted_IsCheckedByTheRightsInTheLog) {
   cluster_.restart(other);
   EXPECT_EQ(cluster_.await(cluster_.write(other, {"SET", "k", "v"})),
             kv::Reply::error("NOPERM User default has no permissions to run the 'set' command"));
+}
+
+TEST_F(Rules, MemberIsDown_AQuorumRaisesThemBeforeItServes) {
+  cluster_.crash(3);
+  const std::uint64_t leader = cluster_.elect();
+  EXPECT_EQ(cluster_.await(cluster_.write(3 - leader, {"LPUSH", "list", "v"})),
+            kv::Reply::integer(1));
+  EXPECT_EQ(cluster_.at(leader).machine().rules(), kOldestServedRules);
 }
 
 TEST_F(Rules, StayUntilAllMembersKnowNewerOnes) {

@@ -150,7 +150,6 @@ TEST_F(WriteQueueTest, Batch_HoldsWhatFitsAndStartsWithTheRequestedRoom) {
 TEST_F(WriteQueueTest, LongWrite_SharesItsBytesWithItsFirstEntryAndIsSentAgainAlike) {
   const std::string value(20'000, 'x');
   const std::vector<std::string_view> set{"SET", "k", value};
-  queue.set_rules(kv::kRules);
   queue.set_memory_budget({.maxmemory = 1, .footprint_max = 2, .request_bytes_max = 3});
   add(1);
   EXPECT_FALSE(queue.is_next_shareable());

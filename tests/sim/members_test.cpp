@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/version.hpp"
 #include "sim/clerk_client.hpp"
 #include "sim/conversation.hpp"
 #include "sim/kv_cluster.hpp"
@@ -275,7 +276,8 @@ TEST_F(Birth, FirstNodeDiesWithTheOnlyEntry_JoinsTheClusterOfTheOthers) {
   EXPECT_TRUE(all_nodes_become_voters());
 }
 
-// The backup has the first rules, and the absent node keeps the leader from raising them as usual.
+// The backup has the first rules, and the absent node keeps the leader from raising them to the
+// newest.
 TEST_F(Birth, NodeIsAbsent_FirstWriteHasARevisionAboveAllEarlierOnes) {
   cluster.start(NodeId(1));
   cluster.start(NodeId(2));
@@ -291,18 +293,25 @@ TEST_F(Birth, FirstLeaderDiesAtOnce_NextOneRaisesTheRevisions) {
   EXPECT_GT(revision_of_a_write(cluster.others(first).front()), kAboveTheBackup);
 }
 
-TEST_F(Birth, NodeKnowsNoShortNumbers_TheRulesStayAndTheRevisionsRise) {
-  cluster.process(NodeId(3)).set_known_rules(kv::feature::kRenumbering.since);
+TEST_F(Birth, NodeRunsTheLastRelease_TheRulesStayAndTheRevisionsRise) {
+  cluster.process(NodeId(3)).set_known_rules(kOldestServedRules);
   cluster.start_all();
   ASSERT_TRUE(begins());
   EXPECT_GT(revision_of_a_write(NodeId(3)), kAboveTheBackup);
+  EXPECT_EQ(cluster.newest_state()->rules(), kOldestServedRules);
 }
 
-TEST_F(Birth, NodeHasAnOlderVersion_TakesPartUnderItsRules) {
-  cluster.process(NodeId(3)).set_known_rules(kv::feature::kUndo.since);
+TEST_F(Birth, NodeRunsAnOlderRelease_IsLeftOutUntilItIsUpgraded) {
+  cluster.process(NodeId(3)).set_known_rules(kOldestServedRules - 1);
   cluster.start_all();
   ASSERT_TRUE(begins());
-  EXPECT_EQ(revision_of_a_write(NodeId(3)), 1);
+  EXPECT_GT(revision_of_a_write(NodeId(2)), kAboveTheBackup);
+  const raft::Membership members = cluster.membership();
+  EXPECT_EQ(members.find(NodeId(3))->directory, raft::kAbsentDirectory);
+  cluster.crash(NodeId(3), false);
+  cluster.process(NodeId(3)).set_known_rules(kv::kRules);
+  cluster.start(NodeId(3));
+  EXPECT_TRUE(all_nodes_become_voters());
 }
 
 // When a process is killed, the kernel closes its connections, so the peers notice at once. When a

@@ -9,15 +9,9 @@ from buckets.chores import Archive
 from buckets.stand_in import KEY_ID, SECRET, StandIn
 from harness import Shape, wait_until
 from harness.marks import shapeless
-from upgrade import earlier
-from upgrade.versions import may_build, program_of
+from upgrade.versions import may_build
 
 pytestmark = [may_build, shapeless("the node has a version of its own")]
-
-
-@pytest.fixture
-def old():
-    return program_of(earlier.last_release())
 
 
 @pytest.mark.parametrize("has_old_node", [True, False])

@@ -1,17 +1,19 @@
-"""Runs an earlier version of Holdfast and this one in the same store, as during an upgrade.
+"""Runs the last release of Holdfast, which tests/upgrade/COMMIT names, and this version in the same store.
 
-  --all            upgrade from each release, and not only from the commit that tests/upgrade/COMMIT names
+  --all            also run *_release_test.py, in which older releases write the data, and are refused as peers
 
 Each version is built once, which takes some minutes. Tests are skipped, with the reason, if a commit is missing,
-as in a shallow clone, or if the two versions can't form a cluster.
+as in a shallow clone.
 """
 
-from releases.stored import RELEASES
+import pytest
+
 from upgrade import earlier
+from upgrade.versions import program_of
 
 
 def pytest_addoption(parser):
-    parser.addoption("--all", action="store_true", help="upgrade from each release")
+    parser.addoption("--all", action="store_true", help="also build and run older releases")
 
 
 def pytest_ignore_collect(collection_path, config):
@@ -19,9 +21,6 @@ def pytest_ignore_collect(collection_path, config):
     return True if collection_path.name.endswith("_release_test.py") and not config.option.all else None
 
 
-def pytest_generate_tests(metafunc):
-    if "commit" in metafunc.fixturenames:
-        last = earlier.last_release()
-        others = [name for name in RELEASES if name != earlier.FIRST_RELEASE and not last.startswith(name)]
-        commits = [last, *others] if metafunc.config.option.all else [last]
-        metafunc.parametrize("commit", commits, ids=lambda commit: commit[:7])
+@pytest.fixture
+def old():
+    return program_of(earlier.last_release())

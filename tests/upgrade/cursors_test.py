@@ -6,17 +6,14 @@ import pytest
 
 from harness import Store
 from harness.marks import shapeless
-from upgrade.versions import change_version, may_build, program_of, skip_unless_shards_can_mix
+from upgrade.versions import change_version, may_build
 
 pytestmark = [may_build, shapeless("the shards have different versions")]
 
 
 @pytest.mark.parametrize("upgraded", [1, 2])
-def test_CursorIsOpenedAndReadAtBothVersions_HasAllRows(commit, holdfast, cleanup, upgraded):
-    skip_unless_shards_can_mix(commit)
-    store = cleanup.enter_context(Store(program_of(commit), (1, 1))).join()
-    if "unknown command" in store.nodes[0].ask("FT.CURSOR", "READ", "i", 1):
-        pytest.skip("that release has no cursors")
+def test_CursorIsOpenedAndReadAtBothVersions_HasAllRows(old, holdfast, cleanup, upgraded):
+    store = cleanup.enter_context(Store(old, (1, 1))).join()
     change_version(store[upgraded][1], holdfast)
     for db in (0, 2):
         clients = [node.connect(db=db) for node in store.nodes]

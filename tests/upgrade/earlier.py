@@ -14,16 +14,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "..", "..")
 KEPT = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "holdfast", "releases")
 FIRST_RELEASE = "4d25288"
-SECOND_RELEASE = "89c4b18"
-THIRD_RELEASE = "8544489"
 FOURTH_RELEASE = "23f9f9c"
-FIFTH_RELEASE = "da20be4"
 SIXTH_RELEASE = "843bed2"
 # With these options of CMake, a release compiles faster.
 FASTER = {
-    THIRD_RELEASE: [f"-DCMAKE_PROJECT_INCLUDE={HERE}/large_units.cmake"],
     FOURTH_RELEASE: ["-DHOLDFAST_LARGE_UNITS=ON", "-DCMAKE_CXX_COMPILER=clang++-19"],
-    FIFTH_RELEASE: ["-DCMAKE_CXX_COMPILER=clang++-19"],
 }
 
 

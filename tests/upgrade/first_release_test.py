@@ -13,7 +13,7 @@ from harness.marks import shapeless
 from releases.stored import expect_one_digest, serve
 from upgrade import earlier
 from upgrade.load import Load
-from upgrade.versions import OTHER_PROTOCOL, STATE_DIFFERS, await_newest_rules, may_build, program_of, restart
+from upgrade.versions import STATE_DIFFERS, WAYS_TO_UPGRADE, await_newest_rules, may_build, program_of, restart
 
 pytestmark = [may_build, shapeless("the first release has no shards, and each test needs a certain number of nodes")]
 
@@ -21,11 +21,6 @@ pytestmark = [may_build, shapeless("the first release has no shards, and each te
 @pytest.fixture
 def first():
     return program_of(earlier.FIRST_RELEASE)
-
-
-@pytest.fixture
-def second():
-    return program_of(earlier.SECOND_RELEASE)
 
 
 def upgrade(cluster, program):
@@ -45,7 +40,7 @@ def expect_one_state(cluster):
 def test_node_that_cannot_take_part_says_so_and_the_others_serve(first, holdfast):
     with Cluster(first) as cluster:
         restart(cluster[1], holdfast)
-        cluster[1].await_log(OTHER_PROTOCOL)
+        cluster[1].await_log(WAYS_TO_UPGRADE)
         wait_until("the others serve", lambda: cluster[2].ask("SET", "k", "v") == "OK")
         assert cluster[1].is_running()
 
@@ -94,15 +89,3 @@ def test_random_commands_are_executed_again_as_the_first_release_did(first, hold
         # later: with only two voters, both have every committed entry.
         assert "log entries after entry 0, a snapshot up to entry 0," in cluster[2].log()
         expect_one_state(cluster)
-
-
-def test_converted_folder_is_refused_by_earlier_versions_and_not_called_damaged(first, second, holdfast):
-    cluster = Cluster(first, 1)
-    (node,) = cluster
-    node.options += ["--id=1", f"--cluster=1={node.peer_address}"]
-    with cluster:
-        upgrade(cluster, holdfast)
-        for program in (first, second):
-            restart(node, program)
-            node.finish(code=1)
-        assert node.log().count("has format version 4") == 2

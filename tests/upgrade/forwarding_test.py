@@ -8,16 +8,9 @@ import pytest
 from harness import Client, Error, Store, wait_until
 from harness.marks import shapeless
 from harness.waiting import repeating
-from upgrade.versions import (STATE_DIFFERS, await_newest_rules, change_version, may_build, program_of, rules,
-                              skip_unless_shards_can_mix)
+from upgrade.versions import STATE_DIFFERS, await_newest_rules, change_version, may_build, rules
 
 pytestmark = [may_build, shapeless("both shards need keys")]
-
-
-@pytest.fixture
-def old(commit):
-    skip_unless_shards_can_mix(commit)
-    return program_of(commit)
 
 
 class Roaming(contextlib.ExitStack):
@@ -104,7 +97,7 @@ class Application:
 
 @pytest.mark.long
 @pytest.mark.parametrize("order", [(1, 2), (2, 1)], ids=["home-first", "home-last"])
-def test_forwarded_load_loses_and_doubles_nothing(old, commit, holdfast, cleanup, order):
+def test_forwarded_load_loses_and_doubles_nothing(old,  holdfast, cleanup, order):
     store = cleanup.enter_context(Store(old, (3, 3))).join()
     applications = {entry: Application(store.key_of(3 - entry)) for entry in (1, 2)}
 

@@ -1,15 +1,11 @@
-"""Tests upgrading a sharded store from 0.4.0.
-
-That release forwards requests between shards by a different mechanism, so its shards can't run together with shards of
-this version.
-"""
+"""Tests upgrading a sharded store from 0.4.0, the first release with shards."""
 
 import pytest
 
 from harness import Store
 from harness.marks import shapeless
 from upgrade import earlier
-from upgrade.versions import await_newest_rules, change_version, may_build, program_of, restart, rules
+from upgrade.versions import WAYS_TO_UPGRADE, await_newest_rules, may_build, program_of, restart, rules
 
 pytestmark = [may_build, shapeless("the shards run different versions")]
 
@@ -17,11 +13,6 @@ pytestmark = [may_build, shapeless("the shards run different versions")]
 @pytest.fixture
 def old():
     return program_of(earlier.FOURTH_RELEASE)
-
-
-@pytest.fixture
-def fifth():
-    return program_of(earlier.FIFTH_RELEASE)
 
 
 @pytest.fixture
@@ -47,43 +38,24 @@ def expect_keys(store, nodes):
             assert node.ask("HGET", key, "n") == "1"
 
 
-def expect_refusal(node, holdfast):
-    before = node.program
-    restart(node, holdfast)
-    log = node.finish(code=1)
-    assert "0.5.0 first" in log and "all nodes at once" in log
-    node.program = before
-    node.start()
-
-
-@pytest.mark.parametrize("shard", [1, 2])
-def test_new_node_refuses_and_names_the_two_ways(store, holdfast, shard):
-    before = rules(store.nodes)
-    expect_refusal(store[shard][1], holdfast)
-    expect_keys(store, store.nodes)
-    assert rules(store.nodes) == before
-
-
-def test_way_through_the_fifth_release_is_open_when_all_nodes_have_it(store, fifth, holdfast):
-    for node in store.nodes[:-1]:
-        change_version(node, fifth)
-    expect_refusal(store[1][1], holdfast)
-    change_version(store.nodes[-1], fifth)
-    await_newest_rules(store.nodes)
-    for node in store.nodes:
-        change_version(node, holdfast)
-    await_newest_rules(store.nodes)
+def test_new_shard_refuses_the_old_one_and_names_the_ways(store, holdfast):
+    restart(store[1][1], holdfast)
+    store[1][1].await_log(WAYS_TO_UPGRADE)
+    restart_at_once(store, holdfast, store.nodes)
     expect_keys(store, store.nodes)
 
 
-def test_all_at_once_but_one_node_is_missing_so_the_store_serves_and_can_go_back(store, old, holdfast):
-    before, present = rules(store.nodes), store.nodes[:-1]
+def test_all_at_once_but_one_node_is_missing_so_a_quorum_raises_the_rules(store, holdfast):
+    *present, missing = store.nodes
     restart_at_once(store, holdfast, present)
     expect_keys(store, present)
-    assert "as soon as all nodes" in store[1][1].ask("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC")
-    restart_at_once(store, old, store.nodes)
+    assert rules(present) == [9] * 3
+    missing.start()
+    assert "too old for its cluster" in missing.finish(code=1)
+    missing.program = holdfast
+    missing.start()
+    await_newest_rules(store.nodes)
     expect_keys(store, store.nodes)
-    assert rules(store.nodes) == before
 
 
 def test_all_at_once_and_then_an_index_finds_the_old_keys(store, holdfast):
@@ -93,22 +65,3 @@ def test_all_at_once_and_then_an_index_finds_the_old_keys(store, holdfast):
     store[2][1].await_answer("FT._LIST")
     assert store[2][1].ask("FT.SEARCH", "i", "*", "LIMIT", 0, 0) == [2]
     expect_keys(store, store.nodes)
-
-
-@pytest.mark.parametrize("shard", [1, 2])
-def test_shard_add_refuses_an_old_node_until_it_is_upgraded(old, holdfast, cleanup, shard):
-    store = cleanup.enter_context(Store(old, (3, 1)))
-    last = store[shard][1]
-    for node in store.nodes:
-        if node is not last:
-            restart(node, holdfast)
-            store.start()
-    holdfast.must("wait", "--all", "--endpoints", store[1].endpoints)
-    command = ("shard", "add", store[2].endpoints, "--endpoints", store[1].endpoints)
-    refused = holdfast.run(*command)
-    assert refused.returncode == 1 and f"{last.address} runs 0.4.0" in refused.stderr
-    assert [len(node.ask("SHARD", "STATUS")) for node in store.nodes] == [1] * 4
-    restart(last, holdfast)
-    store.start()
-    await_newest_rules(store.nodes)
-    holdfast.must(*command)

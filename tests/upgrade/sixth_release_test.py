@@ -1,11 +1,11 @@
-"""Tests data tiering with the folders and backups of 0.6.0, the last release that has no tiering."""
+"""Tests with 0.6.0, the newest release that is refused as a peer, and the last one that has no data tiering."""
 
 import pytest
 
 from harness import Cluster, Error, wait_until
 from harness.marks import shapeless
 from upgrade import earlier
-from upgrade.versions import change_version, may_build, program_of
+from upgrade.versions import WAYS_TO_UPGRADE, await_newest_rules, change_version, may_build, program_of, restart
 
 pytestmark = [may_build, shapeless("the nodes have settings of their own")]
 
@@ -43,30 +43,36 @@ def restored(old, holdfast, cleanup, tmp_path):
     return restore
 
 
-@pytest.mark.parametrize("end", ["stop", "kill"])
-def test_downgrade_works_although_the_node_was_started_with_data_tiering(old, holdfast, end):
-    with Cluster(old, 2) as cluster:
-        node = cluster[1]
-        fill(node)
-        getattr(node, end)()
-        node.program = holdfast
-        node.start(*SMALL)
-        node.await_answer("DBSIZE")
-        assert not (node.data / "cold").exists()
-        change_version(node, old)
-        assert node.ask("GET", 0) == VALUE
+def test_new_node_refuses_the_old_ones_and_then_takes_the_way_through_the_last_release(old, holdfast):
+    with Cluster(old) as cluster:
+        cluster[1].connect().must("SET", "k", "v")
+        restart(cluster[1], holdfast)
+        cluster[1].await_log(WAYS_TO_UPGRADE)
+        cluster[2].await_answer("APPEND", "other", "v")
+        for program in (program_of(earlier.last_release()), holdfast):
+            for node in cluster:
+                change_version(node, program)
+            await_newest_rules(cluster)
+        assert [node.ask("GET", "k") for node in cluster] == ["v"] * 3
 
 
-def test_snapshot_of_the_old_version_is_replaced_when_tiering_is_in_force(old, holdfast):
+def test_tool_refuses_an_old_node(old, holdfast, tmp_path):
+    with Cluster(old, 1) as cluster:
+        refused = holdfast.run("backup", tmp_path / "backup", "--endpoints", cluster.endpoints)
+        assert refused.returncode == 1 and WAYS_TO_UPGRADE in refused.stderr
+
+
+def test_snapshot_of_the_old_version_is_cooled_while_it_is_loaded(old, holdfast):
     with Cluster(old, 1) as cluster:
         node = cluster[1]
         fill(node)
         node.stop()
-        before = max(node.data.glob("snapshot/*.snap"))
         node.program = holdfast
-        node.start("--data-tiering=yes", "--maxmemory=1gb")
-        wait_until("a new snapshot", lambda: max(node.data.glob("snapshot/*.snap")) != before)
-        assert cold_keys(node) == 0
+        for _ in range(2):
+            node.start(*SMALL)
+            node.await_answer("DBSIZE")
+            assert cold_keys(node) > 100 and node.ask("GET", 0) == VALUE
+            node.kill()
 
 
 def test_restored_node_restarts_before_its_cluster_begins(restored):

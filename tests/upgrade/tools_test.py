@@ -4,15 +4,9 @@ import pytest
 
 from harness import Cluster
 from harness.marks import shapeless
-from upgrade import earlier
-from upgrade.versions import await_newest_rules, may_build, program_of
+from upgrade.versions import await_newest_rules, may_build
 
 pytestmark = [may_build, shapeless("the node has a version of its own")]
-
-
-@pytest.fixture
-def old():
-    return program_of(earlier.last_release())
 
 
 @pytest.fixture

@@ -1,16 +1,12 @@
-"""Tests with an earlier version of Holdfast, whose program is `old`, and this one."""
-
-import functools
+"""Tests with the last release of Holdfast, whose program is `old`, and this version."""
 
 import pytest
 
 from differential import corpus
 from harness import Cluster, Error, free_port, wait_until
 from harness.marks import WITH_SHARDS, not_in, shapeless
-from upgrade import earlier
 from upgrade.load import Load
-from upgrade.versions import (OTHER_PROTOCOL, STATE_DIFFERS, await_newest_rules, change_version, may_build, program_of,
-                              restart, rules, skip_unless_shards_can_mix)
+from upgrade.versions import STATE_DIFFERS, await_newest_rules, change_version, may_build, restart, rules
 
 pytestmark = may_build
 
@@ -18,40 +14,12 @@ NEWER_FORMAT = "A newer version of Holdfast wrote it"
 TOO_OLD = "start this node with the version that the other nodes run"
 
 
-@functools.cache
-def can_work_together(commit, new):
-    """Whether the two versions can form a cluster."""
-    with Cluster(program_of(commit), 2) as cluster:
-        restart(cluster[2], new)
-        refused = lambda: OTHER_PROTOCOL in cluster[1].log() + cluster[2].log()
-        wait_until("the nodes have met", lambda: refused() or cluster[2].ask("EXISTS", "k") == 0)
-        return not refused()
-
-
-def version_of(program):
-    return tuple(map(int, program.must("--version").split()[1].split(".")))
-
-
 @pytest.fixture
-def old(commit, holdfast):
-    if not can_work_together(commit, holdfast):
-        pytest.skip("the versions speak different peer protocols")
-    return program_of(commit)
-
-
-@pytest.fixture
-def start(new_shape, shape_name, commit, old):
+def start(new_shape):
     """Starts the shape with a program."""
-    if shape_name == "cold" and version_of(old) < (0, 7):
-        pytest.skip("that release has no data tiering")
-    if shape_name in WITH_SHARDS:
-        skip_unless_shards_can_mix(commit)
 
     def started(program, **setup):
         shape = new_shape(program=program, **setup)
-        for node in shape.nodes:
-            if "--id=" in node.options and not shape.has_shards:  # early releases need the id and the list
-                node.options += ["--id=1", f"--cluster=1={node.peer_address}"]
         shape.start()
         await_newest_rules(shape.nodes)
         return shape
@@ -60,8 +28,6 @@ def start(new_shape, shape_name, commit, old):
 
 
 def test_ToolIsNotUpgraded_ItsBackupStillSavesTheStore(start, old, holdfast, tmp_path):
-    if version_of(old) < (0, 7):
-        pytest.skip("that release refuses newer rules")
     shape = start(holdfast)
     shape.connect().must("SET", "k", "saved")
     old.must("backup", tmp_path / "backup", "--endpoints", shape.entry.address)
@@ -111,20 +77,6 @@ def test_upgraded_cluster_gets_a_second_shard(start, old, holdfast):
     assert len(found[2]) in range(50, 150)
 
 
-@not_in("moving", reason="the moves need an administrator")
-def test_store_without_an_administrator_lets_its_owner_in_after_the_upgrade(start, old, holdfast):
-    shape = start(old)
-    shape.connect().must("SET", "k", "v")
-    if isinstance(shape.ask("ACL", "SETUSER", "default", "-@dangerous"), Error):
-        pytest.skip("that release refuses the change")
-    for node in shape.nodes:
-        change_version(node, holdfast)
-    restart(shape.clusters[0][1], holdfast.having(HOLDFAST_RESCUE_PASSWORD="way in"))
-    wait_until("rescue logs in", lambda: shape.ask("AUTH", "rescue", "way in") == "OK")
-    shape.connect(username="rescue", password="way in").must("ACL", "SETUSER", "default", "+@all")
-    assert shape.ask("ACL", "DELUSER", "rescue") == 1 and shape.ask("GET", "k") == "v"
-
-
 @not_in("single", reason="no old node is left")
 def test_downgrade_while_an_old_node_is_left_loses_no_write(start, old, holdfast):
     shape = start(old)
@@ -140,7 +92,7 @@ def test_downgrade_while_an_old_node_is_left_loses_no_write(start, old, holdfast
 
 
 @shapeless("the log is the same in all shapes")
-def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, commit, holdfast):
+def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, holdfast):
     with Cluster(old, 2, ["--segment-bytes=1mb", "--snapshot-log-bytes=1mb"]) as cluster:
         node = cluster[1]
         change_version(node, holdfast)
@@ -156,8 +108,6 @@ def test_downgrade_of_a_killed_node_opens_its_reused_log_file(old, commit, holdf
         node.start()
         node.await_answer("DBSIZE")
         assert node.ask("GET", "number") == str(number)
-        if commit in (earlier.SECOND_RELEASE, earlier.THIRD_RELEASE, earlier.FOURTH_RELEASE):
-            assert not list(log.glob("*.spare.tmp"))  # a later release may have made its own by now
 
 
 @not_in("single", reason="there is no node to join")
@@ -185,13 +135,7 @@ def test_old_node_that_loses_its_disk_joins_old_ones_with_this_version(start, ol
     assert rules(shape.nodes) == before
 
 
-def skip_unless_newer_records_are_told_from_damage(commit):
-    if commit == earlier.SECOND_RELEASE:
-        pytest.skip("that release takes a log record of a newer format for damage")
-
-
-def test_downgrade_among_new_nodes_is_refused_if_their_rules_are_newer(start, old, commit, holdfast):
-    skip_unless_newer_records_are_told_from_damage(commit)
+def test_downgrade_among_new_nodes_is_refused_if_their_rules_are_newer(start, old, holdfast):
     shape = start(holdfast)
     node = shape.cluster[1]
     restart(node, old)
@@ -205,8 +149,7 @@ def test_downgrade_among_new_nodes_is_refused_if_their_rules_are_newer(start, ol
 
 
 @shapeless("the log is the same in all shapes")
-def test_downgrade_of_a_killed_node_under_newer_rules_leaves_its_log_alone(old, commit, holdfast):
-    skip_unless_newer_records_are_told_from_damage(commit)
+def test_downgrade_of_a_killed_node_under_newer_rules_leaves_its_log_alone(old, holdfast):
     with Cluster(old, 2) as cluster:
         old_rules = rules(cluster, "rules_known")
         for member in cluster:

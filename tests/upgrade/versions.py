@@ -5,7 +5,7 @@ import pytest
 from harness import Program, wait_until
 from upgrade import earlier
 
-OTHER_PROTOCOL = "another version of the peer protocol"
+WAYS_TO_UPGRADE = "Upgrade the nodes one by one to 0.7.0 first, and wait until its rules 9 are in force. Or stop all"
 STATE_DIFFERS = "the data of this node differs"
 may_build = pytest.mark.timeout(func_only=True)  # exempts fixtures from the timeout, as they may compile a release
 
@@ -15,13 +15,6 @@ def program_of(commit):
         return Program(earlier.binary(commit))
     except earlier.Missing as missing:
         pytest.skip(str(missing))
-
-
-def skip_unless_shards_can_mix(commit):
-    if commit in (earlier.SECOND_RELEASE, earlier.THIRD_RELEASE):
-        pytest.skip("that release has no shards")
-    if commit == earlier.FOURTH_RELEASE:
-        pytest.skip("its shards are upgraded all at once; see fourth_release_test.py")
 
 
 def restart(node, program):

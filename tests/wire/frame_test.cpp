@@ -62,14 +62,11 @@ std::vector<PeerMessage> one_of_each() {
       Report{.is_disk_full = true},
       Report{.is_reserve_used_up = true, .are_files_lost = true, .peers_down = {NodeId(3)}},
       Report{.snapshot_place = 0, .cluster_ms = 7, .can_serve = false},
-      Question{5, Payload("words")},
-      Answer{5, Payload("reply")},
       ColdFileRequest{1, 2, 3},
       ColdFileChunk{1, 2, Payload("records")},
       ValueRequest{Payload("key"), 1, 2, 3, 4},
       ValueCopy{Payload("key"), Payload("record")},
       Report{.halted_at = 9},
-      Report{.compressed_health = Payload("facts")},
   };
 }
 
@@ -198,6 +195,31 @@ TEST(Frame, HelloWithFurtherFields_IsUnderstood) {
   FrameReader reader(kLimit);
   reader.feed(bytes);
   EXPECT_EQ(std::get<Hello>(**reader.next()), hello());
+}
+
+// The node can then tell its operator why it refuses that peer.
+TEST(Frame, HelloOfTheSecondRelease_IsUnderstood) {
+  constexpr std::size_t kHead = 8 + 2 + 4 + 8;
+  constexpr std::size_t kLaterFields = 2 * 8 + 4 * 4 + 1 + 4 * 8;
+  const Hello old{.from = NodeId(2),
+                  .to = NodeId(1),
+                  .added_at = {},
+                  .membership_index = {},
+                  .client_address = "a:1",
+                  .peer_address = "a:2",
+                  .rules = 4,
+                  .first_nodes = {},
+                  .added_term = {},
+                  .membership_term = {}};
+  std::string bytes = encode(old);
+  bytes.resize(bytes.size() - kLaterFields);
+  const std::uint64_t sum = checksum(std::string_view(bytes).substr(kHead), kVersion);
+  Writer writer(bytes);
+  writer.patch(8 + 2, static_cast<std::uint32_t>(bytes.size() - kHead));
+  writer.patch(8 + 2 + 4, sum);
+  FrameReader reader(kLimit);
+  reader.feed(bytes);
+  EXPECT_EQ(std::get<Hello>(**reader.next()), old);
 }
 
 TEST(Frame, OtherProtocolOrVersion_HasItsOwnError) {

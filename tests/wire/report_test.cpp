@@ -1,7 +1,6 @@
 #include <gtest/gtest.h>
 
 #include "wire/message_codec.hpp"
-#include "wire/older_reports.hpp"
 
 namespace holdfast::wire {
 namespace {
@@ -59,33 +58,12 @@ TEST(Report, FieldIsCutShort_IsMalformed) {
   EXPECT_EQ(get_message(fields, ""), std::unexpected(FrameError::kMalformed));
 }
 
-TEST(OlderReport, SplitAndReadAgain_TellsTheSame) {
-  const Report all = full_report();
-  const std::vector<PeerMessage> expected{
-      Report{.digests = {all.digests[0]}},
-      Report{.digests = {all.digests[1]}},
-      Report{.is_disk_full = true},
-      Report{.unix_ms = 5},
-      Report{.serving = all.serving, .unix_ms = 5, .health = all.health},
-      Report{.waiters = all.waiters},
-      Report{.data_bytes_max = 9, .cache_reads = Payload()}};
-  std::vector<PeerMessage> read;
-  std::vector<int> types;
-  for (const OlderReport& part : split_for({true, true}, all)) {
-    const Encoded bytes = encoded(part);
-    types.push_back(bytes.fields.front());
-    read.push_back(get_message(bytes.fields, bytes.payloads).value());
-  }
-  EXPECT_EQ(read, expected);
-  EXPECT_EQ(types, (std::vector{14, 14, 15, 16, 18, 19, 22})) << "these are the numbers of 0.3.0";
-}
-
-TEST(OlderReport, PeerKnowsNoServingState_GetsNoneAndCountsAsCurrent) {
-  const Report report{.serving = ServingState(), .unix_ms = 5, .is_disk_full = false};
-  EXPECT_TRUE(split_for({}, report).empty());
-  EXPECT_EQ(split_for({.knows_clock = true}, report).size(), 1U);
-  EXPECT_TRUE(report_in(Hello(), {}).serving.value_or(ServingState()).is_current);
-  EXPECT_FALSE(report_in(Hello(), {true, true}).serving);
+// A node of 0.7.0 sends them while it replays the start of a log.
+TEST(Report, PartsOfAReport_AreIgnored) {
+  for (const int type : {14, 15, 16, 18, 19, 22})
+    EXPECT_EQ(get_message(static_cast<char>(type) + std::string("fields"), ""),
+              PeerMessage(Report()));
+  EXPECT_EQ(get_message("\x63", ""), std::unexpected(FrameError::kMalformed));
 }
 
 }  // namespace

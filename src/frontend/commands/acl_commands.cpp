@@ -60,16 +60,9 @@ std::string seconds_since(Instant then, Instant now) {
   return fmt::format("{}.{:03}", ms / 1000, ms % 1000);
 }
 
-std::optional<Reply> refuse_without_rules(const LocalCall& call) {
-  if (kv::has(call.services.replica.status().rules_for_writes, kv::feature::kUsers))
-    return std::nullopt;
-  return kv::not_in_force(call.args[0]);
-}
-
 std::optional<Reply> submit_user_change(LocalCall& call, std::uint64_t request,
                                         std::vector<std::string_view> write) {
-  if (call.settings.client_certificates != tls::Demand::kNone &&
-      kv::has(call.services.replica.status().rules_for_writes, kv::feature::kLastAdministrator))
+  if (call.settings.client_certificates != tls::Demand::kNone)
     write.push_back(kv::kCertificatesLogIn);
   call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(write)});
   return std::nullopt;
@@ -81,15 +74,13 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
   if (name.find_first_of(std::string_view(" \t\n\v\f\r\0", 7)) != std::string_view::npos) {
     return Reply::error("ERR Usernames can't contain spaces or null characters");
   }
-  if (auto refusal = refuse_without_rules(call)) return refusal;
   const std::uint64_t bytes_max = config::memory_limits(call.settings).request_bytes_max;
   if (bytes_max != 0 && kv::memory_of_rules(call.args.subspan(3)) > bytes_max) {
     return Reply::error("ERR these rules need more than " + std::to_string(bytes_max) +
                         " bytes of memory. A higher --memory-limit raises the limit");
   }
   const auto rules = rules_for_log(
-      call.args.subspan(3), find_user(name, call.settings, call.services).value_or(kv::User()),
-      call.services.replica.status().rules_for_writes);
+      call.args.subspan(3), find_user(name, call.settings, call.services).value_or(kv::User()));
   if (!rules) return rules.error();
   const std::string default_password = default_password_rule(call.settings, call.services);
   std::vector<std::string_view> write{kv::kSetUser, name, default_password};
@@ -103,7 +94,6 @@ std::optional<Reply> submit_acl_deluser(LocalCall& call, std::uint64_t request) 
   if (std::ranges::find(names, kv::kDefaultUser) != names.end()) {
     return Reply::error("ERR The 'default' user cannot be removed");
   }
-  if (auto refusal = refuse_without_rules(call)) return refusal;
   std::vector<std::string_view> write{kv::kDeleteUsers};
   write.insert(write.end(), names.begin(), names.end());
   return submit_user_change(call, request, std::move(write));

@@ -54,7 +54,6 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
 
 // Like check_name(), but also accepts the categories that Redis 8 has added, such as @json.
 // kv::Selector passes those to this callback as if they were command names.
-// REQUIRES: kv::feature::kCategoriesInAcl is enabled. Until then, replicas reject such categories.
 std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
   return name.starts_with('@') ? std::nullopt : check_name(allows, name);
 }
@@ -126,17 +125,14 @@ std::optional<Reply> drop_needless_rules(std::string& rule) {
 
 }  // namespace
 
-std::expected<std::vector<std::string>, Reply> rules_for_log(kv::Args args, kv::User user,
-                                                             std::uint32_t version) {
+std::expected<std::vector<std::string>, Reply> rules_for_log(kv::Args args, kv::User user) {
   auto rules = join_selectors(args);
   if (!rules) return rules;
   if (auto refusal = drop_needless_rules(*rules)) return std::unexpected(std::move(*refusal));
-  const kv::CommandNameCheck check =
-      kv::has(version, kv::feature::kCategoriesInAcl) ? check_name_or_category : check_name;
   for (std::string& rule : *rules) {
     std::string logged = with_hash(rule);
     if (auto refusal = drop_needless_rules(logged)) return std::unexpected(std::move(*refusal));
-    if (const auto error = user.apply(logged, check)) {
+    if (const auto error = user.apply(logged, check_name_or_category)) {
       return std::unexpected(kv::refused_rule(rule, *error));
     }
     rule = std::move(logged);

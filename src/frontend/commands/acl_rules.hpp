@@ -12,8 +12,7 @@ namespace holdfast::frontend {
 
 // Validates the ACL rules (`args`) of an ACL SETUSER for `user`, and returns them in the form for
 // the Raft log. Command names are checked before logging, because replicas may each know different
-// commands. `version` is the cluster's rules version (see kv::has()), which is unrelated to ACLs.
-std::expected<std::vector<std::string>, kv::Reply> rules_for_log(kv::Args args, kv::User user,
-                                                                 std::uint32_t version);
+// commands.
+std::expected<std::vector<std::string>, kv::Reply> rules_for_log(kv::Args args, kv::User user);
 
 }  // namespace holdfast::frontend

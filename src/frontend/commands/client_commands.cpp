@@ -455,8 +455,7 @@ Reply do_client_kill(LocalCall& call) {
   return number_reply(kill_matching(call, std::move(*filter)));
 }
 
-// A user may be connected to any node, and so may a client that CLIENT LIST has shown. Nodes of
-// release 0.5.0 show ids that name no node.
+// A user may be connected to any node, and so may a client that CLIENT LIST has shown.
 std::optional<Reply> submit_client_kill(LocalCall& call, std::uint64_t request) {
   const auto filter = call.args.size() == 3 ? ClientFilter{.names_connection = true}
                                             : parse_client_filter(call, true);

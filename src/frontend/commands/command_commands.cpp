@@ -192,8 +192,7 @@ Reply do_command_info(LocalCall& call) {
   Reply::Array entries;
   for (const std::string_view name : call.args.subspan(2)) {
     const Command* spec = find_spec(name, all);
-    const bool is_known = spec != nullptr && !is_of_unusable_module(*spec, call);
-    entries.push_back(is_known ? info_entry(*spec, all) : Reply::null());
+    entries.push_back(spec != nullptr ? info_entry(*spec, all) : Reply::null());
   }
   return Reply::array(std::move(entries));
 }
@@ -210,9 +209,7 @@ Reply do_command_list(LocalCall& call) {
   const auto pattern = kv::Glob::parse(filtered ? args[4] : "", kv::Case::kIgnored);
   Reply::Array names;
   for (const Command* spec : specs_at(call.services)) {
-    if (filtered &&
-        (!in_filter(*spec, args[3], args[4], pattern) || is_of_unusable_module(*spec, call)))
-      continue;
+    if (filtered && !in_filter(*spec, args[3], args[4], pattern)) continue;
     names.push_back(Reply::bulk(std::string(spec->name)));
   }
   return Reply::array(std::move(names));

@@ -55,23 +55,18 @@ struct ConfigChange {
   bool may_use_log = false;  // false in a transaction
 };
 
-// Returns the reason why the cluster's setting can't be changed.
-std::optional<std::string> add_replicated(const config::Setting& row, const replica::Status& status,
-                                          ConfigChange& change) {
-  const bool has_rules = kv::has(status.rules_for_writes, row.feature);
-  // Programs of earlier releases set `noeviction` in transactions and during upgrades. That
-  // succeeds without the log if it changes nothing.
+// Client libraries set `noeviction`, also in transactions. There, that succeeds without the log if
+// it changes nothing.
+void add_replicated(const config::Setting& row, const replica::Status& status,
+                    ConfigChange& change) {
   const bool changes_nothing = row.name == kv::kPolicySetting &&
                                change.wanted.maxmemory_policy == kv::kMemoryPolicies[0] &&
                                !status.cache_settings.has_policy();
-  if (changes_nothing && (!has_rules || !change.may_use_log)) return std::nullopt;
-  if (!has_rules) return "some nodes run a version of Holdfast without this setting";
-  change.replicated.push_back(&row);
-  return std::nullopt;
+  if (!changes_nothing || change.may_use_log) change.replicated.push_back(&row);
 }
 
 // The cluster knows only `local` and `read-index`. Whether the latter means `lease` is each node's
-// own setting. As in earlier releases, a value that changes nothing needs no log.
+// own setting. In a transaction, a value that changes nothing needs no log.
 std::optional<std::string> add_read_mode(const config::Setting& row,
                                          const config::Situation& situation, ConfigChange& change) {
   std::optional<std::string>& wanted = change.wanted.read_mode;
@@ -80,12 +75,11 @@ std::optional<std::string> add_read_mode(const config::Setting& row,
     if (change.wanted.has_leader_lease() != situation.options.has_leader_lease())
       return "can't set immutable config: only a node's settings choose between read-index and "
              "lease";
-    if (!is_local &&
-        (!change.may_use_log || !kv::has(situation.status.rules_for_writes, row.feature)))
-      return std::nullopt;
+    if (!is_local && !change.may_use_log) return std::nullopt;
     wanted = "read-index";
   }
-  return add_replicated(row, situation.status, change);
+  add_replicated(row, situation.status, change);
+  return std::nullopt;
 }
 
 bool is_forbidden_eviction(const config::Setting& row, const config::Options& own,
@@ -113,8 +107,11 @@ std::optional<std::string> add_setting(const config::Setting& row, std::string_v
     return "clients may not turn eviction on, because this node has client-eviction no";
   }
   if (row.name == kv::kReadModeSetting) return add_read_mode(row, situation, change);
-  if (row.owner == config::Owner::kCluster) return add_replicated(row, situation.status, change);
-  change.local.push_back(&row);
+  if (row.owner == config::Owner::kCluster) {
+    add_replicated(row, situation.status, change);
+  } else {
+    change.local.push_back(&row);
+  }
   return std::nullopt;
 }
 
@@ -177,10 +174,6 @@ std::optional<Reply> submit_config_set(LocalCall& call, std::uint64_t request) {
   std::vector<std::string> write{std::string(kv::kConfigure)};
   for (const config::Setting* row : change->replicated) {
     write.insert(write.end(), {std::string(row->name), row->text(change->wanted)});
-  }
-  // Older rules have a command for this one setting.
-  if (write.size() == 3 && write[1] == kv::kKeyEventsSetting) {
-    write = {std::string(kv::kSetKeyEvents), write[2]};
   }
   const auto words = views(write);
   call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(words)});

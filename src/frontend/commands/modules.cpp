@@ -13,12 +13,11 @@ namespace {
 struct BuiltInModule {
   std::string_view name;
   const kv::Group* group;
-  kv::Feature feature;
 };
 constexpr auto kBuiltInModules = std::to_array<BuiltInModule>({
-    {"bf", &kv::group::kBloom, kv::feature::kDocuments},
-    {"search", &kv::group::kSearch, kv::feature::kIndexes},
-    {"ReJSON", &kv::group::kJson, kv::feature::kDocuments},
+    {"bf", &kv::group::kBloom},
+    {"search", &kv::group::kSearch},
+    {"ReJSON", &kv::group::kJson},
 });
 
 }  // namespace
@@ -26,10 +25,7 @@ constexpr auto kBuiltInModules = std::to_array<BuiltInModule>({
 std::vector<std::string_view> usable_modules(const LocalCall& call) {
   std::vector<std::string_view> names;
   if (call.services.is_sentinel()) return names;
-  const std::uint32_t rules = call.services.replica.status().rules_for_writes;
-  for (const BuiltInModule& built_in : kBuiltInModules) {
-    if (kv::has(rules, built_in.feature)) names.push_back(built_in.name);
-  }
+  for (const BuiltInModule& built_in : kBuiltInModules) names.push_back(built_in.name);
   return names;
 }
 
@@ -49,11 +45,6 @@ Reply describe_modules(const LocalCall& call) {
 std::string_view module_of(const kv::Command& spec) {
   const auto* found = std::ranges::find(kBuiltInModules, spec.group, &BuiltInModule::group);
   return found == kBuiltInModules.end() ? std::string_view() : found->name;
-}
-
-bool is_of_unusable_module(const kv::Command& spec, const LocalCall& call) {
-  const std::string_view name = module_of(spec);
-  return !name.empty() && std::ranges::count(usable_modules(call), name) == 0;
 }
 
 }  // namespace holdfast::frontend

@@ -7,8 +7,7 @@
 #include "frontend/core/local_command.hpp"
 
 // Client libraries check that a Redis module is loaded before they use its commands. So Holdfast
-// lists its built-in equivalents, such as JSON, as modules. A module is listed only once the
-// cluster's rules version allows its commands.
+// lists its built-in equivalents, such as JSON, as modules.
 
 namespace holdfast::frontend {
 
@@ -18,6 +17,5 @@ std::vector<std::string_view> usable_modules(const LocalCall& call);
 kv::Reply describe_modules(const LocalCall& call);  // for HELLO and MODULE LIST
 // Returns the name of the command's module, or an empty name for a core Redis command.
 std::string_view module_of(const kv::Command& spec);
-bool is_of_unusable_module(const kv::Command& spec, const LocalCall& call);
 
 }  // namespace holdfast::frontend

@@ -41,9 +41,7 @@ class VisibleSubscribers final : public kv::SubscriberView {
   bool is_counted_by_master() const {
     const ClientState& client = call_.client;
     return client.read_only && client.max_stale == Duration() && !client.cluster_aware &&
-           !call_.settings.is_standalone &&
-           call_.services.cluster.leader() != call_.settings.node &&
-           kv::has(call_.services.machine.rules(), kv::feature::kSubscriberCounts);
+           !call_.settings.is_standalone && call_.services.cluster.leader() != call_.settings.node;
   }
 
   const LocalCall& call_;

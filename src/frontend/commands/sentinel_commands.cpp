@@ -197,9 +197,6 @@ std::optional<Reply> submit_sentinel_failover(LocalCall& call, std::uint64_t req
   if (view.leader == view.self) {
     return failover_reply({call.services.cluster.transfer_leadership({})});
   }
-  if (!view.master()->state.answers_questions) {
-    return Reply::error("ERR the leader runs an older version of Holdfast; use holdfast transfer");
-  }
   call.services.replica.submit({call.client.id, request},
                                AskPeers{{view.leader}, kTransfer, {}, failover_reply});
   return std::nullopt;

@@ -117,8 +117,6 @@ std::optional<Reply> submit_as_internal(LocalCall& call, std::uint64_t request) 
 // Only unrestricted users may access the catalog: it contains the ACL users, so a client that can
 // replace it could give itself any permission.
 std::optional<Reply> refuse_catalog(const LocalCall& call) {
-  if (!kv::has(call.services.machine.rules(), kv::feature::kShardRecovery))
-    return kv::not_in_force("shard");
   if (!call.client.is_restricted) return std::nullopt;
   return Reply::error(resp::ErrorCode::kNoPermission,
                       {"only a user with all permissions may read or replace the catalog"});

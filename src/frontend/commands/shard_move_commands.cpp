@@ -14,7 +14,6 @@ void add_rooms(const kv::MoveStatus& moves, Fields& fields) {
     return std::min<std::uint64_t>(room.bytes, INT64_MAX);
   };
   fields.add("room_bytes", shown(moves.room));
-  if (!moves.decides_room) return;
   fields.add("room_limit", moves.room.limit_text());
   fields.add("evicting_room_bytes", shown(moves.room_by_eviction));
   fields.add("evicting_room_limit", moves.room_by_eviction.limit_text());

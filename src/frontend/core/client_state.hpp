@@ -146,9 +146,8 @@ struct ClientFilter {
 };
 
 // The user that the client's writes must name in the log; see kv::LoggedWords.
-inline std::optional<kv::Sender> sender_of(const ClientState& client, std::uint32_t rules) {
-  if (!kv::has(rules, kv::feature::kRightsAtExecution) || client.user == kv::kDefaultUser)
-    return std::nullopt;
+inline std::optional<kv::Sender> sender_of(const ClientState& client) {
+  if (client.user == kv::kDefaultUser) return std::nullopt;
   return kv::Sender{client.user, client.user_created_at};
 }
 

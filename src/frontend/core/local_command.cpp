@@ -96,7 +96,8 @@ std::vector<NodeId> peers_to_ask(const NodeServices& services, bool in_all_shard
   std::vector<NodeId> peers;
   const replica::Status status = services.replica.status();
   for (const raft::Member& member : status.membership.members) {
-    if (services.cluster.state_of(member.id).answers_questions) peers.push_back(member.id);
+    if (member.id != status.id && services.cluster.state_of(member.id).is_up)
+      peers.push_back(member.id);
   }
   if (!in_all_shards) return peers;
   // A removed shard forwards its clients' requests until it is stopped.

@@ -106,9 +106,8 @@ enum class Link : std::uint8_t {
 
 // A member as this node knows it.
 struct NodeState {
-  bool is_up = false;              // it is connected, and has not been silent for long
-  bool is_current = false;         // see LocalReplica::is_current()
-  bool answers_questions = false;  // it is another node that is up and understands AskPeers
+  bool is_up = false;       // it is connected, and has not been silent for long
+  bool is_current = false;  // see LocalReplica::is_current()
   Index applied = {};
   std::uint64_t unapplied = 0;  // see wire::Report
   Duration silence = {};        // since its last message

@@ -97,9 +97,6 @@ class Router {
  public:
   virtual ~Router() = default;
 
-  // Returns false if some shard is known not to have enabled the feature.
-  virtual bool have_all_shards(kv::Feature feature) const = 0;
-
   // The newest slot map that this node knows, and a number that changes whenever the map does.
   virtual const kv::SlotMap& owners() const = 0;
   virtual std::uint64_t owners_version() const = 0;

@@ -77,7 +77,7 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
 // - A blocking command may begin with a read, which bypasses the log.
 bool CloseOrder::is_ordered_by_log(const ClientCall& call) const {
   if (settings_.shard_listen || is_of_shards(settings_, machine_)) return false;
-  if (executes_transaction(call)) return !only_reads(machine_, client_, call);
+  if (executes_transaction(call)) return !only_reads(client_, call);
   return call.is_on_data() && may_write(machine_, call) && !BlockedCommand::may_wait(call);
 }
 

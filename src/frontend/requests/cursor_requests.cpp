@@ -113,11 +113,10 @@ std::string_view CursorRequests::census() {
   return census_;
 }
 
-Verdict CursorRequests::read(const ClientCall& call, bool is_in_force) {
+Verdict CursorRequests::read(const ClientCall& call) {
   if (IndexSteps::Step* step = steps_.last()) return go_on(call, *step);
   if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
   const kv::Args args = call.args;
-  if (!is_in_force) return steps_.finish(call, kv::not_in_force(args[0]));
   const auto id = parse_unsigned<std::uint64_t>(args[3]);
   if (!id) return steps_.finish(call, kv::Reply::error("Bad cursor ID"));
   page_ = std::make_unique<Page>(*id);

@@ -29,7 +29,7 @@ class CursorRequests {
   // and hold the client's command meanwhile. After each successful request, the same function is
   // called again to continue.
   Verdict open(const ClientCall& call, const search::CursorOptions& options);
-  Verdict read(const ClientCall& call, bool is_in_force);
+  Verdict read(const ClientCall& call);
   // The held command ends with an error. Closes its cursor if the client has not learned the id.
   void give_up();
   // Returns an encoded Paging that carries this node's cursor counts to FT.INFO. The view is valid

@@ -154,8 +154,7 @@ std::optional<Reply> refuse_local(const ConnectionContext& c, const ClientCall& 
 
 bool is_over_maxmemory(const Settings& settings, const NodeServices& services) {
   const std::uint64_t bound = settings.maxmemory;
-  const bool replicas_decide = kv::has(services.machine.rules(), kv::feature::kMemoryBudget) &&
-                               bound >= kv::kRealMaxmemoryMin;
+  const bool replicas_decide = bound >= kv::kRealMaxmemoryMin;
   return bound != 0 && !replicas_decide && services.process.used_memory() > bound;
 }
 
@@ -180,19 +179,15 @@ std::optional<Reply> refuse_for_memory(const kv::Call& call, const Settings& set
                                        const NodeServices& services) {
   if (!call.has(kv::flag::kDenyOom) || !is_over_maxmemory(settings, services)) return std::nullopt;
   if (has_recorded_reply(call, services)) return std::nullopt;
-  if (kv::has(services.machine.rules(), kv::feature::kMemoryBudget) && call.row->takes_out())
-    return std::nullopt;
+  if (call.row->takes_out()) return std::nullopt;
   return kv::out_of_memory();
 }
 
 kv::ScriptLimits script_limits(const ConnectionContext& c) {
   kv::ScriptLimits limits{.memory_is_full = is_over_maxmemory(c.settings, c.services)};
   if (c.client.is_restricted) limits.user = c.client.user;
-  if (!c.settings.audit_log.empty() &&
-      kv::has(c.services.machine.rules(), kv::feature::kScriptAddress))
-    limits.address = c.client.address;
-  limits.is_for_shard = c.client.takes_one_shard() && c.services.machine.shards().has_several() &&
-                        kv::has(c.services.machine.rules(), kv::feature::kStoreScope);
+  if (!c.settings.audit_log.empty()) limits.address = c.client.address;
+  limits.is_for_shard = c.client.takes_one_shard() && c.services.machine.shards().has_several();
   return limits;
 }
 

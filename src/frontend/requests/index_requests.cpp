@@ -64,20 +64,18 @@ Verdict IndexRequests::prepare_search(ClientCall& call) {
   // finds the keys on the requested page, and the second loads only their documents. For smaller
   // offsets, the second query would cost more than it saves.
   constexpr std::uint64_t kSkippedDocumentsMax = 64;
-  const bool is_in_force = kv::has(c_.services.machine.rules(), kv::feature::kSearchSteps);
-  if (call.row->name == "ft.cursor") return cursors_.read(call, is_in_force);
+  if (call.row->name == "ft.cursor") return cursors_.read(call);
   const auto verb = kv::verb_of(*call.row);
   if (verb && c_.out.overflowed) {
     cursors_.give_up();
     return steps_.finish(call, replica::cancelled_search());
   }
-  if (is_in_force && verb == search::Verb::kInfo) {
+  if (verb == search::Verb::kInfo) {
     call.search_form.paging = cursors_.census();
     return Verdict::pass();
   }
   const bool is_split = is_routed(c_, call) && covers_all_shards(call, call.database);
-  if (!is_in_force || !verb || (verb != search::Verb::kAggregate && !is_split))
-    return Verdict::pass();
+  if (!verb || (verb != search::Verb::kAggregate && !is_split)) return Verdict::pass();
   const search::Plan plan = search::plan_of(*verb, call.args.subspan(1));
   if (plan.cursor) return cursors_.open(call, *plan.cursor);
   const bool is_late = is_split && plan.skipped_documents > kSkippedDocumentsMax;

@@ -55,7 +55,7 @@ Reply run_queued(ConnectionContext& c, const ClientCall& call) {
 std::optional<Reply> refuse_for_memory_in(const Transaction& transaction, const kv::Call& call,
                                           const ConnectionContext& c) {
   auto refusal = refuse_for_memory(call, c);
-  if (!refusal || !kv::has(c.services.machine.rules(), kv::feature::kMemoryBudget)) return refusal;
+  if (!refusal) return refusal;
   const kv::Command* first = transaction.commands().front().row;
   return first != nullptr && first->takes_out() ? std::nullopt : refusal;
 }
@@ -161,16 +161,14 @@ void queue(ConnectionContext& c, const ClientCall& call) {
 }
 
 // A transaction is never stale, but its way to another shard could not tell it from a stale read.
-bool only_reads(const kv::StateMachine& machine, const ClientState& client,
-                const ClientCall& exec) {
+bool only_reads(const ClientState& client, const ClientCall& exec) {
   const auto& commands = client.transaction.commands();
   const auto is_on_data = [](const Transaction::Queued& queued) { return queued.row != nullptr; };
   const auto is_harmless = [&](const Transaction::Queued& queued) {
     return is_on_data(queued) ? kv::is_plain_read(*queued.row) : !changes_subscriptions(queued);
   };
   return !exec.once && client.max_stale == Duration() &&
-         std::ranges::all_of(commands, is_harmless) && std::ranges::any_of(commands, is_on_data) &&
-         kv::has(machine.rules(), kv::feature::kReadTransactions);
+         std::ranges::all_of(commands, is_harmless) && std::ranges::any_of(commands, is_on_data);
 }
 
 Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path) {

@@ -17,7 +17,7 @@ inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
 }
 void queue(ConnectionContext& c, const ClientCall& call);
 // Whether this EXEC, or `ONCE … EXEC`, may be executed as a read.
-bool only_reads(const kv::StateMachine& machine, const ClientState& client, const ClientCall& exec);
+bool only_reads(const ClientState& client, const ClientCall& exec);
 // Runs EXEC or `ONCE … EXEC`. REQUIRES: for Path::kRead, only_reads() is true.
 Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path);
 // Runs INFO and the other local commands that had to wait for the transaction's writes. Puts their

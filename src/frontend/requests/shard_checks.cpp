@@ -64,9 +64,7 @@ std::optional<kv::Reply> refuse_data_on_shards(const ConnectionContext& c, const
                                                bool checks_slot) {
   if (auto refusal = refuse_until_added(c)) return refusal;
   const kv::Command& row = *call.row;
-  if (kv::is_of_indexes(row) &&
-      (c.far_tries == nullptr || !c.services.router->have_all_shards(kv::feature::kIndexes)))
-    return kv::not_in_force(call.args[0]);
+  if (kv::is_of_indexes(row) && c.far_tries == nullptr) return kv::not_in_force(call.args[0]);
   if (row.reach == kv::Reach::kOneShard && is_routed(c) && !c.client.is_own_client) {
     return kv::Reply::error(
         "ERR " + shown_name(row.name) +

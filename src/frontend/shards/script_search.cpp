@@ -17,7 +17,7 @@ std::vector<std::string_view> ScriptSearch::question() const {
       words.push_back(args[1]);
   }
   Router& router = *c_.services.router;
-  if (words.empty() || !router.have_all_shards(kv::feature::kScriptsOfStore)) return {};
+  if (words.empty()) return {};
   for (const kv::SlotRange& range : router.owners().ranges()) {
     const bool is_own = range.owner == c_.services.machine.shards().own;
     if (!is_own && !router.prepare(c_.client.id, range.owner, false)) return {};

@@ -144,7 +144,7 @@ Dispatch ShardedExecutor::dispatch_of(std::uint64_t request, const kv::Call& cal
 }
 
 kv::Call ShardedExecutor::as_logged(kv::Call call) const {
-  call.sender = sender_of(c_.client, c_.services.machine.rules());
+  call.sender = sender_of(c_.client);
   return call;
 }
 

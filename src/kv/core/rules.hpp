@@ -13,7 +13,9 @@
 //  - A change of Sessions::digest() or of kv/machine/history.cpp needs a feature, because replicas
 //    compare these digests. So does a change in the behavior of the Lua interpreter (src/script).
 //
-// Only this file compares versions; scripts/check-layers enforces that.
+// A node serves from kOldestServedRules on. Older rules only execute stored logs and archives, so
+// only kv, script, json and storage ask for their features. Only this file compares versions.
+// scripts/check-layers enforces both.
 
 namespace holdfast::kv {
 
@@ -21,7 +23,7 @@ struct Feature {
   std::uint32_t since = 0;  // the version of the rules that introduced the feature
 };
 
-inline constexpr std::uint32_t kFirstRules = 1;  // every new cluster starts with this version
+inline constexpr std::uint32_t kFirstRules = 1;  // those of an empty state
 inline constexpr std::uint32_t kRules = 10;      // the newest version that this binary knows
 
 // clang-format off

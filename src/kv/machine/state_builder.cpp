@@ -129,9 +129,7 @@ bool StateBuilder::maybe_cool() {
   if (cold_.storage == nullptr || databases.memory() - databases.cold().saved_memory <= bytes_max)
     return true;
   if (!databases.tiering().is_on) {
-    const bool may_begin = has(state_->rules, feature::kTiering) ? cold_.cools_without_tiering
-                                                                 : cold_.cools_under_old_rules;
-    if (!may_begin && !reader_.has_stubs()) return true;
+    if (!cold_.cools_without_tiering && !reader_.has_stubs()) return true;
     databases.set_tiering({.is_on = true});
     is_tiering_temporary_ = true;
   }

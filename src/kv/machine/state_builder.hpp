@@ -17,9 +17,6 @@ struct ColdLoading {
   std::uint64_t memory_bytes_max = UINT64_MAX;
   // Values are cooled even if data tiering is off in the snapshot.
   bool cools_without_tiering = false;
-  // Values are cooled even if the snapshot's rules are too old for data tiering. An earlier release
-  // then can't read the node's next snapshot.
-  bool cools_under_old_rules = false;
 };
 
 // Builds a state from the chunks of a snapshot, added in their order. The new state equals the

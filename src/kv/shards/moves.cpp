@@ -214,7 +214,7 @@ void MoveStatus::encode_details(Writer& out) const {
   sending.encode(out);
   room_by_eviction.encode(out);
   out.put(std::uint8_t{is_sweeping});
-  out.put(std::uint8_t{decides_room});
+  out.put(std::uint8_t{1});  // tells 0.7.0 that `room_by_eviction` is valid
 }
 
 void MoveStatus::decode_details(Reader& in) {
@@ -222,7 +222,7 @@ void MoveStatus::decode_details(Reader& in) {
   sending = Sending::decode(in);
   room_by_eviction = Room::decode(in);
   is_sweeping = in.u8() != 0;
-  decides_room = in.u8() != 0;
+  in.u8();
 }
 
 }  // namespace holdfast::kv

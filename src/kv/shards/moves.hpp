@@ -144,8 +144,7 @@ struct MoveStatus {
   Room room = {.bytes = 0};
   Sending sending = {};
   Room room_by_eviction = room;
-  bool is_sweeping = false;   // the shard is deleting keys of slots that it does not serve
-  bool decides_room = false;  // `room_by_eviction` applies, because feature::kMoveRoom is in force
+  bool is_sweeping = false;  // the shard is deleting keys of slots that it does not serve
   std::optional<TieredStatus> tiered = {};  // it comes last in a node's report
 
   const Room& room_for(const MovePlan& plan) const {

@@ -46,10 +46,6 @@ struct Routing {
 // `|open-forwarding node` closes that node's epoch and opens the next one. The reply is an array
 // of the two numbers in Forwarders::Epoch.
 inline constexpr std::string_view kOpenForwarding = "|open-forwarding";
-// A placeholder epoch. A shard has no real epochs while its rules lack feature::kForwarding. The
-// host then gives this value to forwarding nodes, and logs their requests without a Routing. Once
-// the rules are raised, this value matches no epoch, which forces those nodes to open a real one.
-inline constexpr std::int64_t kUnloggedEpoch = INT64_MAX;
 
 // The replicated state with which a shard rejects stale writes forwarded by nodes of other shards.
 // OpenEpoch serves the same purpose for writes from the shard's own nodes.

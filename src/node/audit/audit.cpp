@@ -37,22 +37,14 @@ void Audit::record(const frontend::AuditEntry& entry) {
   write(entry);
 }
 
-// Before feature::kScriptAddress, only a client of this node that is still there has an address.
-void Audit::record_script(const replica::AuditedScript& script,
-                          const frontend::ConnectedClients& clients) {
+void Audit::record_script(const replica::AuditedScript& script) {
   if (node_.options.audit_log.empty()) return;
-  std::string address = script.address;
-  if (address.empty()) {
-    clients.for_each([&](const frontend::ClientState& client, const frontend::ConnectionLoad&) {
-      if (client.id == script.client) address = client.address;
-    });
-  }
   for (const auto& [call, count] : script.calls.counts) {
     const bool is_undone = script.calls.are_undone && call.outcome == kv::AuditOutcome::kOk;
     record({.event = call.event,
             .outcome = is_undone ? kv::AuditOutcome::kFailed : call.outcome,
             .user = script.user,
-            .address = address,
+            .address = script.address,
             .via = "script",
             .command = call.command,
             .database = call.database,

@@ -19,8 +19,7 @@ class Audit final : public frontend::AuditLog {
   void report_missing_command(const std::string& client, std::string_view command) override;
   void report_closed_client(const std::string& address, const std::string& reason) override;
 
-  void record_script(const replica::AuditedScript& script,
-                     const frontend::ConnectedClients& clients);
+  void record_script(const replica::AuditedScript& script);
   // Records the settings that differ from `before`.
   void record_reload(const Options& before);
   void record_stop();

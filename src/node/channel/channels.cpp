@@ -28,11 +28,6 @@ Instant Channels::running_time() const {
   return std::min(node_.now(), flushed_at_ + kTurnGapMax) - stalled_;
 }
 
-bool Channels::reaches(NodeId peer) const {
-  const auto found = peers_.find(peer);
-  return found != peers_.end() && found->second.has_channels;
-}
-
 Duration Channels::silence(NodeId peer) const {
   const auto found = peers_.find(peer);
   const Instant heard_at = found == peers_.end() ? Instant() : found->second.heard_at;
@@ -70,9 +65,6 @@ void Channels::reset(NodeId peer) {
 }
 
 void Channels::introduced(const wire::Hello& hello) {
-  peers_[hello.from].has_channels =
-      shard_of(hello.from) ||
-      kv::has(std::min(hello.rules, node_.options.replica.rules), kv::feature::kForwarding);
   heard(hello.from);
   link_reset(hello.from);
 }
@@ -131,7 +123,7 @@ void Channels::deliver(NodeId from, MessageType type, std::string_view fields) {
 // nothing. The last case detects a link that works only from the peer to this node.
 bool Channels::is_hopeless(NodeId peer, const ChannelSession& session, Instant time) {
   Peer& known = peers_[peer];
-  if (known.has_channels && node_.environment.is_connected(peer)) known.usable_at = time;
+  if (node_.environment.is_connected(peer)) known.usable_at = time;
   const Duration silent_for = silence(peer);
   return time - known.usable_at > stretched(kReconnectPatience) ||
          std::max(silent_for, session.stuck_for(time)) > node_.work_time_max() ||
@@ -170,9 +162,6 @@ void Channels::flush(Instant now) {
     next = std::min(next, session.has_ended() ? time : session.next_deadline());
   }
   due_ = sessions_.empty() ? Instant::max() : next + stalled_;
-  // Drop the frames for peers that run a release without channels. Such a peer would close the
-  // connection because of the unknown frame.
-  std::erase_if(frames_, [this](const replica::Outgoing& frame) { return !reaches(frame.to); });
   if (!frames_.empty()) node_.environment.send(std::exchange(frames_, {}));
 }
 

@@ -17,8 +17,6 @@ class Channels {
   // REQUIRES: `seed` differs at each start.
   Channels(Context& node, std::uint64_t seed);
 
-  // Whether both nodes run a version that has channels.
-  bool reaches(NodeId peer) const;
   // Queues the message. Either it is delivered, or the session is reset. May be called at any time,
   // because it invokes no callbacks.
   template <class M>
@@ -28,7 +26,7 @@ class Channels {
   }
   // Sends a small message outside the session, through Context::outbox. It is never queued behind
   // other messages, but may be lost, duplicated or late, so use it for state that is sent
-  // regularly. REQUIRES: reaches(peer).
+  // regularly.
   template <class M>
   void announce(NodeId peer, const M& message) {
     std::string bytes;
@@ -80,7 +78,6 @@ class Channels {
   // A handler returns false if the message is malformed.
   using Handler = std::function<bool(NodeId from, std::string_view fields)>;
   struct Peer {
-    bool has_channels = false;
     Instant heard_at;
     // When the peer was last seen connected, or when its session began, whichever is later.
     Instant usable_at;

@@ -20,22 +20,8 @@ Questions::Questions(Context& node, Channels& channels)
 
 void Questions::ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done) {
   const QuestionMessage question{++last_number_, kind, {words.begin(), words.end()}};
-  if (channels_.reaches(peer)) {
-    channels_.send(peer, question);
-  } else if (!shard_of(peer)) {
-    node_.send_later({{peer, to_older(question)}});
-  } else {
-    patience = {};
-  }
+  channels_.send(peer, question);
   open_.emplace(question.number, Open{peer, node_.now() + patience, std::move(done)});
-}
-
-void Questions::receive_older(NodeId from, const wire::PeerMessage& message) {
-  if (const auto* question = std::get_if<wire::Question>(&message)) {
-    take_question(from, from_older(*question));
-  } else if (const auto* answer = std::get_if<wire::Answer>(&message)) {
-    if (auto decoded = from_older(*answer)) take_answer(from, std::move(*decoded));
-  }
 }
 
 void Questions::take_question(NodeId from, const QuestionMessage& question) {
@@ -44,8 +30,7 @@ void Questions::take_question(NodeId from, const QuestionMessage& question) {
   responder->second(from, question.words, [this, from, number = question.number](kv::Reply reply) {
     const AnswerMessage answer{number, std::move(reply),
                                node_.replica.machine().shards().catalog_version};
-    if (channels_.reaches(from)) return channels_.send(from, answer);
-    node_.send_later({{from, to_older(answer)}});
+    channels_.send(from, answer);
   });
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "node/channel/channels.hpp"
-#include "node/channel/older_questions.hpp"
+#include "node/channel/question_messages.hpp"
 
 namespace holdfast::node {
 
@@ -21,8 +21,6 @@ class Questions {
   // `patience`. `done` is never called from within ask().
   void ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done);
   void answer_with(Kind kind, Responder responder) { responders_[kind] = std::move(responder); }
-
-  void receive_older(NodeId from, const wire::PeerMessage& message);
 
   void end_turn(Instant now);
   Instant next_deadline() const;

@@ -104,9 +104,8 @@ bool Context::can_serve(NodeId node) const {
            !is_catching_up() && !is_asking_shards && !shard_refusal &&
            replica.read_refusal().empty();
   }
-  const wire::ServingState* serving = serving_state_of(node);
-  return serving != nullptr && is_up(node) &&
-         reports.at(node).can_serve.value_or(serving->is_current);
+  const auto known = reports.find(node);
+  return known != reports.end() && known->second.can_serve && is_up(node);
 }
 
 bool Context::is_catching_up() const {
@@ -141,27 +140,6 @@ bool Context::is_election_possible(const std::set<NodeId>& suspects) const {
 
 bool Context::is_blocked_by_suspects() const {
   return !raft().leader() && is_election_possible({}) && !is_election_possible(suspects());
-}
-
-bool Context::knows_reports(NodeId peer) const {
-  const wire::Hello* hello = peers.hello_of(peer);
-  return hello != nullptr &&
-         kv::has(std::min(hello->rules, options.replica.rules), kv::feature::kPeerReports);
-}
-
-wire::OlderPeer Context::as_older_peer(NodeId peer) const {
-  return {.knows_clock = kv::has(rules(), kv::feature::kClockMessages),
-          .knows_serving_state = knows_reports(peer)};
-}
-
-void Context::add_report(std::vector<replica::Outgoing>& messages, NodeId peer,
-                         wire::Report report) const {
-  // These fields exist only under newer rules, which a node does not know while it replays its log.
-  if (kv::has(rules(), kv::feature::kTaggedReport) || report.count || report.is_suspect)
-    return messages.push_back({peer, std::move(report)});
-  for (wire::OlderReport& part : wire::split_for(as_older_peer(peer), report)) {
-    messages.push_back({peer, std::move(part)});
-  }
 }
 
 void Context::connect_to_peers() {

@@ -12,7 +12,6 @@
 #include "node/core/peer_reports.hpp"
 #include "node/core/peers.hpp"
 #include "replica/replica.hpp"
-#include "wire/older_reports.hpp"
 
 namespace holdfast::node {
 
@@ -68,12 +67,6 @@ struct Context {
   bool is_election_possible(const std::set<NodeId>& suspects) const;
   // Whether a leader could be elected if the suspects counted like other nodes, but not otherwise.
   bool is_blocked_by_suspects() const;
-  // Whether this node and `peer` are both new enough for kv::feature::kPeerReports. Such nodes
-  // report their wire::ServingState, and answer each other's queries (frontend::AskPeers).
-  bool knows_reports(NodeId peer) const;
-  wire::OlderPeer as_older_peer(NodeId peer) const;
-  // Appends the report to `messages`, in a form that the peer understands.
-  void add_report(std::vector<replica::Outgoing>& messages, NodeId peer, wire::Report report) const;
   // Returns the timestamp for a request to the replica. The replica requires that timestamps never
   // decrease.
   Instant submission_time(std::optional<Instant> known = {}) {

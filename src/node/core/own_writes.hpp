@@ -23,7 +23,7 @@ struct Context;
 class OwnWrites {
  public:
   struct Topic {
-    kv::Feature needs;
+    kv::Feature needs = {};
     // This callback should call submit() if the log lacks something. Leave the callback empty if
     // the topic's owner decides by itself when to write.
     //
@@ -39,6 +39,7 @@ class OwnWrites {
   explicit OwnWrites(Context& node) : node_(node) {}
 
   TopicId add(Topic topic);
+  TopicId add() { return add({}); }
   // REQUIRES: the words are a command that writes, with a valid number of arguments.
   void submit(TopicId topic, const std::vector<std::string>& words, Done done = {});
   std::size_t under_way(TopicId topic) const;

@@ -16,8 +16,8 @@ struct PeerReport {
   // The remaining fields hold the newest values that the peer has reported since it connected.
   std::optional<wire::ServingState> serving = {};
   Payload health = {};
-  std::optional<bool> can_serve = {};  // releases up to 0.4.0 don't send this
-  Payload moves = {};                  // its free space, and its progress in moving slots
+  bool can_serve = false;
+  Payload moves = {};  // its free space, and its progress in moving slots
   bool is_suspect = false;
 };
 using PeerReports = std::map<NodeId, PeerReport>;

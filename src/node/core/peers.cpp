@@ -71,7 +71,6 @@ wire::Hello Peers::hello_to(NodeId peer, std::uint64_t unix_ms) const {
   hello.sentinel_address = self_.sentinel_address;
   hello.replica_address = self_.replica_address;
   hello.shard_address = self_.shard_address;
-  hello.never_relays = true;
   if (cluster() != 0) return hello;
   hello.first_nodes = self_.first_nodes;
   hello.backup = self_.backup;

@@ -23,9 +23,7 @@ bool is_about(std::uint64_t declared, std::uint64_t present) {
 }  // namespace
 
 DeclaredRoom::DeclaredRoom(Context& node)
-    : node_(node),
-      topic_(node.own_writes.add(
-          {.needs = kv::feature::kTiering, .write_missing = [this] { write_missing(); }})) {}
+    : node_(node), topic_(node.own_writes.add({.write_missing = [this] { write_missing(); }})) {}
 
 // One measurement of a busy disk can be far off: files change while they are counted, and deleted
 // ones free their space late. Declaring it would evict keys or refuse writes for no reason.

@@ -1,7 +1,6 @@
 #include "node/exchange/declared_settings.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <ranges>
 #include <utility>
 
@@ -22,32 +21,14 @@ std::string id_list(const std::set<NodeId>& ids) {
 
 }  // namespace
 
-// Fills to_configure_, which is used only while the cluster's rules lack
-// feature::kDeclaredSettings. The node then writes these settings directly, as CONFIG SET would.
-// Settings that turn eviction on are left out, because the node can't know whether the other
-// members agree.
 DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users)
     : node_(node),
-      topic_(node.own_writes.add({.needs = kv::feature::kCaches,
-                                  .write_missing = [this] { write_missing(); },
-                                  .begins_at_once = true})),
+      topic_(node.own_writes.add(
+          {.write_missing = [this] { write_missing(); }, .begins_at_once = true})),
       log_changes_users_(log_changes_users),
-      lines_(own_lines(node.options, false)),
-      owes_start_(!lines_.empty()) {
-  using kv::ClusterSettings;
-  for (const auto& [name, value] : lines_) {
-    if (!ClusterSettings::is_about_eviction(name) || value == ClusterSettings::default_of(name)) {
-      to_configure_.insert(name);
-    }
-  }
-}
+      owes_start_(!own_lines(node.options, false).empty()) {}
 
 void DeclaredSettings::options_reloaded() {
-  const auto before = std::exchange(lines_, own_lines(node_.options, false));
-  std::vector<std::pair<std::string, std::string>> changed;
-  std::set_symmetric_difference(before.begin(), before.end(), lines_.cbegin(), lines_.cend(),
-                                std::back_inserter(changed));
-  for (const auto& [name, value] : changed) to_configure_.insert(name);
   known_.clear();
   logs_all_ = true;
   may_be_outdated_ = true;
@@ -75,7 +56,6 @@ void DeclaredSettings::write_missing() {
     if ((owes_start_ || with_password) && !members().empty()) declare(with_password);
     return;
   }
-  if (!kv::has(node_.rules(), kv::feature::kDeclaredSettings)) return configure();
   const kv::Declarations& declared = machine.declarations();
   const bool is_awaited =
       declared.members().contains(node_.options.id) && !declared.has_declared(node_.options.id);
@@ -98,32 +78,12 @@ void DeclaredSettings::declare(bool with_password) {
   std::vector<std::string> words{std::string(kv::kDeclare),
                                  std::to_string(node_.options.id.value()), has_started ? "1" : "0",
                                  id_list(members())};
-  // A starting node does not know the cluster's rules version yet, and assumes the newest. If the
-  // cluster then rejects a setting as too new, the node submits another declaration.
-  const std::uint32_t rules = node_.replica.is_current() ? node_.rules() : kv::kRules;
-  for (const auto& [name, value] : own_lines(node_.options, with_password, rules)) {
+  for (const auto& [name, value] : own_lines(node_.options, with_password)) {
     words.insert(words.end(), {name, value});
   }
   node_.own_writes.submit(topic_, words, [this, has_started](const kv::Reply& reply) {
     owes_start_ |= has_started && reply.is_error();
   });
-}
-
-void DeclaredSettings::configure() {
-  std::erase_if(to_configure_, [&](const std::string& name) {
-    return kv::ClusterSettings::is_too_new(name, node_.rules());
-  });
-  if (to_configure_.empty()) return;
-  std::vector<std::string> words{std::string(kv::kConfigure)};
-  for (const std::string& name : to_configure_) {
-    const bool is_given = lines_.contains(name);
-    words.insert(words.end(),
-                 {name, is_given ? lines_.at(name) : kv::ClusterSettings::default_of(name)});
-  }
-  node_.own_writes.submit(topic_, words,
-                          [this, names = std::exchange(to_configure_, {})](const kv::Reply& reply) {
-                            if (reply.is_error()) to_configure_.insert(names.begin(), names.end());
-                          });
 }
 
 void DeclaredSettings::end_turn(Instant now) {

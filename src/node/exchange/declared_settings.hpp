@@ -1,7 +1,6 @@
 #pragma once
 
 #include <set>
-#include <string>
 #include <vector>
 
 #include "health/facts.hpp"
@@ -28,17 +27,12 @@ class DeclaredSettings {
   std::set<NodeId> members() const;
   void write_missing();
   void declare(bool with_password);
-  void configure();
 
   Context& node_;
   const OwnWrites::TopicId topic_;
   const bool log_changes_users_;
-  kv::Declarations::Lines lines_;  // this node's cluster-wide settings, without the password
   bool is_first_turn_ = true;
   bool owes_start_;  // the settings that the node started with are not declared yet
-  // While the cluster lacks kv::feature::kDeclaredSettings, the node writes its settings to the log
-  // as CONFIG SET would. These are the names of the settings that it has yet to write.
-  std::set<std::string> to_configure_;
   // Tells write_missing() to compare this node's settings with its recorded declaration. The flag
   // avoids making that comparison in every turn.
   bool may_be_outdated_ = true;

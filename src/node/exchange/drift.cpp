@@ -26,12 +26,6 @@ std::string shown_value(std::string_view value) {
 // Returns why the configured `value` is not in effect, or nullopt if it is about to take effect.
 std::optional<std::string> obstacle(const Context& node, std::string_view setting,
                                     std::string_view value) {
-  if (kv::ClusterSettings::is_too_new(setting, node.rules()))
-    return "It comes into force when all nodes are upgraded.";
-  if (!kv::has(node.rules(), kv::feature::kDeclaredSettings)) {
-    return "Until all nodes are upgraded, no start turns eviction on. Finish the upgrade, or use "
-           "CONFIG SET.";
-  }
   if (setting == kv::kTieringSetting && value == "no")
     return "Only CONFIG SET turns it off, because it checks that the data fits into memory.";
   const kv::Declarations& declared = node.replica.machine().declarations();
@@ -120,10 +114,6 @@ std::optional<Drift> rescue_drift(const Context& node) {
     return Drift{"the user rescue can still log in as an administrator",
                  "When another administrator can log in, run ACL DELUSER rescue."};
   }
-  if (!kv::has(node.rules(), kv::feature::kRescueUser)) {
-    return Drift{"rescue-password has no effect until all nodes are upgraded",
-                 "Start all members with this version of Holdfast."};
-  }
   return Drift{"rescue-password admits the user rescue with all permissions",
                "When an administrator can log in again, remove the setting, and run ACL DELUSER "
                "rescue."};
@@ -206,11 +196,10 @@ std::optional<Drift> member_drift(const Options& options, const raft::Membership
 
 }  // namespace
 
-kv::Declarations::Lines own_lines(const Options& options, bool with_password, std::uint32_t rules) {
+kv::Declarations::Lines own_lines(const Options& options, bool with_password) {
   static const Options kNone;
   kv::Declarations::Lines lines;
   for (const config::Setting& row : config::settings()) {
-    if (kv::ClusterSettings::is_too_new(row.name, rules)) continue;
     if (row.name == kv::kReadModeSetting && options.has_leader_lease()) continue;
     if (row.owner == config::Owner::kCluster && !row.is_equal(options, kNone)) {
       lines.emplace(row.name, row.text(options));
@@ -223,19 +212,16 @@ kv::Declarations::Lines own_lines(const Options& options, bool with_password, st
 bool declares_password(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   return machine.users().find(kv::kDefaultUser) != nullptr ||
-         (!node.options.password.empty() &&
-          kv::Declarations::keeps_password(machine.shards().is_sharded(), node.rules()));
+         (!node.options.password.empty() && machine.shards().is_sharded());
 }
 
 bool must_declare(const Context& node) {
   const NodeId self = node.options.id;
-  if (!kv::has(node.rules(), kv::feature::kDeclaredSettings) ||
-      !node.raft().membership().contains(self))
-    return false;
+  if (!node.raft().membership().contains(self)) return false;
   const kv::StateMachine& machine = node.replica.machine();
   const kv::Declarations& declared = machine.declarations();
   if (!declared.members().empty() && !declared.has_declared(self)) return true;
-  return declared.lines_of(self) != own_lines(node.options, declares_password(node), node.rules());
+  return declared.lines_of(self) != own_lines(node.options, declares_password(node));
 }
 
 std::vector<Drift> find_drift(const Context& node) {

@@ -16,9 +16,8 @@ namespace holdfast::node {
 inline constexpr Duration kTimeToFindLeader = std::chrono::seconds(5);
 
 // Returns the node's configured values for cluster-wide settings, in the form that goes into the
-// Raft log. Settings that are too new for `rules` are omitted.
-kv::Declarations::Lines own_lines(const Options& options, bool with_password,
-                                  std::uint32_t rules = kv::kRules);
+// Raft log.
+kv::Declarations::Lines own_lines(const Options& options, bool with_password);
 // Whether this node must declare its settings, that is, write own_lines() to the log. False if the
 // replicated state has these lines already, or if no member configures any cluster-wide setting.
 bool must_declare(const Context& node);

@@ -178,7 +178,6 @@ kv::MoveStatus move_status(const Context& node) {
           .sending = std::move(sending),
           .room_by_eviction = by_eviction.room,
           .is_sweeping = kv::count_leftovers(keyspace) > 0,
-          .decides_room = kv::has(node.rules(), kv::feature::kMoveRoom),
           .tiered = tiered};
 }
 

@@ -3,9 +3,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
-#include "health/facts.hpp"
 #include "node/exchange/move_status.hpp"
 
 namespace holdfast::node {
@@ -20,14 +20,6 @@ Duration cut_off_after(const Options& options) {
   return std::max<Duration>(std::chrono::seconds(3), 5 * options.replica.raft.election_timeout_max);
 }
 
-// Releases up to 0.6.0 report lost files as a full disk, and name the cause only in their facts.
-wire::Report with_lost_files(wire::Report report) {
-  if (report.is_disk_full != true || report.are_files_lost || !report.health) return report;
-  const auto facts = health::decode_facts(report.health->view());
-  report.are_files_lost = facts && !facts->disk.lost_files.empty();
-  return report;
-}
-
 }  // namespace
 
 void PeerMonitor::introduced(const wire::Hello& hello) {
@@ -35,7 +27,7 @@ void PeerMonitor::introduced(const wire::Hello& hello) {
   has_new_peer_ = true;
   // Treat the hello as a first report. If this node is elected soon, it will need the peer's
   // wall-clock time.
-  receive(hello.from, wire::report_in(hello, node_.as_older_peer(hello.from)));
+  receive(hello.from, {.unix_ms = hello.unix_ms});
 }
 
 void PeerMonitor::heard(NodeId peer, Instant now) {
@@ -45,15 +37,13 @@ void PeerMonitor::heard(NodeId peer, Instant now) {
 }
 
 void PeerMonitor::receive(NodeId peer, const wire::Report& report) {
-  node_.replica.receive(node_.now(), peer, with_lost_files(report));
-  const std::optional<Payload> facts = report.compressed_health
-                                           ? CompressedFacts::decompress(*report.compressed_health)
-                                           : report.health;
+  node_.replica.receive(node_.now(), peer, report);
+  const auto facts = report.health.and_then(CompressedFacts::decompress);
   if (facts) node_.reports[peer].health = *facts;
   if (report.moves) node_.reports[peer].moves = *report.moves;
   if (!report.serving) return;
   node_.reports[peer].serving = report.serving;
-  node_.reports[peer].can_serve = report.can_serve;
+  node_.reports[peer].can_serve = report.can_serve.value_or(false);
   node_.reports[peer].is_suspect = report.is_suspect;
   give_hints();
 }
@@ -101,12 +91,8 @@ void PeerMonitor::check_silence(Instant now) {
                 [&](const auto& peer) { return node_.peers.hello_of(peer.first) == nullptr; });
   // Skip the check if this node was busy or suspended, because messages may be waiting to be read.
   if (now - due_ > kReportInterval) return;
-  for (auto& [peer, known] : node_.reports) {
-    // A peer of an older release sends no reports, and only answers heartbeats. So its silence
-    // means something only if this node is the leader.
-    const bool should_speak = node_.knows_reports(peer) || node_.raft().is_leader();
-    known.is_silent = should_speak && now - known.heard_at > down_after(node_.options);
-  }
+  for (PeerReport& known : node_.reports | std::views::values)
+    known.is_silent = now - known.heard_at > down_after(node_.options);
 }
 
 void PeerMonitor::send_reports(bool is_complete) {
@@ -116,11 +102,7 @@ void PeerMonitor::send_reports(bool is_complete) {
     report.can_serve = sent_can_serve_;
     report.is_suspect = node_.raft().is_suspect();
     report.unix_ms = node_.unix_ms();
-    if (kv::has(node_.rules(), kv::feature::kCompressedFacts)) {
-      report.compressed_health = facts_.compress(node_.facts);
-    } else {
-      report.health = node_.facts;
-    }
+    report.health = facts_.compress(node_.facts);
     if (node_.options.shard_listen) report.moves = own_move_report(node_);
   }
   if (report == wire::Report()) return;
@@ -130,7 +112,7 @@ void PeerMonitor::send_reports(bool is_complete) {
     const auto known = node_.reports.find(member.id);
     if (report.serving)
       report.serving->hears_receiver = known == node_.reports.end() || !known->second.is_silent;
-    node_.add_report(messages, member.id, report);
+    messages.push_back({member.id, report});
   }
   if (!messages.empty()) node_.environment.send(std::move(messages));
 }

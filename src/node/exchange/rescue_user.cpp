@@ -9,8 +9,7 @@ namespace holdfast::node {
 RescueUser::RescueUser(Context& node, frontend::AuditLog& audit)
     : node_(node),
       audit_(audit),
-      topic_(node.own_writes.add(
-          {.needs = kv::feature::kRescueUser, .write_missing = [this] { write_missing(); }})) {}
+      topic_(node.own_writes.add({.write_missing = [this] { write_missing(); }})) {}
 
 void RescueUser::write_missing() {
   const std::string& password = node_.options.rescue_password;

@@ -21,14 +21,11 @@ constexpr Duration kLastingPace = std::chrono::milliseconds(10);
 SubscriberLog::SubscriberLog(Context& node, frontend::Subscriptions& own)
     : node_(node),
       own_(own),
-      topic_(node.own_writes.add(
-          {.needs = kv::feature::kSubscriberCounts, .write_missing = [this] { repair(); }})) {}
+      topic_(node.own_writes.add({.write_missing = [this] { repair(); }})) {}
 
 void SubscriberLog::submit_changes() {
   if (!own_.has_changes()) return;
   auto changes = own_.take_changes();
-  // Older rules can't log subscriber counts. Drop the changes; repair() makes up for them later.
-  if (!kv::has(node_.rules(), kv::feature::kSubscriberCounts)) return;
   if (node_.own_writes.under_way(topic_) == 0) {
     const kv::Subscribers& logged = node_.replica.machine().subscribers();
     std::erase_if(changes, [&](const auto& change) {

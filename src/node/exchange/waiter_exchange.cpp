@@ -61,7 +61,7 @@ void WaiterExchange::pass_on_announcements() {
     waiters_.expect(awaited, elements);
   }
   const auto own = waiters_.take_announcements();
-  if (own.empty() || !kv::has(node_.rules(), kv::feature::kTaggedReport)) return;
+  if (own.empty()) return;
   std::string bytes;
   Writer out(bytes);
   for (const auto& [awaited, elements] : own) {
@@ -71,7 +71,8 @@ void WaiterExchange::pass_on_announcements() {
   }
   const wire::Waiters announcement{false, Payload(std::move(bytes))};
   std::vector<replica::Outgoing> messages;
-  for (const NodeId peer : informed_) node_.add_report(messages, peer, {.waiters = announcement});
+  for (const NodeId peer : informed_)
+    messages.push_back({peer, wire::Report{.waiters = announcement}});
   if (!messages.empty()) node_.environment.send(std::move(messages));
 }
 
@@ -96,10 +97,10 @@ void WaiterExchange::end_turn(Instant now) {
     if (serving == nullptr || !serving->hears_receiver || !node_.is_up(member.id)) {
       informed_.erase(member.id);
     } else if (informed_.insert(member.id).second) {
-      node_.add_report(messages, member.id,
-                       {.waiters = wire::Waiters{true, encode(waiters_.contested_keys())}});
+      const wire::Waiters all{true, encode(waiters_.contested_keys())};
+      messages.push_back({member.id, wire::Report{.waiters = all}});
     } else if (!changed.empty()) {
-      node_.add_report(messages, member.id, {.waiters = wire::Waiters{false, changes}});
+      messages.push_back({member.id, wire::Report{.waiters = wire::Waiters{false, changes}}});
     }
   }
   if (!messages.empty()) node_.environment.send(std::move(messages));

@@ -10,13 +10,8 @@ constexpr Duration kHostCheckInterval = std::chrono::milliseconds(100);
 }  // namespace
 
 Forwarder::Forwarder(Context& node, Channels& channels, Clients& clients,
-                     frontend::Waiters& waiters, const ShardLinks& links, const StoreRules& rules)
-    : node_(node),
-      channels_(channels),
-      clients_(clients),
-      waiters_(waiters),
-      links_(links),
-      rules_(rules) {
+                     frontend::Waiters& waiters, const ShardLinks& links)
+    : node_(node), channels_(channels), clients_(clients), waiters_(waiters), links_(links) {
   const auto dropped = [this](NodeId peer, std::optional<std::uint64_t> stream = {}) {
     if (shard_of(peer)) upstream_of(shard_of(peer)).dropped(peer, stream);
   };

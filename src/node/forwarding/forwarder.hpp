@@ -2,7 +2,7 @@
 
 #include "node/forwarding/listener_mirror.hpp"
 
-#include "node/shards/store_rules.hpp"
+#include "node/shards/shard_links.hpp"
 
 namespace holdfast::node {
 
@@ -10,9 +10,8 @@ namespace holdfast::node {
 class Forwarder final : public frontend::Router {
  public:
   Forwarder(Context& node, Channels& channels, Clients& clients, frontend::Waiters& waiters,
-            const ShardLinks& links, const StoreRules& rules);
+            const ShardLinks& links);
 
-  bool have_all_shards(kv::Feature feature) const override { return rules_.have_all(feature); }
   const kv::SlotMap& owners() const override { return owners_; }
   std::uint64_t owners_version() const override { return owners_version_; }
   std::uint64_t refusals(ShardId shard) const override;
@@ -74,7 +73,6 @@ class Forwarder final : public frontend::Router {
   Clients& clients_;
   frontend::Waiters& waiters_;
   const ShardLinks& links_;
-  const StoreRules& rules_;
   Upstreams upstreams_;
   ShardResults results_{node_, clients_};
   ListenerMirror mirror_{clients_, upstreams_};

@@ -4,6 +4,7 @@
 
 #include "base/overload.hpp"
 #include "base/patience.hpp"
+#include "base/version.hpp"
 #include "frontend/requests/reporting.hpp"
 #include "kv/request/rights.hpp"
 #include "kv/request/transaction.hpp"
@@ -38,18 +39,6 @@ void withhold_forbidden_read(const kv::Users& users, replica::Completion& comple
     completion.reply = std::move(user.error());
     completion.encoded.reset();
   }
-}
-
-// Handles a forwarded request under old rules, which lack the epochs of kv::Forwarders:
-// - A request to open an epoch gets the placeholder kUnloggedEpoch.
-// - For a request with that placeholder or no epoch, returns nullopt, and the caller executes it.
-// - A real epoch means that this node has yet to apply newer rules. The sender is told to retry.
-std::optional<kv::Reply> answer_without_epochs(const kv::Call& call, std::string_view routing) {
-  if (call.words[0] == kv::kOpenForwarding)
-    return kv::Reply::array({kv::Reply::integer(kv::kUnloggedEpoch), kv::Reply::integer(0)});
-  const auto source = kv::Routing::decode(routing).value_or(kv::Routing()).source;
-  if (!source || source->epoch == kv::kUnloggedEpoch) return std::nullopt;
-  return kv::Reply::refused({kv::Refusal::Kind::kOutOfOrder});
 }
 
 kv::Reply needs_new_epoch() {
@@ -106,7 +95,7 @@ void ForwardingHost::attach(NodeId peer, const forwarded::Attach& attach) {
   const std::uint64_t id =
       frontend::kFirstFarClient + (attached_++ % kIds + 1) * Downstream::kClientsMax;
   if (!shard_of(peer) || !serves() || !node_.accepts_clients || streams_.contains(id) ||
-      !(has_epochs() || node_.replica.is_current()))
+      !are_served(node_.rules()))
     return channels_.send(peer, forwarded::Dropped{attach.stream});
   ids_[peer] = id;
   Downstream& stream = streams_.try_emplace(id, peer, attach).first->second;
@@ -119,7 +108,7 @@ void ForwardingHost::attach(NodeId peer, const forwarded::Attach& attach) {
 
 void ForwardingHost::begin_outage() {
   has_outage_ = true;
-  if (!has_epochs() || !state().is_sharded()) return;
+  if (!state().is_sharded()) return;
   for (Downstream& stream : streams_ | std::views::values) interrupt(stream);
   // A node's own request only opens an epoch, which does no harm at any time.
   node_.replica.writes().withdraw_if([](std::uint64_t client) {
@@ -133,7 +122,6 @@ void ForwardingHost::note_silence(NodeId peer) {
 }
 
 void ForwardingHost::interrupt(Downstream& stream) {
-  if (!has_epochs()) return;
   stream.set_interrupted(true);
   channels_.send(stream.peer(), forwarded::Interrupted{stream.stream()});
 }
@@ -149,11 +137,7 @@ void ForwardingHost::receive(std::uint64_t stream, const forwarded::Request& req
   kv::get_command(in, words_);
   if (!in.finished() || words_.empty()) return channels_.reset(streams_.at(stream).peer());
   kv::Call call = kv::parse_logged_call(words_);
-  if (has_epochs()) {
-    call.routing = request.routing;
-  } else if (auto reply = answer_without_epochs(call, request.routing)) {
-    return answer(std::move(*reply));
-  }
+  call.routing = request.routing;
   if (!kv::is_executable(call)) return answer(kv::not_in_force(call.words[0]));
   // The peer sends no write between its request for an epoch and the answer. So the writes behind
   // that request in the stream were sent after the interruption.

@@ -46,7 +46,6 @@ class ForwardingHost final : public FarClients {
     return !node_.is_asking_shards && !node_.shard_refusal &&
            !node_.replica.state_check().may_be_wrong();
   }
-  bool has_epochs() const { return kv::has(node_.rules(), kv::feature::kForwarding); }
   template <class M>
   void on(auto handler);
   void attach(NodeId peer, const forwarded::Attach& attach);

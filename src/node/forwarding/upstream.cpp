@@ -1,6 +1,7 @@
 #include "node/forwarding/upstream.hpp"
 
 #include "base/patience.hpp"
+#include "base/version.hpp"
 #include "config/outage_time.hpp"
 
 namespace holdfast::node {
@@ -101,7 +102,9 @@ NodeId Upstream::choose_host(Instant now, const ShardLinks& links, bool is_wante
     refusals_ = 0;
     if (std::exchange(received_, {}).entry) results_.emplace_back(forwarded::Gap::kMessagesMissed);
   }
-  return !host_ && contact && now >= due_ && channels_.reaches(contact) ? contact : NodeId();
+  if (host_ || !contact || now < due_) return {};
+  // Under older rules, a host of 0.7.0 would not record which writes it has executed.
+  return are_served(links.report_of(contact)->standing.rules) ? contact : NodeId();
 }
 
 // Whether to end the stream, for example because the host is silent or another node now leads.

@@ -61,7 +61,7 @@ void UpstreamRequests::opened(Instant now, const kv::Reply& reply) {
   // This node may have used higher sequence numbers before a restart.
   last_seq_ = std::max(last_seq_, executed);
   for (const Sent& sent : std::exchange(in_doubt_, {})) {
-    const bool may_be_executed = sent.seq <= executed || sent.epoch == kv::kUnloggedEpoch;
+    const bool may_be_executed = sent.seq <= executed;
     finish(sent, may_be_executed);
   }
 }

@@ -14,7 +14,6 @@ namespace holdfast::node {
 //  1. The node asks the shard for a new epoch, and sends nothing else until it has the answer.
 //  2. The shard closes the old epoch, and answers with the last sequence number that it executed.
 //  3. Writes up to that number get UNKNOWN, because their replies are lost. The rest are resent.
-// Under older rules, the shard records no epochs (kv::kUnloggedEpoch), so no write is resent.
 class UpstreamRequests {
  public:
   using Results = std::deque<forwarded::Result>;

@@ -1,6 +1,5 @@
 #include "node/lifecycle/bootstrap.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "storage/restore.hpp"
@@ -31,16 +30,10 @@ bool Bootstrap::has_restored_majority() const {
   return 2 * restored().size() > first_nodes_.size();
 }
 
-bool Bootstrap::all_know(kv::Feature feature) const {
-  return std::ranges::all_of(hellos_,
-                             [&](const auto& node) { return kv::has(node.second.rules, feature); });
-}
-
 replica::Floor Bootstrap::floor() const {
-  if (!has_backup() || !all_know(kv::feature::kRenumbering)) return replica::Floor::kNone;
-  const bool is_short = all_know(kv::feature::kShortNumbers) &&
-                        !storage::asks_for_long_numbers(hellos_.at(founder()).backup);
-  return is_short ? replica::Floor::kShort : replica::Floor::kLong;
+  if (restored().empty()) return replica::Floor::kNone;
+  const bool is_long = storage::asks_for_long_numbers(hellos_.at(founder()).backup);
+  return is_long ? replica::Floor::kLong : replica::Floor::kShort;
 }
 
 NodeId Bootstrap::founder() const {

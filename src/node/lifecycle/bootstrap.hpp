@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/address.hpp"
-#include "kv/core/rules.hpp"
 #include "raft/membership.hpp"
 #include "replica/writes/restored_cluster.hpp"
 #include "wire/messages.hpp"
@@ -29,9 +28,6 @@ class Bootstrap {
   bool is_complete() const { return hellos_.size() == first_nodes_.size(); }
   // Whether the cluster may begin although nodes are missing.
   bool has_restored_majority() const;
-  bool has_backup() const { return !restored().empty(); }
-  // Whether all nodes with a hello know the feature.
-  bool all_know(kv::Feature feature) const;
   replica::Floor floor() const;
   // The node that begins the cluster: the one with the lowest id among those with the backup's
   // data, if there are any, otherwise among all.

@@ -37,18 +37,6 @@ void ClusterFounder::maybe_begin_cluster() {
     return;
   }
   if (bootstrap.founder() != node_.options.id) return;
-  if (bootstrap.has_backup() && !bootstrap.all_know(kv::feature::kRenumbering)) {
-    node_.log(
-        LogLevel::kWarning,
-        "a node runs a version of Holdfast before 0.4.0, so revisions and the numbers of feeds "
-        "go on at those of the backup, and may repeat. To avoid that, upgrade all nodes and "
-        "restore them again");
-  } else if (bootstrap.has_backup() && !bootstrap.all_know(kv::feature::kShortNumbers)) {
-    node_.log(LogLevel::kWarning,
-              "a node runs Holdfast 0.4.0, so revisions get 15 digits or more, and fencing tokens "
-              "that Lua or cjson print may repeat. To avoid that, upgrade all nodes and restore "
-              "them again");
-  }
   const raft::Membership membership =
       bootstrap.membership(replica::new_cluster_id(prng_.next(), bootstrap.floor()));
   node_.log(LogLevel::kInfo, "a new cluster begins: {}", raft::to_string(membership));

@@ -161,7 +161,7 @@ void PutBackWatch::counts_stored(const std::string& error) {
   stored_ = std::move(written);
   std::vector<replica::Outgoing> messages;
   for (const auto& [id, peer] : stored_.peers)
-    node_.add_report(messages, id, {.count = wire::Count{stored_.directory, peer.own}});
+    messages.push_back({id, wire::Report{.count = wire::Count{stored_.directory, peer.own}}});
   node_.send_later(std::move(messages));
 }
 

@@ -20,9 +20,7 @@ kv::Reply still_moving() {
 }  // namespace
 
 HeldRequests::HeldRequests(Context& node, Clients& clients)
-    : node_(node),
-      clients_(clients),
-      topic_(node.own_writes.add({.needs = kv::feature::kShards})) {}
+    : node_(node), clients_(clients), topic_(node.own_writes.add()) {}
 
 // Holds a new write if it could overtake a held request with the same slot or the same client. A
 // script or transaction without declared keys is always held, because it may use any slot. Returns

@@ -38,7 +38,7 @@ bool IndexBrake::is_engaged() const {
   return sent_work_ >= node_.replica.machine().indexer().backlog_work_max();
 }
 
-// An error releases the brake too, because a node of release 0.6.0 does not know the question.
+// An error releases the brake too, because the move has its own timeouts for a target that is down.
 void IndexBrake::ask(ShardId target) {
   if (std::exchange(is_asking_, true)) return;
   const auto release = [this](const ShardCalls::Result& /*result*/) {

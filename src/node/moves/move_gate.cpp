@@ -39,8 +39,7 @@ std::optional<ChunkReceipt> ChunkReceipt::of(const kv::Reply& reply) {
 
 // Queues the incoming chunks of keys (kv::StageMove) for the check of free space. The final
 // message, kv::SealMove, needs no space, but is queued too, so that it can't overtake a chunk.
-MoveGate::MoveGate(Context& node, ShardCalls& calls)
-    : node_(node), topic_(node.own_writes.add({.needs = kv::feature::kShards})) {
+MoveGate::MoveGate(Context& node, ShardCalls& calls) : node_(node), topic_(node.own_writes.add()) {
   for (const std::string_view name : {kv::StageMove::kName, kv::SealMove::kName}) {
     calls.serve(name, [this](kv::Args words, ShardCalls::Answer answer) {
       waiting_.push_back({{words.begin(), words.end()}, std::move(answer)});

@@ -12,7 +12,7 @@ struct ChunkReceipt {
   Duration took = {};  // the time that the target needed to commit and apply the chunk
 
   kv::Reply reply() const;
-  static std::optional<ChunkReceipt> of(const kv::Reply& reply);  // release 0.4.0 sends none
+  static std::optional<ChunkReceipt> of(const kv::Reply& reply);  // nullopt if it is none
 };
 
 // Decides when the chunks of an incoming slot move may enter this shard's log. A chunk is admitted

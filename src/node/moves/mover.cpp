@@ -32,11 +32,7 @@ kv::MovedRevisions moved_revisions(const kv::Keyspace& keyspace) {
 }  // namespace
 
 Mover::Mover(Context& node, const ShardLinks& links, ShardCalls& calls, IndexBrake& brake)
-    : node_(node),
-      links_(links),
-      calls_(calls),
-      brake_(brake),
-      topic_(node.own_writes.add({.needs = kv::feature::kShards})) {}
+    : node_(node), links_(links), calls_(calls), brake_(brake), topic_(node.own_writes.add()) {}
 
 void Mover::end_turn(Instant now) {
   const auto& outgoing = moves().outgoing;

@@ -150,7 +150,7 @@ void Settler::remind(Instant now, const PopReminder& held) {
   const ShardId shard = shard_of(held.node);
   const NodeId receiver =
       shards_.links.report_of(held.node) != nullptr ? held.node : shards_.links.contact_of(shard);
-  if (receiver && channels_.reaches(receiver)) channels_.announce(receiver, held);
+  if (receiver) channels_.announce(receiver, held);
   if (receiver || node_.replica.machine().shards().groups.contains(shard)) {
     give_up_at_.erase(shard);
   } else if (now >= give_up_at_.try_emplace(shard, now + kPatienceWithRemovedShard).first->second) {

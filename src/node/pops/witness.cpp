@@ -38,8 +38,7 @@ Witness::Witness(Context& node, Channels& channels)
 void Witness::tell(std::uint64_t process, const kv::PopNote& note) {
   const PopNoteMessage message{process, note};
   for (const raft::Member& member : node_.raft().membership().members) {
-    if (member.id != node_.options.id && (member.votes || member.voted) &&
-        channels_.reaches(member.id))
+    if (member.id != node_.options.id && (member.votes || member.voted))
       channels_.announce(member.id, message);
   }
 }
@@ -79,7 +78,7 @@ std::optional<kv::PopNote> Witness::inquire(Instant now, std::uint64_t process) 
   bool is_complete = true;
   for (const raft::Member& member : node_.raft().membership().members) {
     if (member.id == node_.options.id || heard.answered.contains(member.id)) continue;
-    if (channels_.reaches(member.id)) channels_.announce(member.id, PopInquiry{process});
+    channels_.announce(member.id, PopInquiry{process});
     if (!have_all_connected || node_.is_up(member.id)) is_complete = false;
   }
   if (!is_complete) return std::nullopt;

@@ -20,15 +20,10 @@ std::string session_id_in(const kv::Reply& reply) {
 }  // namespace
 
 SessionSharing::SessionSharing(Context& node, const ShardLinks& links, ShardCalls& calls)
-    : node_(node),
-      links_(links),
-      calls_(calls),
-      topic_(node.own_writes.add({.needs = kv::feature::kMovedChanges})) {}
+    : node_(node), links_(links), calls_(calls), topic_(node.own_writes.add()) {}
 
 void SessionSharing::share(std::int64_t id, std::uint64_t slots, Done done) {
-  const bool may_replace = kv::has(node_.rules(), kv::feature::kMovedChanges);
-  const Instant last_try_at =
-      may_replace ? node_.now() + node_.options.replica.request_timeout : Instant::min();
+  const Instant last_try_at = node_.now() + node_.options.replica.request_timeout;
   openings_.push_back({kv::Reply::integer(id), std::move(done), last_try_at});
   pass_on(openings_.back(), slots);
 }

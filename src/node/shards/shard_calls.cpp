@@ -10,10 +10,7 @@
 namespace holdfast::node {
 
 ShardCalls::ShardCalls(Context& node, const ShardLinks& links, Questions& questions)
-    : node_(node),
-      links_(links),
-      questions_(questions),
-      topic_(node.own_writes.add({.needs = kv::feature::kShards})) {
+    : node_(node), links_(links), questions_(questions), topic_(node.own_writes.add()) {
   questions.answer_with(Questions::Kind::kForShard, std::bind_front(&ShardCalls::execute, this));
 }
 

@@ -39,12 +39,9 @@ std::string_view explain_stop(kv::StopReason reason) {
 }  // namespace
 
 ShardJudge::ShardJudge(Context& node, const ShardLinks& links)
-    : node_(node),
-      links_(links),
-      topic_(node.own_writes.add({.needs = kv::feature::kShardRecovery, .write_missing = [this] {
-                                    if (suspicion_)
-                                      node_.own_writes.submit(topic_, suspicion_->command());
-                                  }})) {}
+    : node_(node), links_(links), topic_(node.own_writes.add({.write_missing = [this] {
+        if (suspicion_) node_.own_writes.submit(topic_, suspicion_->command());
+      }})) {}
 
 // Decides whether this shard must stop serving. Does nothing until the log is replayed, because a
 // partly replayed state may show a stop that a later entry has ended.

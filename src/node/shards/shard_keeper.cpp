@@ -26,10 +26,7 @@ bool has_forgotten(const ShardReport& source, const kv::Incoming& step) {
 }  // namespace
 
 ShardKeeper::ShardKeeper(Context& node, const ShardLinks& links, ShardCalls& calls)
-    : node_(node),
-      links_(links),
-      calls_(calls),
-      topic_(node.own_writes.add({.needs = kv::feature::kShards})) {}
+    : node_(node), links_(links), calls_(calls), topic_(node.own_writes.add()) {}
 
 void ShardKeeper::end_turn(Instant now) {
   const bool may_begin = has_news_ && !is_in_step_ && now >= paused_until_ &&
@@ -84,7 +81,7 @@ bool ShardKeeper::note_mark(ShardId shard) {
   constexpr std::uint64_t kEntriesMin = 2 * kShardsMax;
   const kv::CommitMark noted = state().recovery.mark_of(shard);
   const kv::CommitMark mark = links_.testimonies().mark_of(state(), shard);
-  if (!kv::has(node_.rules(), kv::feature::kShardRecovery) || !mark.supersedes(noted)) return false;
+  if (!mark.supersedes(noted)) return false;
   const bool is_same_term = mark.cluster == noted.cluster && mark.term == noted.term &&
                             mark.generation == noted.generation;
   if (is_same_term &&
@@ -113,7 +110,7 @@ bool ShardKeeper::copy_catalog(NodeId peer, const ShardReport& report) {
   // shard's. That happens after an upgrade: the first copy omitted the settings that were too new
   // for either shard's rules.
   const bool lacks_settings = shard_of(peer) == kHomeShard &&
-                              kv::has(node_.rules(), kv::feature::kStoreScope) &&
+
                               report.standing.rules == node_.rules() &&
                               report.standing.catalog_version == state().catalog_version &&
                               report.settings != node_.replica.machine().digest_of_settings();

@@ -75,9 +75,7 @@ std::uint64_t ShardLinks::history_of(ShardId shard) const {
 
 kv::CommitMark ShardLinks::own_mark() const {
   const raft::Core& core = node_.raft();
-  if (!core.is_leader() || !kv::has(node_.rules(), kv::feature::kShardRecovery) ||
-      core.log().term_at(core.commit_index()) != core.term())
-    return {};
+  if (!core.is_leader() || core.log().term_at(core.commit_index()) != core.term()) return {};
   return {core.membership().cluster, state().recovery.generation, core.term(), core.commit_index(),
           process_};
 }
@@ -123,7 +121,6 @@ ShardReport ShardLinks::own_report() const {
           .standing = standing(),
           .slots = state().slots,
           .group = own_group(),
-          .published = state().published,
           .keys = machine.keyspace(0).size() - kv::hidden_size(machine.keyspace(0)),
           .memory_bytes = node_.environment.allocated_bytes(),
           .applied = machine.applied_index(),
@@ -239,7 +236,7 @@ void ShardLinks::end_turn(Instant now) {
     const Payload encoded(told_.encoded());
     // A peer without a channel gets a plain wire::Report. For example, a peer whose cluster was
     // replaced has no channel, but needs this report to learn that it was replaced.
-    if (channels_.reaches(peer) && accepts(peer)) {
+    if (accepts(peer)) {
       channels_.announce(peer, ShardReportMessage{encoded.view()});
     } else {
       node_.outbox.push_back({peer, wire::Report{.shard = encoded}});

@@ -2,7 +2,7 @@
 
 namespace holdfast::node {
 
-// This flag says that the report has a clock offset. Release 0.5.0 sent 0 or 1 in its byte.
+// This flag says that the report has a clock offset.
 constexpr std::uint8_t kReportHasOffset = 2;
 
 std::string ShardReport::encoded() const {
@@ -18,7 +18,7 @@ std::string ShardReport::encoded() const {
   out.put(standing.loaded_scripts);
   slots.encode(out);
   out.put_raw(group.encoded());
-  out.put(published);
+  out.put(std::uint64_t{0});  // unused; 0.7.0 expects it
   out.put(keys);
   out.put(memory_bytes);
   out.put(applied);
@@ -56,14 +56,14 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
                      .standing = {in.id<Term>(), in.u8() != 0, in.id<NodeId>(), in.u8() != 0,
                                   in.u64(), in.u64(), in.u64()},
                      .slots = kv::SlotMap::decode(in),
-                     .group = kv::ShardGroup::decode(in),
-                     .published = in.u64(),
-                     .keys = in.u64(),
-                     .memory_bytes = in.u64(),
-                     .applied = in.id<Index>(),
-                     .unix_ms = in.u64(),
-                     .moves = kv::MoveStatus::decode(in),
-                     .process = in.u64()};
+                     .group = kv::ShardGroup::decode(in)};
+  in.u64();
+  report.keys = in.u64();
+  report.memory_bytes = in.u64();
+  report.applied = in.id<Index>();
+  report.unix_ms = in.u64();
+  report.moves = kv::MoveStatus::decode(in);
+  report.process = in.u64();
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     report.learners.push_back(
         {in.id<NodeId>(), "", std::string(in.bytes()), std::string(in.bytes())});
@@ -81,7 +81,7 @@ std::optional<ShardReport> ShardReport::decode(std::string_view bytes) {
   report.testimony = Testimony::decode(in.bytes());
   report.settings = in.u64();
   report.health = in.bytes();
-  if (!in.at_end()) report.standing.rules_known = in.u32();
+  report.standing.rules_known = in.u32();
   if (has_offset) report.clock_offset_ms = in.u64();
   if (!in.at_end()) report.moves.tiered = kv::TieredStatus::decode(in);
   return in.ok() ? std::optional(std::move(report)) : std::nullopt;

@@ -23,9 +23,8 @@ struct ShardReport {
     std::uint64_t script_flushes = 0;
     std::uint64_t loaded_scripts = 0;  // a digest of the loaded scripts
     std::uint32_t rules = 0;           // the rules version that the shard currently uses
-    // The newest version of the rules that all members know. Release 0.5.0 does not send it.
-    std::uint32_t rules_known = 0;
-    bool is_ready = true;  // the sender has replayed its log
+    std::uint32_t rules_known = 0;     // the newest version that all its members know
+    bool is_ready = true;              // the sender has replayed its log
     // The sender does not serve yet, because its shard still asks the other shards whether its data
     // is outdated; see ShardGate.
     bool is_asking = false;
@@ -38,9 +37,7 @@ struct ShardReport {
   Standing standing = {};
   kv::SlotMap slots = {};
   kv::ShardGroup group = {};  // the voters
-  // The count of the shard's store-wide Pub/Sub messages. Only releases up to 0.5.0 use it.
-  std::uint64_t published = 0;
-  std::uint64_t keys = 0;  // the number of keys in database 0, the only sharded one
+  std::uint64_t keys = 0;     // the number of keys in database 0, the only sharded one
   std::uint64_t memory_bytes = 0;
   Index applied = {};
   std::uint64_t unix_ms = 0;

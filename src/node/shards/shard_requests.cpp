@@ -48,8 +48,7 @@ bool ShardRequests::take_write(replica::RequestKey key, const kv::Call& call) {
                                  (kv::same_word(call.args[1], "close") ||
                                   (kv::same_word(call.args[1], "open") && call.args.size() == 2));
   const bool asks_all = reach == kv::Reach::kSessions && !kv::same_word(call.args[1], "open") &&
-                        !call.limits.is_for_shard &&
-                        kv::has(node_.rules(), kv::feature::kStoreScope);
+                        !call.limits.is_for_shard;
   if (reach != kv::Reach::kCatalog && reach != kv::Reach::kScripts && !is_shared_session &&
       !asks_all)
     return false;

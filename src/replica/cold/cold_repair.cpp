@@ -66,7 +66,6 @@ void ColdRepair::ask_for_next() {
   if (next == damaged_.end()) next = damaged_.begin();
   const auto& [key, summary] = *next;
   last_asked_ = key;
-  if (!kv::has(machine_.rules(), kv::feature::kTiering)) return;
   const wire::ValueRequest request{Payload(key), summary.digest, summary.weight, summary.count,
                                    std::to_underlying(kv::Type{summary.type})};
   for (const raft::Member& member : core_.membership().members) {

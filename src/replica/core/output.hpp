@@ -64,8 +64,7 @@ struct FailedScriptCall {
 // A request that this process has put into the log, and whose scripts have called audited commands.
 struct AuditedScript {
   std::string user;
-  std::string address;       // empty if the log does not have it
-  std::uint64_t client = 0;  // zero if no client waits for the reply any more
+  std::string address;
   kv::AuditedCalls calls;
 };
 

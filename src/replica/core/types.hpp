@@ -239,9 +239,6 @@ struct Status {
   // node knows them.
   std::uint32_t rules = 1;
   std::uint32_t rules_known = 1;
-  // Those that writes can rely on: all members know them, so the leader is about to put them in
-  // force, if it has not done so.
-  std::uint32_t rules_for_writes = 1;
   std::string key_events = {};  // the setting notify-keyspace-events
   kv::RequestLimits request_limits = {};
   Index snapshot_index;

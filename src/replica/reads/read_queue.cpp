@@ -164,8 +164,7 @@ void ReadQueue::answer(const kv::StateMachine& state, bool notes_keys) {
 void ReadQueue::answer(Group& group, const kv::StateMachine& state) {
   CHECK(group.index && group.index <= state.applied_index());
   if (completions_.empty()) completions_.reserve(group.reads.size());
-  const bool is_any_due = kv::has(state.rules(), kv::feature::kPacedExpiry) &&
-                          state.next_expiry_ms().value_or(UINT64_MAX) <= group.time_ms;
+  const bool is_any_due = state.next_expiry_ms().value_or(UINT64_MAX) <= group.time_ms;
   std::vector<std::string_view> keys;
   std::uint32_t database = 0;  // that of the last read; most clients use the same one
   for (std::size_t i = 0; i < group.reads.size(); ++i) {

@@ -29,8 +29,7 @@ std::optional<EntryView> get_entry_view(Reader& in);
 //   1. the id of the cluster, as 16 hexadecimal digits
 //   2. the first entry that this node's log has
 //   3. the last entry that this node knows to be committed
-//   4. the cluster time of the last write or linearizable read on this node, in milliseconds.
-//      Releases before 0.4.0 send the later of that time and the wall-clock time
+//   4. the cluster time of the last write or linearizable read on this node, in milliseconds
 //   5. the entries from the wanted one on: about kReplyBytes, but at least one entry. They may be
 //      split over several strings, which the client concatenates. There are none if the wanted
 //      index is outside the range given by items 2 and 3.

@@ -48,11 +48,7 @@ bool SnapshotMaker::is_due(Instant now, const raft::Core& core,
   }
   if (machine.applied_index() <= core.snapshot().index) return false;
   if (!waiting_.empty()) return true;
-  // A node without cold files loads a snapshot from before feature::kTiering wholly into memory, so
-  // such a snapshot is replaced. That can wait while the disk is full.
-  const bool is_outdated = machine.tiering().is_on && !is_disk_full_ && core.snapshot().index &&
-                           !kv::has(saved_rules_, kv::feature::kTiering);
-  return now >= not_before_ && (is_outdated || has_outgrown(machine, 1));
+  return now >= not_before_ && has_outgrown(machine, 1);
 }
 
 // Whether the log has more than `times` the bytes or the work that make a snapshot due.
@@ -177,9 +173,7 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
                           std::vector<SnapshotJob>& jobs) {
   CHECK(!making_);
   making_ = core.meta_at(machine.applied_index());
-  if (kv::has(machine.rules(), kv::feature::kSnapshotTerms)) {
-    making_->terms = core.terms_until(machine.applied_index());
-  }
+  making_->terms = core.terms_until(machine.applied_index());
   is_copied_ = false;
   copied_bytes_ = 0;
   unwritten_bytes_ = 0;
@@ -188,7 +182,6 @@ void SnapshotMaker::begin(const raft::Core& core, kv::StateMachine& machine,
   work_at_begin_ = std::exchange(work_, 0);
   changes_at_begin_ = machine.change_count();
   state_bytes_at_begin_ = machine.state_bytes();
-  rules_at_begin_ = machine.rules();
   number_ = prng_.next();
   for (Waiting& waiting : waiting_) waiting.has_begun = true;
   // The file will replace the log up to its last entry, so the two must agree.
@@ -215,7 +208,6 @@ Index SnapshotMaker::on(const result::SnapshotMade& made) {
     making_.reset();
     saved_changes_ = changes_at_begin_;
     saved_state_bytes_ = state_bytes_at_begin_;
-    saved_rules_ = rules_at_begin_;
     replaces_ = false;
     complete_if(true, kv::Reply::ok());
   }

@@ -39,8 +39,7 @@ class SnapshotMaker {
         prng_(nonce),
         turns_(config.raft.id),
         limits_(config),
-        saved_state_bytes_(saved.state_bytes()),
-        saved_rules_(saved.rules()) {}
+        saved_state_bytes_(saved.state_bytes()) {}
 
   SnapshotTurns& turns() { return turns_; }
   LogLimits& limits() { return limits_; }
@@ -67,8 +66,6 @@ class SnapshotMaker {
             std::vector<SnapshotJob>& jobs);
   // Stops making a snapshot, because a received one has replaced the state with one of this size.
   void abandon(std::size_t state_bytes, std::vector<SnapshotJob>& jobs);
-  // Records the rules of a received snapshot.
-  void set_saved_rules(std::uint32_t rules) { saved_rules_ = rules; }
 
   // The results of the jobs. They are ignored if the snapshot was abandoned meanwhile.
   void on(const result::ChunkAdded& added) {
@@ -124,7 +121,6 @@ class SnapshotMaker {
   LogLimits limits_;
   SlowSyncWatch slow_syncs_;
   std::size_t saved_state_bytes_;  // in the newest snapshot
-  std::uint32_t saved_rules_;      // of the same snapshot
   bool is_disk_full_ = false;
   bool are_files_lost_ = false;
   std::uint64_t replaced_bytes_ = 0;
@@ -137,7 +133,6 @@ class SnapshotMaker {
   std::uint64_t work_at_begin_ = 0;     // the same for work_
   std::uint64_t changes_at_begin_ = 0;  // StateMachine::change_count() when it began
   std::size_t state_bytes_at_begin_ = 0;
-  std::uint32_t rules_at_begin_ = 0;
   std::uint64_t saved_changes_ = 0;
   bool is_copied_ = false;           // there are jobs for all of its chunks
   std::size_t copied_bytes_ = 0;     // of its chunks so far

@@ -17,8 +17,8 @@ namespace holdfast::replica {
 // begins once it is among the first (voters - 1) / 2 in the queue: one of three voters, or two of
 // five.
 //
-// No guarantee depends on the order. A node that is down or runs an older version has no place, and
-// SnapshotMaker limits the wait for a slow one.
+// No guarantee depends on the order. A node that is down has no place, and SnapshotMaker limits
+// the wait for a slow one.
 class SnapshotTurns {
  public:
   static constexpr std::uint64_t kMaking = 0;

@@ -322,7 +322,6 @@ bool Snapshots::install(Instant now, result::LoadedSnapshot& loaded) {
   CHECK(loaded.state.applied_index() == loaded.meta.last.index);
   CHECK(loaded.state.applied_index() >= machine_.applied_index());
   maker_.abandon(loaded.state.state_bytes(), output_.snapshot_jobs);
-  maker_.set_saved_rules(loaded.state.rules());
   keys_ = Keys::kPresent;
   // With stubs, the worker keeps only the newest snapshot, and so has deleted the core's.
   if (loaded.has_cooled || (!is_newer && loaded.state.tiering().is_on)) maker_.replace();

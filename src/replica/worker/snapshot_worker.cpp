@@ -196,7 +196,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::AbandonReceive&) {
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::FinishReceive& finish) {
   if (!store_.is_receiving()) return std::nullopt;
-  StateLoader loader(limits_, cold_loading(checked_meta_, finish.memory_bytes_max));
+  StateLoader loader(limits_, cold_loading(finish.memory_bytes_max));
   auto received =
       store_.finish_receive([&](std::string_view chunk) { return loader.add(chunk); },
                             [&](const raft::SnapshotMeta& meta) { return loader.finish(meta); });
@@ -281,16 +281,10 @@ SnapshotWorker::Outcome SnapshotWorker::give_up_receiving(const std::string& rea
   return result::ReceiveFailed{receiving_, reason};
 }
 
-// Cold files prevent a downgrade. So a node without cold files does not cool a snapshot whose rules
-// predate data tiering. A restored backup is the exception, because it may not fit into memory.
-kv::ColdLoading SnapshotWorker::cold_loading(const raft::SnapshotMeta& meta,
-                                             std::uint64_t memory_bytes_max) {
-  const bool is_backup = meta.membership.members.empty();
-  const bool allows_downgrade = !is_backup && cold_.files().empty();
+kv::ColdLoading SnapshotWorker::cold_loading(std::uint64_t memory_bytes_max) {
   return {.storage = &cold_,
           .memory_bytes_max = memory_bytes_max,
-          .cools_without_tiering = cold_options_.cools_without_tiering,
-          .cools_under_old_rules = cold_options_.cools_without_tiering && !allows_downgrade};
+          .cools_without_tiering = cold_options_.cools_without_tiering};
 }
 
 std::expected<std::optional<result::LoadedSnapshot>, storage::StorageError>
@@ -302,7 +296,7 @@ SnapshotWorker::load_newest() {
     return std::nullopt;
   }
   const bool had_files = !cold_.files().empty();
-  StateLoader loader(limits_, cold_loading(newest->meta, cold_options_.memory_bytes_max));
+  StateLoader loader(limits_, cold_loading(cold_options_.memory_bytes_max));
   auto header = storage::read_snapshot(*disk_, newest->path,
                                        [&](std::string_view chunk) { return loader.add(chunk); });
   if (loader.is_newer) return std::unexpected(needs_newer_version(newest->path));

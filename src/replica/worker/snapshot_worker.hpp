@@ -81,7 +81,7 @@ class SnapshotWorker {
   Outcome on(const job::Free&) { return std::nullopt; }
   Outcome on(const job::ReturnMemory&) { return std::nullopt; }  // see server::SnapshotThread
 
-  kv::ColdLoading cold_loading(const raft::SnapshotMeta& meta, std::uint64_t memory_bytes_max);
+  kv::ColdLoading cold_loading(std::uint64_t memory_bytes_max);
   storage::IoResult<void> add_with_values(const job::AddChunk& add);
   std::expected<std::string, std::string> read_backup(const storage::Snapshot& snapshot,
                                                       Tiered& tiered, const FetchRequest& wanted);

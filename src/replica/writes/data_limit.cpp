@@ -87,8 +87,7 @@ kv::MemoryBudget DataLimit::current_budget(std::uint64_t heap_bytes) const {
   // The data must still fit after a node loads it from a snapshot. It may need more heap then,
   // because copies of a key no longer share their memory. So count at least machine_.memory(),
   // which estimates the size without sharing.
-  if (limits_.heap_bytes_max != 0 && kv::has(machine_.rules(), kv::feature::kStateMemory))
-    heap_bytes = std::max(heap_bytes, machine_.memory());
+  if (limits_.heap_bytes_max != 0) heap_bytes = std::max(heap_bytes, machine_.memory());
   heap_bytes = pinned_part_of(heap_bytes);  // values may still be cold after tiering has ended
   const std::uint64_t footprint = machine_.footprint();
   const auto footprint_at = [&](std::uint64_t limit, std::uint64_t used) {

@@ -90,8 +90,7 @@ class OwnResults final : public kv::ApplyEvents {
   void audited(const kv::Origin& origin, std::string_view user, std::string_view address,
                const kv::AuditedCalls& calls) override {
     if (origin.source != self_ || origin.epoch != writes_.epoch()) return;
-    output_.audited_scripts.push_back(
-        {std::string(user), std::string(address), client_of(origin), calls});
+    output_.audited_scripts.push_back({std::string(user), std::string(address), calls});
   }
   void published(const kv::Origin& origin, const kv::Message& message) override {
     add(client_of(origin),

@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/overload.hpp"
+#include "base/version.hpp"
 #include "kv/request/transaction.hpp"
 #include "replica/writes/restored_cluster.hpp"
 
@@ -134,7 +135,7 @@ Instant Proposer::expiry_deadline(Instant now) {
   const Instant due =
       now + std::chrono::milliseconds(std::min(std::max(*next, time) - time, kLongest));
   const bool has_backlog = *next <= machine_.cluster_time_ms();
-  if (has_backlog || !kv::has(machine_.rules(), kv::feature::kPacedExpiry)) return due;
+  if (has_backlog) return due;
   return std::max(due, proposed_at_ + kExpiryPause);
 }
 
@@ -145,21 +146,17 @@ std::string Proposer::entry_header(Instant now) {
   return header;
 }
 
-// Each leader of a restored cluster begins with this batch, until one of them has committed it. The
-// founder has made sure that the members know it. These entries leave the time as it is, so that no
-// key expires while the feeds still have their old numbers.
+// Each leader of a restored cluster begins with this batch, until one of them has committed it.
+// These entries leave the time as it is, so that no key expires while the feeds still have their
+// old numbers.
 void Proposer::maybe_renumber(Instant now) {
   const std::uint64_t cluster = core_.membership().cluster;
   if (last_proposed_ || !is_restored_cluster(cluster) || machine_.renumbered_cluster() == cluster) {
     return;
   }
-  if (!kv::has(config_.rules, kv::feature::kRenumbering)) return;
-  const bool is_short = cluster % kv::kShortNumbersIdFactor == 0 &&
-                        kv::has(config_.rules, kv::feature::kShortNumbers);
-  const kv::Feature needed = is_short ? kv::feature::kShortNumbers : kv::feature::kRenumbering;
   const std::uint64_t unix_ms = clock_.read_unix_ms(now, machine_.cluster_time_ms());
   for (const kv::Batch& batch :
-       {kv::Batch(kv::RaiseRules{needed.since}), kv::Batch(kv::Renumber{cluster, unix_ms})}) {
+       {kv::Batch(kv::RaiseRules{kOldestServedRules}), kv::Batch(kv::Renumber{cluster, unix_ms})}) {
     std::string payload;
     Writer writer(payload);
     kv::put_entry_header({.cluster_ms = machine_.cluster_time_ms()}, writer);

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
+#include "base/version.hpp"
 #include "replica/members/disk_space.hpp"
 #include "replica/time/cluster_clock.hpp"
 #include "replica/writes/entry_times.hpp"
@@ -35,8 +37,11 @@ class Proposer {
   // the protocol, a line is added to `trace`.
   void receive(NodeId from, const wire::Forward& forward, std::vector<std::string>& trace);
   // All members know this version of the rules; see kv::kRules. step() proposes to raise the rules
-  // to it if older ones are in force.
-  void set_known_rules(std::uint32_t version) { known_rules_ = version; }
+  // to it if older ones are in force. Every peer that a node accepts knows kOldestServedRules, so
+  // those need only a quorum.
+  void set_known_rules(std::uint32_t version) {
+    known_rules_ = std::max(version, kOldestServedRules);
+  }
   std::uint32_t known_rules() const { return known_rules_; }
   void set_peers_listen(bool listen) { peers_listen_ = listen; }  // see PeerHints
   // step() proposes this offset of the cluster time, unless the leadership ends first.
@@ -84,7 +89,7 @@ class Proposer {
   Term term_;            // as of the last notice_leader()
   Index last_proposed_;  // zero: none in this leadership
   Instant proposed_at_;  // of that entry
-  std::uint32_t known_rules_ = 0;
+  std::uint32_t known_rules_ = kOldestServedRules;
   Index rules_proposed_at_;  // the last entry that raises the rules; zero: none in this leadership
   Instant gather_until_;  // after the last entry, while a nearby majority may still acknowledge it
   bool is_awaited_ = false;

@@ -52,8 +52,7 @@ kv::Reply withdrawn_reply() {
                            "its leader; the command was not executed"});
 }
 
-std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::Call& call,
-                                         bool names_user) {
+std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::Call& call) {
   if (withdrawn_.contains(key.client)) return withdrawn_reply();
   const kv::LoggedWords logged(call);
   const kv::Args args = logged.words();
@@ -71,7 +70,6 @@ std::optional<kv::Reply> WriteQueue::add(Instant now, RequestKey key, const kv::
   Write& write = waiting_.emplace_back();
   write.key = key;
   write.deadline = now + config_.request_timeout;
-  write.names_user = names_user;
   write.arrival = ++arrivals_;
   write.is_blocking = call.has(kv::flag::kBlocking);
   if (write.is_blocking) blocking_[key] = write.arrival;
@@ -154,7 +152,7 @@ std::string WriteQueue::next_batch(Instant now, std::size_t room) {
   std::string batch;
   Writer writer(batch);
   if (renumbering_) {
-    if (waiting_since_) return batch;
+    if (waiting_since_ || holds_epoch_) return batch;
     batch.resize(room);
     waiting_since_ = now;
     kv::put_batch(kv::OpenEpoch{.source = self_, .nonce = nonce_}, writer);
@@ -185,31 +183,25 @@ Payload WriteQueue::next_entry(Instant now, std::string entry_header) {
 void WriteQueue::begin_batch(Instant now, Commands commands, Writer& out) {
   CHECK(epoch_ && !renumbering_ && sent_ <= numbered_.size());
   if (!waiting_since_) waiting_since_ = now;
-  const Write& first = sent_ < numbered_.size() ? numbered_[sent_] : waiting_.front();
-  kv::MemoryBudget memory = memory_;
-  if (!kv::has(rules_, kv::feature::kRequestMemory)) memory.request_bytes_max = 0;
-  const bool has_budget = kv::has(rules_, kv::feature::kMemoryBudget) && first.names_user;
   kv::put_batch_head({.source = self_,
                       .epoch = epoch_,
                       .first_seq = first_seq_ + sent_,
                       .value_bytes_max = config_.value_bytes_max,
                       .count = commands.count,
                       .commands = {},
-                      .memory = has_budget ? std::optional(memory) : std::nullopt},
+                      .memory = memory_},
                      commands.bytes, out);
 }
 
 WriteQueue::Commands WriteQueue::next_commands() const {
   Commands next;
   std::size_t sent_bytes = sent_bytes_;
-  bool names_user = false;
   for (std::size_t i = sent_; i < size() && sent_bytes < config_.window_bytes; ++i) {
     const bool is_new = i >= numbered_.size();
     const Write& write = is_new ? waiting_[i - numbered_.size()] : numbered_[i];
     if (write.arrival >= held_from_) break;
     const bool is_full = next.bytes + write.command.size() > config_.batch_bytes_max;
-    if (next.count == 0) names_user = write.names_user;
-    if (next.count > 0 && (is_full || write.names_user != names_user)) break;
+    if (next.count > 0 && is_full) break;
     ++next.count;
     next.bytes += write.command.size();
     sent_bytes += cost(write);

@@ -44,12 +44,11 @@ class WriteQueue {
   WriteQueue(NodeId self, std::uint64_t nonce, const Config& config)
       : self_(self), nonce_(nonce), config_(config), resend_after_(config.resend_interval) {}
 
-  // Returns an error reply if the command or the queue is too large. `names_user`: the command has
-  // a kv::Sender, or its user is `default`.
-  std::optional<kv::Reply> add(Instant now, RequestKey key, const kv::Call& call,
-                               bool names_user = true);
-  // These are for the next batches; see kv::CommandBatch::memory.
-  void set_rules(std::uint32_t rules) { rules_ = rules; }
+  // Returns an error reply if the command or the queue is too large.
+  std::optional<kv::Reply> add(Instant now, RequestKey key, const kv::Call& call);
+  // While this is set, no epoch is requested. So a node that has just started sends no write.
+  void hold_epoch(bool holds) { holds_epoch_ = holds; }
+  // This is for the next batches; see kv::CommandBatch::memory.
   void set_memory_budget(const kv::MemoryBudget& budget) { memory_ = budget; }
   // Replaces a blocking command by a write that changes nothing and replies with null. If it was
   // sent already, the leader may have either of the two. Both have the same number, so replicas
@@ -127,7 +126,6 @@ class WriteQueue {
     Instant deadline;
     Instant sent = {};
     std::uint64_t arrival = 0;  // rises along numbered_ and then along waiting_
-    bool names_user = false;
     bool is_blocking = false;
     bool is_answered = false;
     bool is_withdrawn = false;
@@ -162,10 +160,11 @@ class WriteQueue {
   std::uint64_t nonce_;
   const Config& config_;
 
-  std::deque<Write> numbered_;     // sent at least once in this epoch
-  std::deque<Write> waiting_;      // not sent in this epoch yet
-  std::size_t bytes_ = 0;          // cost() of all writes
-  Index epoch_;                    // zero before the first one is open
+  std::deque<Write> numbered_;  // sent at least once in this epoch
+  std::deque<Write> waiting_;   // not sent in this epoch yet
+  std::size_t bytes_ = 0;       // cost() of all writes
+  Index epoch_;                 // zero before the first one is open
+  bool holds_epoch_ = false;
   bool renumbering_ = true;        // waits for a new epoch; no writes are sent until it is open
   std::uint64_t first_seq_ = 1;    // sequence number of numbered_.front()
   std::size_t given_up_ = 0;       // this many at the front of numbered_ got the reply UNKNOWN
@@ -182,7 +181,6 @@ class WriteQueue {
   DeadlineExtension extension_;
   Instant executing_since_;  // by Config::stopwatch
   Instant applied_at_;       // when the last write was applied
-  std::uint32_t rules_ = kv::kFirstRules;
   kv::MemoryBudget memory_;
   Duration resend_after_;
   // Since when the leader has not answered. Nothing if no answer is awaited.

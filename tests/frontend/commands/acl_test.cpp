@@ -32,8 +32,6 @@ replica::Timings timings_of(const Words& command) {
 // A client of a node that executes ACL SETUSER and ACL DELUSER.
 class Acl : public testing::Test {
  protected:
-  Acl() { client_.node.fake_status.rules_for_writes = kv::kRules; }
-
   // Changes a user as a client of another node might do.
   void set_user(const std::string& name, const Words& rules) {
     Words words{std::string(kv::kSetUser), name, "nopass"};
@@ -123,9 +121,7 @@ TEST_F(Acl, RulesForWhatOnlyRedisHas_AreKeptAndChangeNothingElse) {
   EXPECT_EQ(send("ACL DRYRUN ann CLUSTER INFO"), "+OK\r\n");
 }
 
-// The replicas get no rule that they don't know, so this also works during an upgrade.
 TEST_F(Acl, LinesThatRedisAndValkeyList_AreTaken) {
-  client_.node.fake_status.rules_for_writes = kv::feature::kCategoriesInAcl.since;
   const std::vector<std::pair<std::string, std::string>> cases{
       {"~* &* alldbs +@all", "~* &* +@all"},
       {"%R~a resetchannels alldbs -@all +@json (~b resetchannels alldbs -@all +get)",
@@ -147,12 +143,6 @@ TEST_F(Acl, RuleThatLimitsTheDatabases_IsRefusedBecauseTheUserWouldGetAll) {
                 HasSubstr("can't limit a user to some databases"));
   }
   EXPECT_EQ(users().find("ann"), nullptr);
-}
-
-TEST_F(Acl, MissingCategory_IsRefusedWhileOlderReplicasWouldRefuseIt) {
-  client_.node.fake_status.rules_for_writes = kv::feature::kCategoriesInAcl.since - 1;
-  EXPECT_THAT(send("ACL SETUSER ann -@json"), HasSubstr("Unknown command or category"));
-  EXPECT_EQ(send("ACL SETUSER ann +@all -migrate"), "+OK\r\n");
 }
 
 TEST_F(Acl, GetUser_DescribesAllSelectors) {
@@ -332,7 +322,6 @@ TEST(AclOfANodeWithAPassword, DefaultKeepsItUntilItIsRemoved) {
   Settings settings;
   settings.password = "old";
   Client client(settings);
-  client.node.fake_status.rules_for_writes = kv::kRules;
   client.call({"AUTH", "old"});
   EXPECT_THAT(client.call({"ACL", "LIST"}), HasSubstr("on #" + password_hash("old") + " ~* &*"));
   client.call({"ACL", "SETUSER", "default", ">new"});
@@ -391,12 +380,6 @@ TEST_F(Acl, GenPass_ReturnsAsManyBitsAsAskedFor) {
     EXPECT_THAT(send("ACL GENPASS " + std::string(bits)),
                 StartsWith("-ERR ACL GENPASS argument must be the number of bits"));
   }
-}
-
-TEST_F(Acl, OlderNodesInTheCluster_UsersCannotBeChanged) {
-  client_.node.fake_status.rules_for_writes = kv::feature::kUsers.since - 1;
-  EXPECT_THAT(send("ACL SETUSER ann on"), HasSubstr("as soon as all nodes run a version"));
-  EXPECT_THAT(send("ACL DELUSER ann"), HasSubstr("as soon as all nodes run a version"));
 }
 
 TEST_F(Acl, ConsumerThatIsNamedLikeTheKeyword_HidesNoKey) {

@@ -323,20 +323,15 @@ TEST(Help, EveryContainer_ListsItsSubcommands) {
             "-ERR wrong number of arguments for 'latency|help' command\r\n");
 }
 
-TEST(Module, IsNamed_OnlyWhenAllNodesHaveItsCommands) {
-  for (const bool is_upgraded : {false, true}) {
-    Client client;
-    client.node.fake_status.rules_for_writes =
-        kv::feature::kDocuments.since - (is_upgraded ? 0 : 1);
-    for (const std::string& reply : {client.call({"MODULE", "LIST"}), client.call({"HELLO"}),
-                                     client.call({"INFO", "modules"})}) {
-      for (const char* word : {"ReJSON", "bf", "search", "80000"})
-        EXPECT_EQ(reply.contains(word), is_upgraded) << word << " in " << reply;
-    }
-    EXPECT_EQ(client.call({"COMMAND", "INFO", "json.get"}).contains("@json"), is_upgraded);
-    EXPECT_EQ(client.call({"COMMAND", "LIST", "FILTERBY", "MODULE", "bf"}).contains("bf.add"),
-              is_upgraded);
+TEST(Module, BuiltInOnes_AreNamedWithTheirCommands) {
+  Client client;
+  for (const std::string& reply : {client.call({"MODULE", "LIST"}), client.call({"HELLO"}),
+                                   client.call({"INFO", "modules"})}) {
+    for (const char* word : {"ReJSON", "bf", "search", "80000"})
+      EXPECT_THAT(reply, HasSubstr(word));
   }
+  EXPECT_THAT(client.call({"COMMAND", "INFO", "json.get"}), HasSubstr("@json"));
+  EXPECT_THAT(client.call({"COMMAND", "LIST", "FILTERBY", "MODULE", "bf"}), HasSubstr("bf.add"));
 }
 
 TEST(Config, OptionWithoutEffect_AcceptsAndShowsEveryValidValue) {
