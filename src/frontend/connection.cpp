@@ -45,8 +45,7 @@ kv::Call call_of(const replica::Completion& completion, const ReplyQueue::Purpos
     words = views(subscribe->words);
     return {.words = words, .row = &subscribe->command->spec, .args = words};
   }
-  Reader in(completion.timings.command.view());
-  kv::get_command(in, words);
+  words = kv::decoded_command(completion.timings.command.view());
   return words.empty() ? kv::Call() : kv::parse_logged_call(words);
 }
 
@@ -448,19 +447,15 @@ bool Connection::may_parse() const {
 
 Verdict Connection::run_command(ClientCall& call) {
   leave_cluster_mode(c_);
-  if (must_queue(c_, call)) return gates_.run<calls::kQueued>(call, [&] { return enqueue(call); });
+  if (must_queue(c_, call))
+    return gates_.run<calls::kQueued>(call, [&] { return queue(c_, call); });
   if (call.is_on_data() && !call.is_exec_in_once())
     return gates_.run<calls::kData>(call, [&] { return data_.run(call); });
-  if (call.is(LocalKind::kExec) || call.is_exec_in_once())
+  if (call.executes_transaction())
     return gates_.run<calls::kExec>(call, [&] { return run_transaction(call); });
   if (call.is(LocalKind::kWatch))
     return gates_.run<calls::kWatch>(call, [&] { return data_.run_watch(call.args); });
   return gates_.run<calls::kLocal>(call, [&] { return run_local(call); });
-}
-
-Verdict Connection::enqueue(const ClientCall& call) {
-  queue(c_, call);
-  return Verdict::done();
 }
 
 Verdict Connection::run_transaction(const ClientCall& call) {
@@ -471,11 +466,10 @@ Verdict Connection::run_transaction(const ClientCall& call) {
 
 Verdict Connection::run_local(const ClientCall& call) {
   const LocalCommand& command = *call.local;
+  if (call.is(LocalKind::kSubscribe)) return subscriber_.run(command, call.args);
   const bool is_alone = call.is(LocalKind::kAsksPeers) && peers_to_ask(c_.services).empty();
   if (call.is(LocalKind::kWait)) {
     blocked_.begin(command, call.args);
-  } else if (call.is(LocalKind::kSubscribe)) {
-    subscriber_.run(command, call.args);
   } else if (command.submit != nullptr && !is_alone) {
     c_.submit_local(command, call.args);
   } else {

@@ -190,7 +190,6 @@ class Connection {
   void follow_shards();
   bool may_parse() const;
   Verdict run_command(ClientCall& call);
-  Verdict enqueue(const ClientCall& call);
   Verdict run_local(const ClientCall& call);
   Verdict run_transaction(const ClientCall& call);
   void take_replies();

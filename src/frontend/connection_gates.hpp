@@ -4,6 +4,7 @@
 
 #include "frontend/requests/close_order.hpp"
 #include "frontend/requests/gates.hpp"
+#include "frontend/requests/index_requests.hpp"
 #include "frontend/requests/indexed_writes.hpp"
 #include "frontend/requests/producer.hpp"
 
@@ -27,15 +28,15 @@ inline auto make_gates(const GateParts& parts) {
       OverlapGate(node.machine, c.client.transaction, c.earlier, parts.subscriber),
       OperatorGate(Refusals(c)),
       PauseGate(node, c.client, c.parser, c.now),
-      ConfirmedLoginGate(c.client, parts.login),
-      ValidityGate(Refusals(c)),
+      parts.login,
+      ValidityGate(c),
       LocalOrderGate(c.earlier, c.executor),
       LoginDelayGate(node.shared.login_delays, c.client, c.now),
       NewestUsersGate(parts.login),
       ElectionGate(node.cluster),
       PopGate(node.shared.pops, Refusals(c)),
       parts.close_order,
-      IndexCommandGate(parts.indexes),
+      parts.indexes,
       IndexedWrites(node.machine, node.shared.index_pace, c.client),
       parts.producer,
   };

@@ -47,7 +47,7 @@ TEST_F(ConnectionParts, WrongPassword_IsHeldOnceForTheNewestUsers) {
 
 TEST_F(ConnectionParts, UnknownCommandIsQueued_ExecIsRefused) {
   c.client.transaction.open();
-  queue(c, resolve(std::vector<std::string_view>{"NOSUCH"}));
+  EXPECT_EQ(queue(c, resolve(std::vector<std::string_view>{"NOSUCH"})), Verdict::done());
   EXPECT_TRUE(output().starts_with("-ERR unknown command"));
   EXPECT_EQ(run_exec(c, resolve(std::vector<std::string_view>{"EXEC"}), ReplyQueue::Path::kLog),
             Verdict::done());

@@ -182,7 +182,7 @@ std::optional<Reply> submit_sentinel_failover(LocalCall& call, std::uint64_t req
     return Reply::error(resp::ErrorCode::kNoAuth,
                         {"SENTINEL FAILOVER needs AUTH as an administrator of the data"});
   }
-  if (user->check(find_local(kTransfer[0], kTransfer[1])->spec, kTransfer)) {
+  if (user->check(resolve(kTransfer).local->spec, kTransfer)) {
     return Reply::error(resp::ErrorCode::kNoPermission,
                         {"SENTINEL FAILOVER needs the right to run RAFT TRANSFER"});
   }

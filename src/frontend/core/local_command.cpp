@@ -4,7 +4,6 @@
 #include <string>
 
 #include "frontend/core/text.hpp"
-#include "resp/errors.hpp"
 
 namespace holdfast::frontend {
 
@@ -26,27 +25,20 @@ const LocalCommand* find_in(LocalTable rows, std::string_view name) {
   return find_exact(rows, lower(name));
 }
 
-const LocalCommand* find_in(LocalTable rows, std::string_view container,
-                            std::string_view subcommand) {
-  if (subcommand.size() > kNameMax) return nullptr;
-  return find_exact(rows, lower(container) + "|" + lower(subcommand));
-}
-
 void find_local_rows(LocalTable rows, ClientCall& call) {
   call.first = call.local = find_in(rows, call.args[0]);
   const bool is_container =
       call.first != nullptr && call.first->kind == LocalCommand::Kind::kContainer;
-  if (is_container && call.args.size() > 1) call.local = find_in(rows, call.args[0], call.args[1]);
+  if (!is_container || call.args.size() < 2) return;
+  const bool is_too_long = call.args[1].size() > kNameMax;
+  call.local =
+      is_too_long ? nullptr : find_exact(rows, lower(call.args[0]) + "|" + lower(call.args[1]));
 }
 
 }  // namespace
 
 const LocalCommand* find_local(std::string_view name) {
   return find_in(local_commands(), name);
-}
-
-const LocalCommand* find_local(std::string_view container, std::string_view subcommand) {
-  return find_in(local_commands(), container, subcommand);
 }
 
 Specs all_specs() {
@@ -125,12 +117,6 @@ kv::Reply answer_peer(kv::Args words, const Settings& settings, NodeServices& se
   const ConnectionLoad load;
   LocalCall call{words, client, load, settings, services, now};
   return command->run(call);
-}
-
-kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand) {
-  return kv::Reply::error(
-      resp::ErrorCode::kUnknownSubcommand,
-      {quoted(subcommand) + ". Try " + shown_name(container.spec.name) + " HELP."});
 }
 
 }  // namespace holdfast::frontend

@@ -84,6 +84,7 @@ struct ClientCall : kv::Call {
   bool is(LocalCommand::Kind kind) const {
     return !once && local != nullptr && local->kind == kind;
   }
+  bool executes_transaction() const { return is(LocalCommand::Kind::kExec) || is_exec_in_once(); }
   bool is_exec_in_once() const {
     return once && args.size() == 1 && local != nullptr && local->kind == LocalCommand::Kind::kExec;
   }
@@ -97,7 +98,7 @@ inline ClientCall resolve_at(const NodeServices& services, kv::Args words) {
   return services.is_sentinel() ? resolve_at_sentinel(words) : resolve(words);
 }
 
-// The other members that are up and understand AskPeers, and the nodes of other shards that are up.
+// The other members that are up, and the nodes of other shards that are up.
 std::vector<NodeId> peers_to_ask(const NodeServices& services, bool in_all_shards = true);
 // Runs a local command for a client of another node, which has checked the client's rights.
 kv::Reply answer_peer(kv::Args words, const Settings& settings, NodeServices& services,
@@ -106,9 +107,8 @@ kv::Reply answer_peer(kv::Args words, const Settings& settings, NodeServices& se
 // The rows of all files in frontend/commands, sorted by name.
 std::span<const LocalCommand> local_commands();
 std::span<const LocalCommand> sentinel_commands();  // those of the sentinel port
-// Find a local command, or a subcommand of a container. Return null if there is none.
+// Finds a local command that is no subcommand. Returns null if there is none.
 const LocalCommand* find_local(std::string_view name);
-const LocalCommand* find_local(std::string_view container, std::string_view subcommand);
 // The rows of this table and of the data commands, sorted by name.
 using Specs = std::vector<const kv::Command*>;
 Specs all_specs();
@@ -117,6 +117,5 @@ Specs top_specs(Specs specs = all_specs());    // without subcommands
 Specs subcommands(const kv::Command& container, Specs specs = all_specs());
 // Finds a row by its full name, such as "get" or "client|info". Returns null if there is none.
 const kv::Command* find_spec(std::string_view name, const Specs& specs = all_specs());
-kv::Reply unknown_subcommand(const LocalCommand& container, std::string_view subcommand);
 
 }  // namespace holdfast::frontend

@@ -12,10 +12,6 @@
 namespace holdfast::frontend {
 namespace {
 
-bool executes_transaction(const ClientCall& call) {
-  return call.is(LocalCommand::Kind::kExec) || call.is_exec_in_once();
-}
-
 void remove_repeated_slots(std::vector<std::uint16_t>& slots) {
   if (slots.size() < 2) return;
   std::ranges::sort(slots);
@@ -58,7 +54,7 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
   if (call.is(LocalCommand::Kind::kWatch) && uses == Uses::kAll) {
     for (const std::string_view key : call.args.subspan(1)) slots_.push_back(key_slot(key));
   }
-  if (!executes_transaction(call)) return add_slots_of_command(call, uses, database);
+  if (!call.executes_transaction()) return add_slots_of_command(call, uses, database);
   std::vector<std::string_view> words;
   for (const Transaction::Queued& queued : client_.transaction.commands()) {
     if (queued.local != nullptr && queued.local->spec.name == "select") database.reset();
@@ -77,12 +73,12 @@ void CloseOrder::add_slots(const ClientCall& call, Uses uses,
 // - A blocking command may begin with a read, which bypasses the log.
 bool CloseOrder::is_ordered_by_log(const ClientCall& call) const {
   if (settings_.shard_listen || is_of_shards(settings_, machine_)) return false;
-  if (executes_transaction(call)) return !only_reads(client_, call);
+  if (call.executes_transaction()) return !only_reads(client_, call);
   return call.is_on_data() && may_write(machine_, call) && !BlockedCommand::may_wait(call);
 }
 
 Verdict CloseOrder::follow_abandoned(const ClientCall& call) {
-  const bool is_stale_read = call.is_on_data() && !executes_transaction(call) &&
+  const bool is_stale_read = call.is_on_data() && !call.executes_transaction() &&
                              earlier_.max_stale(client_) > Duration() && !may_write(machine_, call);
   if (is_stale_read || !client_.authenticated) return Verdict::pass();
   // A write can't end while the log is blocked. A backup must work then, and it begins with DBSIZE.
@@ -117,7 +113,7 @@ Verdict CloseOrder::give_up(const ClientCall& call) {
   if (earlier_.watches > 0) return earlier_.hold_for_all();
   follows_ = {};
   if (call.is(LocalCommand::Kind::kWatch)) client_.transaction.fail_watch();
-  if (executes_transaction(call)) client_.transaction = {};
+  if (call.executes_transaction()) client_.transaction = {};
   return refusals_.reject(
       *call.spec(),
       kv::Reply::error(resp::ErrorCode::kClusterDown,
@@ -192,7 +188,7 @@ void CloseOrder::add_slots_of_input(const Input& input) {
     // Skip every EXEC but the first. For an EXEC, add_slots() looks at client_.transaction, which
     // holds only commands of the first transaction. The commands of later transactions are still in
     // the input, so this loop sees each of them.
-    if (!executes_transaction(call) || !std::exchange(has_seen_exec, true))
+    if (!call.executes_transaction() || !std::exchange(has_seen_exec, true))
       add_slots(call, Uses::kWrites, database);
   }
 }

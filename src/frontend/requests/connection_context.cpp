@@ -10,9 +10,9 @@
 
 namespace holdfast::frontend {
 
-void ConnectionContext::reject(std::string_view name, kv::Reply reply) {
+Verdict ConnectionContext::reject(std::string_view name, kv::Reply reply) {
   services.shared.statistics.rejected(name, reply);
-  add_reply(std::move(reply));
+  return answer(std::move(reply));
 }
 
 void ConnectionContext::fail(const std::string& protocol_error) {
@@ -43,9 +43,10 @@ std::uint64_t ConnectionContext::expect(Path path, ReplyQueue::Form form, const 
   return out.replies.expect(path, form, bytes, row);
 }
 
-void ConnectionContext::read_anything(std::uint64_t request) {
+void ConnectionContext::read_anything(std::uint64_t request, bool is_for_login) {
   constexpr std::array<std::string_view, 1> kAnyRead{"dbsize"};
-  services.replica.submit({client.id, request}, Read{kv::parse_call(kAnyRead)});
+  services.replica.submit({client.id, request},
+                          Read{.call = kv::parse_call(kAnyRead), .is_for_login = is_for_login});
 }
 
 // A write must not overtake earlier reads.

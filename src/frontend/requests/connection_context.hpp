@@ -26,13 +26,17 @@ struct ConnectionContext {
   ClientCall parsed_call() { return resolve_at(services, parser.args()); }
   // Queues the reply of a command that has already finished.
   void add_reply(kv::Reply reply) { out.replies.put(std::move(reply), next_form()); }
+  Verdict answer(kv::Reply reply) {
+    add_reply(std::move(reply));
+    return Verdict::done();
+  }
   // Counts the command as executed, for the node and for the client.
   void count_executed(const kv::Command& row, Duration took, const kv::Reply& reply) {
     ++client.totals.commands;
     services.shared.statistics.answered(now, row, took, reply);
   }
   // Counts the command as rejected and appends the reply.
-  void reject(std::string_view name, kv::Reply reply);
+  Verdict reject(std::string_view name, kv::Reply reply);
   // Replies with this error, and closes the connection.
   void fail(const std::string& protocol_error);
   // Queues output that is already encoded, such as a Pub/Sub message.
@@ -53,7 +57,7 @@ struct ConnectionContext {
   }
   // Submits a dummy read as a barrier. Once the read is answered, this node has applied all writes
   // that were acknowledged before.
-  void read_anything(std::uint64_t request);
+  void read_anything(std::uint64_t request, bool is_for_login = false);
   // Returns Verdict::pass() if the next request may enter the log now, and otherwise a hold.
   Verdict hold_for_log();
   void note_work(const kv::Call& call) { log_work.add(services.machine, call); }

@@ -16,10 +16,6 @@ namespace {
 using kv::Denial;
 using kv::Reply;
 
-kv::Reply longer_than(const char* what, std::size_t bytes_max) {
-  return kv::Reply::error(resp::ErrorCode::kTooLong, {what, std::to_string(bytes_max) + " bytes"});
-}
-
 // Returns "-MOVED slot host:port" if another node is the client's master. The master owns all
 // slots, but the slot must still be that of the first key. A cluster client updates its table for
 // the named slot only, and with another slot it would send the command to this node again and
@@ -149,7 +145,8 @@ std::optional<Reply> refuse_local(const ConnectionContext& c, const ClientCall& 
     return reply;
   }
   report_missing(c, find_redis_command(args[0], args[1]));
-  return unknown_subcommand(*call.first, args[1]);
+  return Reply::error(resp::ErrorCode::kUnknownSubcommand,
+                      {quoted(args[1]) + ". Try " + shown_name(call.first->spec.name) + " HELP."});
 }
 
 bool is_over_maxmemory(const Settings& settings, const NodeServices& services) {
@@ -193,6 +190,10 @@ kv::ScriptLimits script_limits(const ConnectionContext& c) {
 
 bool has_recorded_reply(const kv::Call& call, const NodeServices& services) {
   return call.once && services.machine.has_recorded_reply(call.once->session, call.once->request);
+}
+
+kv::Reply longer_than(const char* what, std::size_t bytes_max) {
+  return kv::Reply::error(resp::ErrorCode::kTooLong, {what, std::to_string(bytes_max) + " bytes"});
 }
 
 kv::Reply catching_up() {

@@ -12,23 +12,15 @@ namespace holdfast::frontend {
 // Checks the arity, the login, the rights, the sizes of the keys and, for a cluster client, whether
 // this node leads. REQUIRES: call.is_on_data().
 std::optional<kv::Reply> refuse_data(const ConnectionContext& c, const ClientCall& call,
-                                     bool checks_slot = true);  // see refuse_data_on_shards()
+                                     bool checks_slot);  // see refuse_data_on_shards()
 // The same for any other call, which may be of an unknown command.
 std::optional<kv::Reply> refuse_local(const ConnectionContext& c, const ClientCall& call);
 // Checks only the rights of the client's user.
 std::optional<kv::Reply> refuse_access(const ConnectionContext& c, const kv::Call& call);
-inline std::optional<kv::Reply> refuse_access(const ConnectionContext& c, const kv::Command& row,
-                                              kv::Args args) {
-  return refuse_access(c, {.words = args, .row = &row, .args = args});
-}
 // Refuses a command that may need more memory if this node uses more than `maxmemory`. A request
 // whose reply is recorded is not refused, because it is not executed again.
 std::optional<kv::Reply> refuse_for_memory(const kv::Call& call, const Settings& settings,
                                            const NodeServices& services);
-inline std::optional<kv::Reply> refuse_for_memory(const kv::Call& call,
-                                                  const ConnectionContext& c) {
-  return refuse_for_memory(call, c.settings, c.services);
-}
 // Returns false if the replicas decide instead of this node, as is usual; see kv::MemoryBudget.
 bool is_over_maxmemory(const Settings& settings, const NodeServices& services);
 // The bytes that subscriptions may take beyond maxmemory-clients, because the data leaves them
@@ -49,6 +41,7 @@ inline bool needs_script_limits(const kv::Command& row) {
 // Whether the call has ONCE, and the reply to that request is recorded.
 bool has_recorded_reply(const kv::Call& call, const NodeServices& services);
 
+kv::Reply longer_than(const char* what, std::size_t bytes_max);
 // Returns the error reply for a command that the parser skipped because it was too large.
 kv::Reply too_large(resp::RequestParser::Excess excess, const Settings& settings);
 

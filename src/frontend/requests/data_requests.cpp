@@ -91,8 +91,7 @@ Verdict DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
   if (auto refusal = c_.executor->refuse(call)) {
     c_.note_command(spec);
     if (watch != nullptr) c_.client.transaction.fail_watch();
-    c_.reject(spec.name, std::move(*refusal));
-    return Verdict::done();
+    return c_.reject(spec.name, std::move(*refusal));
   }
   if (path == Path::kRead && watch == nullptr && try_answer_at_once(call)) return Verdict::done();
   if (path == Path::kRead && precedes_write() && fits_log(c_, call, {})) {
@@ -135,14 +134,10 @@ void DataRequests::submit(std::uint64_t request, kv::Call& call, Path path) {
 
 Verdict DataRequests::run_watch(kv::Args args) {
   const Transaction& transaction = c_.client.transaction;
-  if (transaction.is_open()) {
-    c_.add_reply(kv::Reply::error("ERR WATCH inside MULTI is not allowed"));
-    return Verdict::done();
-  }
-  if (transaction.bytes() + Transaction::bytes_of(args) > c_.settings.transaction_bytes_max) {
-    c_.add_reply(transaction_too_large(c_.settings));
-    return Verdict::done();
-  }
+  if (transaction.is_open())
+    return c_.answer(kv::Reply::error("ERR WATCH inside MULTI is not allowed"));
+  if (transaction.bytes() + Transaction::bytes_of(args) > c_.settings.transaction_bytes_max)
+    return c_.answer(transaction_too_large(c_.settings));
   ReplyQueue::WatchRead watch;
   for (const auto key : args.subspan(1))
     watch.keys.push_back({c_.client.database, std::string(key)});

@@ -19,7 +19,8 @@ class DataRequests {
   DataRequests(ConnectionContext& context, BlockedCommand& blocked, const Producer& producer)
       : c_(context), blocked_(blocked), producer_(producer) {}
 
-  Verdict run(ClientCall& call) { return run(call, nullptr); }
+  // `watch` is set for the read that WATCH makes.
+  Verdict run(ClientCall& call, ReplyQueue::WatchRead* watch = nullptr);
   Verdict run_watch(kv::Args args);
   // Whether a read-only transaction may bypass the log. False if only the log can keep the
   // transaction in order with the connection's other requests.
@@ -30,8 +31,6 @@ class DataRequests {
  private:
   using Path = ReplyQueue::Path;
 
-  // `watch` is set for the read that WATCH makes.
-  Verdict run(ClientCall& call, ReplyQueue::WatchRead* watch);
   // Returns nullopt if the request must wait until all earlier ones are answered.
   std::optional<Path> choose_path(const kv::Call& call, bool writes) const;
   bool precedes_write() const;

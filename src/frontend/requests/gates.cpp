@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "frontend/core/text.hpp"
+#include "frontend/requests/data_checks.hpp"
+#include "frontend/requests/multi_exec.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::frontend {
@@ -42,6 +44,23 @@ bool PauseGate::counts_as_write(const kv::Call& call) const {
   }
   return spec->is_write() ? !services_.machine.has_no_writes_flag(call)
                           : spec->keys.use == kv::Use::kReadAndCache;
+}
+
+Verdict ValidityGate::admit(const ClientCall& call) {
+  // A malicious web page can make a browser send HTTP requests to this port. Like Redis, close such
+  // a connection without a reply.
+  if (same_word(call.args[0], "post") || same_word(call.args[0], "host:")) {
+    c_.client.closing = true;
+    return Verdict::done();
+  }
+  // The only command in ONCE that this gate sees is EXEC. The client needs the rights for both.
+  auto refusal = call.once ? refuse_access(c_, call) : refuse_local(c_, call);
+  if (call.once && !refusal)
+    refusal = refuse_access(c_, {.words = call.args, .row = &call.local->spec, .args = call.args});
+  if (!refusal) return Verdict::pass();
+  if (call.is(LocalCommand::Kind::kExec)) return abort_exec(c_, *refusal);
+  c_.client.transaction.mark_failed();
+  return c_.reject(call.once ? call.outer()->name : std::string_view(), std::move(*refusal));
 }
 
 // Delays a login even if its password is right. Otherwise the delay itself would reveal a wrong

@@ -6,7 +6,6 @@
 #include "frontend/core/login.hpp"
 #include "frontend/requests/earlier_requests.hpp"
 #include "frontend/requests/gate_chain.hpp"
-#include "frontend/requests/index_requests.hpp"
 #include "frontend/requests/login_guard.hpp"
 #include "frontend/requests/refusals.hpp"
 #include "frontend/requests/shard_checks.hpp"
@@ -95,39 +94,18 @@ class PauseGate final : public HoldReason {
   const Instant& now_;
 };
 
-// This node may have accepted a login without knowing the newest ACL changes. This gate then holds
-// the client's commands until the login has been checked against the current users.
-class ConfirmedLoginGate {
- public:
-  static constexpr CallKinds kGuards = calls::kAll;
-
-  ConfirmedLoginGate(const ClientState& client, LoginGuard& login)
-      : client_(client), login_(login) {}
-
-  Verdict admit(const ClientCall& call) {
-    const bool is_in_doubt = client_.is_unconfirmed && client_.authenticated;
-    return is_in_doubt && !credentials_in(call.words) ? login_.confirm(call) : Verdict::pass();
-  }
-
- private:
-  const ClientState& client_;
-  LoginGuard& login_;
-};
-
 // Refuses a local command that is unknown, malformed or not permitted. Commands on data are checked
 // later by Executor::refuse(), because their checks depend on the shard that executes them.
 class ValidityGate {
  public:
   static constexpr CallKinds kGuards = calls::kLocal | calls::kWatch | calls::kExec;
 
-  explicit ValidityGate(Refusals refusals) : refusals_(refusals) {}
+  explicit ValidityGate(ConnectionContext& context) : c_(context) {}
 
-  Verdict admit(const ClientCall& call) {
-    return call.once ? refusals_.check_exec_in_once(call) : refusals_.check_local(call);
-  }
+  Verdict admit(const ClientCall& call);
 
  private:
-  Refusals refusals_;
+  ConnectionContext& c_;
 };
 
 // Holds a LocalCommand until the connection's earlier requests are answered, unless its row says
@@ -227,23 +205,6 @@ class PopGate final : public HoldReason {
 
   const PopLedger& ledger_;
   Refusals refusals_;
-};
-
-// Some search commands take several internal requests, for example FT.DROPINDEX with DD. This gate
-// holds such a command while IndexRequests sends those requests.
-class IndexCommandGate {
- public:
-  static constexpr CallKinds kGuards = calls::kData;
-
-  explicit IndexCommandGate(IndexRequests& indexes) : indexes_(indexes) {}
-
-  Verdict admit(ClientCall& call) {
-    if (call.row == nullptr || !kv::is_of_indexes(*call.row)) return Verdict::pass();
-    return call.is_valid() ? indexes_.prepare(call) : Verdict::pass();
-  }
-
- private:
-  IndexRequests& indexes_;
 };
 
 }  // namespace holdfast::frontend

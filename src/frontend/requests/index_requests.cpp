@@ -74,7 +74,7 @@ Verdict IndexRequests::prepare_search(ClientCall& call) {
     call.search_form.paging = cursors_.census();
     return Verdict::pass();
   }
-  const bool is_split = is_routed(c_, call) && covers_all_shards(call, call.database);
+  const bool is_split = is_routed(c_, call) && kv::covers_all_shards(*call.row, call.database);
   if (!verb || (verb != search::Verb::kAggregate && !is_split)) return Verdict::pass();
   const search::Plan plan = search::plan_of(*verb, call.args.subspan(1));
   if (plan.cursor) return cursors_.open(call, *plan.cursor);

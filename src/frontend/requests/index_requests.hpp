@@ -1,6 +1,7 @@
 #pragma once
 
 #include "frontend/requests/cursor_requests.hpp"
+#include "frontend/requests/gate_chain.hpp"
 
 namespace holdfast::frontend {
 
@@ -11,15 +12,20 @@ namespace holdfast::frontend {
 // - Cursors are opened and read by CursorRequests.
 class IndexRequests {
  public:
+  static constexpr CallKinds kGuards = calls::kData;
+
   IndexRequests(ConnectionContext& context, IndexSteps& steps)
       : c_(context), steps_(steps), cursors_(context, steps) {}
 
-  // Returns Verdict::pass() if the caller must now run `call` like any other command on data. May
-  // change `call`: for example, it removes DD once the documents are deleted.
-  // REQUIRES: the call is valid, and kv::is_of_indexes().
-  Verdict prepare(ClientCall& call);
+  // Holds the command while its internal requests are under way. May change `call`: for example, it
+  // removes DD once the documents are deleted.
+  Verdict admit(ClientCall& call) {
+    if (call.row == nullptr || !kv::is_of_indexes(*call.row)) return Verdict::pass();
+    return call.is_valid() ? prepare(call) : Verdict::pass();
+  }
 
  private:
+  Verdict prepare(ClientCall& call);
   Verdict prepare_creation(const ClientCall& call);
   Verdict delete_documents(ClientCall& call);
   Verdict prepare_search(ClientCall& call);

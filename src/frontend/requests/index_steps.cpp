@@ -20,8 +20,7 @@ Verdict IndexSteps::begin(const ClientCall& held) {
   if (!refusal) return Verdict::pass();
   step_.reset();
   c_.note_command(*held.row);
-  c_.reject(held.row->name, std::move(*refusal));
-  return Verdict::done();
+  return c_.reject(held.row->name, std::move(*refusal));
 }
 
 Verdict IndexSteps::send(kv::Args words, int stage, kv::SearchForm form) {
@@ -79,8 +78,7 @@ Verdict IndexSteps::finish(const ClientCall& held, kv::Reply reply) {
   step_.reset();
   c_.note_command(*held.row);
   count_request(c_, *held.row, reply, timings);
-  c_.add_reply(std::move(reply));
-  return Verdict::done();
+  return c_.answer(std::move(reply));
 }
 
 }  // namespace holdfast::frontend

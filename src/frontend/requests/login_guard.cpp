@@ -1,9 +1,7 @@
 #include "frontend/requests/login_guard.hpp"
 
-#include <array>
 #include <utility>
 
-#include "frontend/core/login.hpp"
 #include "frontend/requests/data_checks.hpp"
 #include "frontend/requests/shard_checks.hpp"
 #include "resp/errors.hpp"
@@ -32,9 +30,7 @@ Verdict LoginGuard::ask_for_users(bool confirms) {
   const auto request = c_.out.replies.expect(ReplyQueue::Path::kRead, {c_.client.protocol, true}, 0,
                                              find_local("auth")->spec);
   c_.out.replies.purpose_of(request).kind = ReplyQueue::LoginRead{confirms};
-  constexpr std::array<std::string_view, 1> kLoginRead{"dbsize"};
-  c_.services.replica.submit({c_.client.id, request},
-                             Read{.call = kv::parse_call(kLoginRead), .is_for_login = true});
+  c_.read_anything(request, true);
   return c_.earlier.hold_for_all();
 }
 
@@ -87,8 +83,7 @@ Verdict LoginGuard::confirm(const ClientCall& call) {
   c_.client.transaction.mark_failed();
   if (call.is(kWatch)) c_.client.transaction.fail_watch();
   if (call.is_exec_in_once()) c_.client.transaction = {};
-  c_.reject({}, *confirmation_);
-  return Verdict::done();
+  return c_.reject({}, *confirmation_);
 }
 
 bool LoginGuard::users_changed() {

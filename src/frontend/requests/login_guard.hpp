@@ -2,19 +2,25 @@
 
 #include <optional>
 
+#include "frontend/core/login.hpp"
 #include "frontend/requests/connection_context.hpp"
+#include "frontend/requests/gate_chain.hpp"
 
 namespace holdfast::frontend {
 
 // Rechecks a client's login and rights, because ACL changes may reach this node with a delay.
 class LoginGuard {
  public:
+  static constexpr CallKinds kGuards = calls::kAll;
+
   explicit LoginGuard(ConnectionContext& context) : c_(context) {}
 
-  // Rechecks a login that this node accepted while its list of users may have been stale. The node
-  // may first catch up by a linearizable read. Called before each command while
-  // ClientState::is_unconfirmed is set.
-  Verdict confirm(const ClientCall& call);
+  // Rechecks a login that this node accepted while its list of users may have been stale. The
+  // command may be held while the node catches up by a linearizable read.
+  Verdict admit(const ClientCall& call) {
+    const bool is_in_doubt = c_.client.is_unconfirmed && c_.client.authenticated;
+    return is_in_doubt && !credentials_in(call.words) ? confirm(call) : Verdict::pass();
+  }
   // Holds an AUTH or HELLO that would fail, until this node has caught up with changes of users.
   Verdict hold_for_login(kv::Args args);
   void read_answered(const ReplyQueue::LoginRead& read, const kv::Reply& reply);
@@ -33,6 +39,7 @@ class LoginGuard {
   std::optional<kv::Reply> check_again(std::uint64_t request, const kv::Call& call) const;
 
  private:
+  Verdict confirm(const ClientCall& call);
   Verdict ask_for_users(bool confirms);
   bool hears_forbidden(const kv::User& user) const;
 

@@ -49,7 +49,19 @@ void Messenger::push(Instant now, Push& message, ShardId from) {
 
 void Messenger::invalidate(Instant now, kv::Args keys, bool is_redirected, bool is_also_early) {
   c_.now = now;
-  subscriber_.invalidate(keys, is_redirected, is_also_early);
+  const bool has_pushes = c_.client.protocol == resp::Protocol::kResp3;
+  if (has_pushes || (is_redirected && c_.services.shared.subscriptions.has_client(c_.client.id))) {
+    std::string message;
+    resp::ReplyWriter writer(message, c_.client.protocol);
+    writer.push(has_pushes ? 2 : 3);
+    // A client with RESP2 gets the invalidation as a message from a channel.
+    if (!has_pushes) writer.bulk("message");
+    writer.bulk(has_pushes ? "invalidate" : "__redis__:invalidate");
+    keys.empty() ? writer.null() : writer.array(keys.size());
+    for (const std::string_view key : keys) writer.bulk(key);
+    if (is_also_early) c_.out.early += message;
+    c_.send(message);
+  }
   if (!c_.client.closing && report_if_slow_reader(c_)) drop_output_();
 }
 
@@ -60,7 +72,14 @@ void Messenger::leave_shard_channel(Instant now, std::string_view channel) {
 
 void Messenger::redirect_broke(Instant now) {
   c_.now = now;
-  subscriber_.redirect_broke();
+  if (std::exchange(c_.client.tracking.has_broken_redirect, true)) return;
+  if (c_.client.protocol != resp::Protocol::kResp3) return;
+  std::string message;
+  resp::ReplyWriter writer(message, c_.client.protocol);
+  writer.push(2);
+  writer.bulk("tracking-redir-broken");
+  writer.integer(static_cast<std::int64_t>(c_.client.tracking.redirect));
+  c_.send(message);
 }
 
 }  // namespace holdfast::frontend

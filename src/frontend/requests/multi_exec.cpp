@@ -54,7 +54,7 @@ Reply run_queued(ConnectionContext& c, const ClientCall& call) {
 // A transaction that begins by taking something out may drain a queue, so the replicas decide.
 std::optional<Reply> refuse_for_memory_in(const Transaction& transaction, const kv::Call& call,
                                           const ConnectionContext& c) {
-  auto refusal = refuse_for_memory(call, c);
+  auto refusal = refuse_for_memory(call, c.settings, c.services);
   if (!refusal) return refusal;
   const kv::Command* first = transaction.commands().front().row;
   return first != nullptr && first->takes_out() ? std::nullopt : refusal;
@@ -148,16 +148,16 @@ kv::TransactionWords combine(ConnectionContext& c, const Transaction& transactio
 
 }  // namespace
 
-void queue(ConnectionContext& c, const ClientCall& call) {
+Verdict queue(ConnectionContext& c, const ClientCall& call) {
   Transaction& transaction = c.client.transaction;
   if (auto refusal = refuse_queued(c, call)) {
     transaction.mark_failed();
-    return c.add_reply(std::move(*refusal));
+    return c.answer(std::move(*refusal));
   }
   transaction.add(call.words, call.row, call.local);
   auto refusal = refuse_for_memory_in(transaction, call, c);
   if (refusal) transaction.mark_out_of_memory();
-  c.add_reply(refusal ? std::move(*refusal) : Reply::status("QUEUED"));
+  return c.answer(refusal ? std::move(*refusal) : Reply::status("QUEUED"));
 }
 
 // A transaction is never stale, but its way to another shard could not tell it from a stale read.
@@ -173,11 +173,7 @@ bool only_reads(const ClientState& client, const ClientCall& exec) {
 
 Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path path) {
   const bool is_read = path == ReplyQueue::Path::kRead;
-  const auto answer = [&](Reply reply) {
-    c.add_reply(std::move(reply));
-    return Verdict::done();
-  };
-  if (!c.client.transaction.is_open()) return answer(Reply::error("ERR EXEC without MULTI"));
+  if (!c.client.transaction.is_open()) return c.answer(Reply::error("ERR EXEC without MULTI"));
   const bool waits = c.earlier.watches > 0 ||
                      std::ranges::any_of(c.client.transaction.commands(), needs_earlier_replies);
   if (waits && !c.out.replies.empty()) return c.earlier.hold_for_all();
@@ -187,11 +183,11 @@ Verdict run_exec(ConnectionContext& c, const ClientCall& call, ReplyQueue::Path 
   if (!c.executor->admits(call)) return Verdict::hold(*c.executor);
   const Transaction transaction = std::exchange(c.client.transaction, {});
   c.note_command(call.local->spec);
-  if (auto refusal = refuse_exec(c, transaction, call)) return answer(std::move(*refusal));
+  if (auto refusal = refuse_exec(c, transaction, call)) return c.answer(std::move(*refusal));
   ReplyQueue::Exec exec;
   const kv::TransactionWords words = combine(c, transaction, call.once.has_value(), exec);
   if (words.bytes() > c.settings.transaction_bytes_max) {
-    return answer(transaction_too_large(c.settings));
+    return c.answer(transaction_too_large(c.settings));
   }
   std::vector<std::string_view> stored(call.words.begin(), call.args.begin());
   stored.insert(stored.end(), words.words().begin(), words.words().end());
@@ -228,9 +224,7 @@ void run_reports(ConnectionContext& c, const ReplyQueue::Exec& exec, Reply::Arra
     const auto words = views(queued.words);
     Reply& reply = replies.at(position);
     if (bytes > c.settings.transaction_bytes_max) {
-      reply =
-          Reply::error(resp::ErrorCode::kTooLong,
-                       {"the reply", std::to_string(c.settings.transaction_bytes_max) + " bytes"});
+      reply = longer_than("the reply", c.settings.transaction_bytes_max);
       continue;
     }
     reply = run_queued(c, call_of(queued, words));
@@ -244,8 +238,7 @@ Verdict abort_exec(ConnectionContext& c, const Reply& refusal) {
   c.client.transaction = {};
   std::string_view reason = std::get<Reply::Error>(refusal.value).text;
   if (reason.starts_with("ERR ")) reason.remove_prefix(4);
-  c.reject({}, kv::discarded_because_of(std::string(reason)));
-  return Verdict::done();
+  return c.reject({}, kv::discarded_because_of(std::string(reason)));
 }
 
 Reply finish_watch(ConnectionContext& c, const ReplyQueue::WatchRead& watch, Reply reply) {

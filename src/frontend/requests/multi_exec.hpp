@@ -15,7 +15,7 @@ namespace holdfast::frontend {
 inline bool must_queue(const ConnectionContext& c, const ClientCall& call) {
   return c.client.transaction.is_open() && (call.first == nullptr || !call.first->is_never_queued);
 }
-void queue(ConnectionContext& c, const ClientCall& call);
+Verdict queue(ConnectionContext& c, const ClientCall& call);
 // Whether this EXEC, or `ONCE … EXEC`, may be executed as a read.
 bool only_reads(const ClientState& client, const ClientCall& exec);
 // Runs EXEC or `ONCE … EXEC`. REQUIRES: for Path::kRead, only_reads() is true.

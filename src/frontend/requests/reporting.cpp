@@ -70,9 +70,7 @@ void count_request(ConnectionContext& c, const kv::Command& row, const kv::Reply
   }
   const bool is_exec = row.has(kv::flag::kTransaction);
   if (!is_measured || !(is_exec || is_notable(c.settings, spent.total))) return;
-  Reader in(timings.command.view());
-  std::vector<std::string_view> args;
-  kv::get_command(in, args);
+  const auto args = kv::decoded_command(timings.command.view());
   if (args.empty()) return;
   const kv::Call call = kv::parse_logged_call(args);
   if (is_exec) count_transaction(c, call, reply, spent.total);

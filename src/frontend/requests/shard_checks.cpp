@@ -53,7 +53,7 @@ std::optional<kv::Reply> refuse_foreign(const ConnectionContext& c, const kv::Co
 }  // namespace
 
 std::optional<kv::Reply> refuse_as_part(const ConnectionContext& c, const kv::Call& call) {
-  if (!is_routed(c) || !covers_all_shards(call, c.client.database)) return std::nullopt;
+  if (!is_routed(c) || !kv::covers_all_shards(*call.row, c.client.database)) return std::nullopt;
   return kv::Reply::error(
       "ERR " + shown_name(call.row->name) +
       " covers all shards, so it can't be in a transaction or in ONCE. Send it alone" +

@@ -35,9 +35,6 @@ inline bool is_routed(const ConnectionContext& c, const kv::Call& call) {
 inline void leave_cluster_mode(ConnectionContext& c) {
   if (c.client.cluster_aware && is_routed(c)) c.client.cluster_aware = false;
 }
-inline bool covers_all_shards(const kv::Call& call, std::uint32_t database) {
-  return kv::covers_all_shards(*call.row, database);
-}
 
 // Checks a command inside a transaction or ONCE. Both run on a single shard, so the command is
 // refused if it needs all shards.

@@ -16,9 +16,6 @@ namespace {
 using kv::Reply;
 using TopicKind = Subscriptions::Kind;
 
-// The channel from which a client with RESP2 gets the messages for its cache.
-constexpr std::string_view kInvalidations = "__redis__:invalidate";
-
 bool begins(const LocalCommand& command) {
   return command.spec.channels != kv::Channels::kNone;
 }
@@ -28,7 +25,7 @@ bool begins(const LocalCommand& command) {
 // A subscription begins with a linearizable read. When the read is answered, this node has applied
 // every message that was published before the client subscribed, and so delivers exactly the later
 // ones.
-void Subscriber::run(const LocalCommand& command, kv::Args args) {
+Verdict Subscriber::run(const LocalCommand& command, kv::Args args) {
   c_.note_command(command.spec);
   if (auto refusal = refuse_long_pattern(command, args)) {
     return c_.reject(command.spec.name, std::move(*refusal));
@@ -37,7 +34,8 @@ void Subscriber::run(const LocalCommand& command, kv::Args args) {
   if (!begins(command) || c_.services.is_sentinel()) {
     c_.next_form();
     c_.send(change_subscriptions(command, args));
-    return c_.count_executed(command.spec, Duration(), Reply::ok());
+    c_.count_executed(command.spec, Duration(), Reply::ok());
+    return Verdict::done();
   }
   ReplyQueue::Form form = c_.next_form();
   form.silent = true;  // finish() answers by messages
@@ -46,6 +44,7 @@ void Subscriber::run(const LocalCommand& command, kv::Args args) {
       ReplyQueue::Subscribe{&command, {args.begin(), args.end()}};
   c_.earlier.changes_context = true;
   c_.read_anything(request);
+  return Verdict::done();
 }
 
 void Subscriber::finish(const ReplyQueue::Subscribe& subscribe, const Reply& reply) {
@@ -64,8 +63,7 @@ std::optional<Reply> Subscriber::refuse_long_pattern(const LocalCommand& command
   const auto is_long = [](std::string_view word) { return word.size() > kv::Glob::kBytesMax; };
   if (command.spec.channels != kv::Channels::kAllArePatterns || std::ranges::none_of(args, is_long))
     return std::nullopt;
-  return Reply::error(resp::ErrorCode::kTooLong,
-                      {"pattern", std::to_string(kv::Glob::kBytesMax) + " bytes"});
+  return longer_than("pattern", kv::Glob::kBytesMax);
 }
 
 // Replies and messages reach a connection in the order of the log. So the subscriptions change
@@ -147,38 +145,6 @@ void Subscriber::confirm(const LocalCommand& command, std::optional<std::string_
 void Subscriber::leave_shard_channel(std::string_view channel) {
   const std::array<std::string_view, 2> words{"sunsubscribe", channel};
   c_.send(change_subscriptions(*resolve(words).local, words));
-}
-
-void Subscriber::invalidate(kv::Args keys, bool is_redirected, bool is_also_early) {
-  const bool has_pushes = c_.client.protocol == resp::Protocol::kResp3;
-  const bool gets_message =
-      is_redirected && c_.services.shared.subscriptions.has_client(c_.client.id);
-  if (!has_pushes && !gets_message) return;
-  std::string message;
-  resp::ReplyWriter writer(message, c_.client.protocol);
-  if (has_pushes) {
-    writer.push(2);
-    writer.bulk("invalidate");
-  } else {
-    writer.push(3);
-    writer.bulk("message");
-    writer.bulk(kInvalidations);
-  }
-  keys.empty() ? writer.null() : writer.array(keys.size());
-  for (const std::string_view key : keys) writer.bulk(key);
-  if (is_also_early) c_.out.early += message;
-  c_.send(message);
-}
-
-void Subscriber::redirect_broke() {
-  if (std::exchange(c_.client.tracking.has_broken_redirect, true)) return;
-  if (c_.client.protocol != resp::Protocol::kResp3) return;
-  std::string message;
-  resp::ReplyWriter writer(message, c_.client.protocol);
-  writer.push(2);
-  writer.bulk("tracking-redir-broken");
-  writer.integer(static_cast<std::int64_t>(c_.client.tracking.redirect));
-  c_.send(message);
 }
 
 // Called when the reply has its place among the messages. So the client is told about each change

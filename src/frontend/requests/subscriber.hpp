@@ -9,14 +9,14 @@
 
 namespace holdfast::frontend {
 
-// Handles one connection's subscriptions (SUBSCRIBE) and the invalidations for its client-side
+// Handles one connection's subscriptions (SUBSCRIBE), and remembers the keys in its client-side
 // cache (CLIENT TRACKING).
 class Subscriber {
  public:
   explicit Subscriber(ConnectionContext& context) : c_(context) {}
 
   // Runs SUBSCRIBE, UNSUBSCRIBE, or their variants for patterns and shard channels.
-  void run(const LocalCommand& command, kv::Args args);
+  Verdict run(const LocalCommand& command, kv::Args args);
   static std::optional<kv::Reply> refuse_long_pattern(const LocalCommand& command, kv::Args args);
   // These two finish a request that changes subscriptions. The ReplyQueue writes no reply for such
   // a request, so they send the reply themselves, in the same way as a published message.
@@ -27,13 +27,8 @@ class Subscriber {
   const SubscriptionChanges* changes() const { return changes_.get(); }
   void forget_changes() { changes_.reset(); }
 
-  // Each of these sends a notice to the client. Messenger describes the parameters.
-  // - leave_shard_channel(): the channel's slot has moved.
-  // - invalidate(): the client's cached copies of `keys` are stale.
-  // - redirect_broke(): the client's REDIRECT target has disconnected.
+  // Unsubscribes the client from a shard channel whose slot has moved.
   void leave_shard_channel(std::string_view channel);
-  void invalidate(kv::Args keys, bool is_redirected, bool is_also_early);
-  void redirect_broke();
   void remember_keys(const kv::KeyNames& keys);
   // Replaces each kv::Reply::Receivers by the number of subscribers. As in Redis Cluster, the
   // number for a client in cluster mode covers only this node.

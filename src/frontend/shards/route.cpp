@@ -42,7 +42,7 @@ bool hands_work_over(const kv::Command& row) {
 Route route_of(const ConnectionContext& c, const kv::Call& call) {
   using enum Route::Ordering;
   if (!is_routed(c, call) || !call.is_valid()) return {};
-  if (covers_all_shards(call, call.database))
+  if (kv::covers_all_shards(*call.row, call.database))
     return {.ordering = kAlone, .parts = Route::Parts::kByShard};
   if (call.row->reach == kv::Reach::kCatalog && !call.once) return {};
   auto guard = kv::SlotGuard::without_owners(c.services.machine.shards());

@@ -69,7 +69,7 @@ bool ShardedExecutor::reads_through_log() const {
 }
 
 bool ShardedExecutor::admits(const ClientCall& call) {
-  const bool is_exec = call.is(LocalCommand::Kind::kExec) || call.is_exec_in_once();
+  const bool is_exec = call.executes_transaction();
   route_.reset();
   if (is_exec || !call.is_on_data()) {
     // A command that changes CLIENT TRACKING waits until all earlier output is sent. CacheOrder
@@ -120,7 +120,7 @@ std::optional<kv::Reply> ShardedExecutor::refuse(const ClientCall& call) const {
   const bool is_split = route.parts == Route::Parts::kBySlot;
   if (auto refusal = refuse_data(c_, call, !route.slot && !is_split)) return refusal;
   if (is_split) return SplitRequest::find_error(call);
-  return is_far(route) ? std::nullopt : refuse_for_memory(call, c_);
+  return is_far(route) ? std::nullopt : refuse_for_memory(call, c_.settings, c_.services);
 }
 
 Dispatch ShardedExecutor::dispatch_of(std::uint64_t request, const kv::Call& call,

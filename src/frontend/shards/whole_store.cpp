@@ -113,7 +113,7 @@ void refuse_if_partial(const ConnectionContext& c, replica::Completion& completi
   if (row.reach != kv::Reach::kAllKeys || completion.reply.is_error() || !is_routed(c)) return;
   const auto words = kv::decoded_command(completion.timings.command.view());
   const kv::Call call = words.empty() ? kv::Call() : kv::parse_logged_call(words);
-  if (call.row == nullptr || !covers_all_shards(call, call.database) ||
+  if (call.row == nullptr || !kv::covers_all_shards(*call.row, call.database) ||
       c.services.machine.shards().hidden_slots().empty())
     return;
   completion.reply = kv::Reply::error(
