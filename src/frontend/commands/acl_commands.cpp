@@ -14,6 +14,7 @@
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/login.hpp"
 #include "frontend/core/text.hpp"
+#include "frontend/requests/data_checks.hpp"
 #include "kv/request/transaction.hpp"
 #include "resp/errors.hpp"
 
@@ -27,15 +28,7 @@ Reply wrong_arguments(const char* subcommand) {
 }
 
 std::string joined(const std::vector<std::string>& words) {
-  std::string text;
-  for (const std::string& word : words) text += (text.empty() ? "" : " ") + word;
-  return text;
-}
-
-Reply list_of(const std::vector<std::string>& texts) {
-  Reply::Array items;
-  for (const std::string& text : texts) items.push_back(Reply::bulk(text));
-  return Reply::array(std::move(items));
+  return fmt::to_string(fmt::join(words, " "));
 }
 
 // All users, sorted by name.
@@ -64,8 +57,7 @@ std::optional<Reply> submit_user_change(LocalCall& call, std::uint64_t request,
                                         std::vector<std::string_view> write) {
   if (call.settings.client_certificates != tls::Demand::kNone)
     write.push_back(kv::kCertificatesLogIn);
-  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(write)});
-  return std::nullopt;
+  return submit_write(call, request, write);
 }
 
 // ACL SETUSER name [rule …]
@@ -102,10 +94,9 @@ std::optional<Reply> submit_acl_deluser(LocalCall& call, std::uint64_t request) 
 Reply do_acl_getuser(LocalCall& call) {
   const auto user = find_user(call.args[2], call.settings, call.services);
   if (!user) return Reply::null();
-  std::vector<Reply> flags;
-  for (const std::string& flag : user->flags()) flags.push_back(Reply::bulk(flag));
-  std::vector<Reply> fields{Reply::bulk("flags"), Reply::set(std::move(flags)),
-                            Reply::bulk("passwords"), list_of(user->password_hashes())};
+  std::vector<Reply> fields{Reply::bulk("flags"), Reply::set(bulk_replies(user->flags())),
+                            Reply::bulk("passwords"),
+                            Reply::array(bulk_replies(user->password_hashes()))};
   std::ranges::move(describe_rights(user->selectors().front()), std::back_inserter(fields));
   Reply::Array others;
   for (const kv::Selector& selector : user->selectors().subspan(1)) {
@@ -122,11 +113,11 @@ Reply do_acl_list(LocalCall& call) {
     const auto user = find_user(name, call.settings, call.services);
     lines.push_back("user " + name + " " + joined(user->rules()));
   }
-  return list_of(lines);
+  return Reply::array(bulk_replies(lines));
 }
 
 Reply do_acl_users(LocalCall& call) {
-  return list_of(user_names(call.services.machine.users()));
+  return Reply::array(bulk_replies(user_names(call.services.machine.users())));
 }
 
 Reply do_acl_whoami(LocalCall& call) {
@@ -136,15 +127,10 @@ Reply do_acl_whoami(LocalCall& call) {
 // ACL CAT [category]
 Reply do_acl_cat(LocalCall& call) {
   if (call.args.size() > 3) return wrong_arguments("CAT");
-  Reply::Array names;
-  if (call.args.size() == 2) {
-    for (const std::string_view name : kv::kCategoryNames) {
-      names.push_back(Reply::bulk(std::string(name)));
-    }
-    return Reply::array(std::move(names));
-  }
+  if (call.args.size() == 2) return Reply::array(bulk_replies(kv::kCategoryNames));
   const auto category = kv::find_category(call.args[2]);
   if (!category) return Reply::error("ERR Unknown category " + quoted(call.args[2]));
+  Reply::Array names;
   for (const kv::Command* spec : all_specs()) {
     const bool is_listed = (kv::categories_of(*spec) & *category) != 0;
     if (is_listed) names.push_back(Reply::bulk(std::string(spec->name)));
@@ -209,21 +195,9 @@ Reply do_acl_dryrun(LocalCall& call) {
   if (!spec->accepts(command.size())) return kv::wrong_arity(spec->name);
   const auto denial = user->check(*spec, command);
   if (!denial) return Reply::ok();
-  const std::string text = "User " + std::string(call.args[2]) + " has no permissions to ";
-  switch (denial->reason) {
-    case kv::Denial::Reason::kCommand:
-      return Reply::bulk(text + "run the " + quoted(denial->object) + " command");
-    case kv::Denial::Reason::kKey:
-      return Reply::bulk(text + "access the " + quoted(denial->object) + " key");
-    case kv::Denial::Reason::kChannel:
-      break;
-  }
-  return Reply::bulk(text + "access the " + quoted(denial->object) + " channel");
-}
-
-// Users are durable as soon as ACL SETUSER has answered.
-Reply do_acl_save(LocalCall&) {
-  return Reply::ok();
+  const char* verb = denial->reason == kv::Denial::Reason::kCommand ? "run" : "access";
+  return Reply::bulk(fmt::format("User {} has no permissions to {} the {} {}", call.args[2], verb,
+                                 quoted(denial->object), reason_of(*denial)));
 }
 
 Reply do_acl_load(LocalCall&) {
@@ -267,7 +241,7 @@ constexpr LocalCommand kAclTable[] = {
      .syntax = "[count | RESET]",
      .summary = "Lists what clients of this node were not allowed to do."}, .run = do_acl_log},
     {.spec = {.name = "acl|save", .arity = 2, .flags = kAdmin, .since = "6.0.0",
-     .summary = "Accepted, but has no effect: users are always saved."}, .run = do_acl_save},
+     .summary = "Accepted, but has no effect: users are always saved."}, .run = do_nothing},
     {.spec = {.name = "acl|setuser", .arity = -3, .flags = kAdmin, .audit = audit::kUsers,
      .reach = kv::Reach::kCatalog,
      .is_secret = is_secret_of_user, .since = "6.0.0", .syntax = "username [rule ...]",

@@ -39,8 +39,9 @@ bool has_subcommands(std::string_view name) {
 }
 
 // Validates the command name in an ACL rule. `allows` is true for "+name", and false for "-name".
+// kv::Selector also passes the categories that Redis 8 has added, such as @json, which are valid.
 std::optional<RuleError> check_name(bool allows, std::string_view name) {
-  if (is_known_command(name)) return std::nullopt;
+  if (name.starts_with('@') || is_known_command(name)) return std::nullopt;
   const std::size_t bar = name.rfind('|');
   const std::string_view command = name.substr(0, bar);
   if (!is_known_command(command)) return RuleError::kUnknownCommand;
@@ -50,12 +51,6 @@ std::optional<RuleError> check_name(bool allows, std::string_view name) {
   if (command.contains('|')) return RuleError::kArgumentOfSubcommand;
   if (name.ends_with('|')) return RuleError::kSyntax;
   return is_container ? std::optional(RuleError::kUnknownCommand) : std::nullopt;
-}
-
-// Like check_name(), but also accepts the categories that Redis 8 has added, such as @json.
-// kv::Selector passes those to this callback as if they were command names.
-std::optional<RuleError> check_name_or_category(bool allows, std::string_view name) {
-  return name.starts_with('@') ? std::nullopt : check_name(allows, name);
 }
 
 // Returns one string per ACL rule. A selector such as "(+get ~a)" may arrive as several arguments,
@@ -132,7 +127,7 @@ std::expected<std::vector<std::string>, Reply> rules_for_log(kv::Args args, kv::
   for (std::string& rule : *rules) {
     std::string logged = with_hash(rule);
     if (auto refusal = drop_needless_rules(logged)) return std::unexpected(std::move(*refusal));
-    if (const auto error = user.apply(logged, check_name_or_category)) {
+    if (const auto error = user.apply(logged, check_name)) {
       return std::unexpected(kv::refused_rule(rule, *error));
     }
     rule = std::move(logged);

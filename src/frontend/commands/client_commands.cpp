@@ -7,6 +7,7 @@
 #include "base/integer.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/client_ids.hpp"
+#include "frontend/core/login.hpp"
 #include "frontend/core/text.hpp"
 #include "kv/core/text.hpp"
 
@@ -126,12 +127,11 @@ std::optional<Reply> ask_nodes_of_clients(LocalCall& call, std::uint64_t request
   for (const NodeId node : nodes) {
     if (std::ranges::count(reachable, node) == 0) return out_of_reach(node);
   }
-  call.services.replica.submit(
-      {call.client.id, request},
+  return submit_request(
+      call, request,
       AskPeers{std::move(nodes), call.args, run_here(), combine,
                Reply::error("ERR the node of that client has not answered; it may still execute "
                             "the command")});
-  return std::nullopt;
 }
 
 // The replies are numbers, or else OK if a node had the address that CLIENT KILL names.
@@ -265,8 +265,7 @@ ParsedCondition type_filter(const FilterWords& words) {
 }
 
 ParsedCondition user_filter(const FilterWords& words) {
-  if (words.value != kv::kDefaultUser &&
-      words.call.services.machine.users().find(words.value) == nullptr) {
+  if (!name_if_known(words.value, words.call.services)) {
     return filter_error("No such user " + quoted(words.value));
   }
   return text_filter<&ClientState::user>(words);
@@ -436,10 +435,9 @@ std::optional<Reply> submit_client_list(LocalCall& call, std::uint64_t request) 
   if (auto nodes = other_nodes_of(filter->ids, call); !nodes.empty())
     return ask_nodes_of_clients(call, request, std::move(nodes), list_own, join_lists);
   if (call.client.cluster_aware) return list_own();
-  call.services.replica.submit({call.client.id, request},
-                               AskPeers{peers_to_ask(call.services, !call.client.takes_one_shard()),
-                                        call.args, list_own(), join_lists});
-  return std::nullopt;
+  return submit_request(call, request,
+                        AskPeers{peers_to_ask(call.services, !call.client.takes_one_shard()),
+                                 call.args, list_own(), join_lists});
 }
 
 // CLIENT KILL address, or CLIENT KILL filter …
@@ -468,11 +466,9 @@ std::optional<Reply> submit_client_kill(LocalCall& call, std::uint64_t request) 
   const bool has_found_none = own.is_error() || own == Reply::integer(0);
   if (!filter->names_user && !(filter->names_connection && has_found_none)) return own;
   const bool is_for_store = !call.client.takes_one_shard();
-  call.services.replica.submit(
-      {call.client.id, request},
-      AskPeers{peers_to_ask(call.services, is_for_store || filter->names_user), call.args,
-               std::move(own), add_up_clients});
-  return std::nullopt;
+  return submit_request(call, request,
+                        AskPeers{peers_to_ask(call.services, is_for_store || filter->names_user),
+                                 call.args, std::move(own), add_up_clients});
 }
 
 }  // namespace

@@ -21,8 +21,8 @@ std::vector<ShardView> view_for_aware_client(LocalCall& call) {
   return view_shards(call.client, call.services, call.settings);
 }
 
-Reply::Array bounds_of(const ShardView& view, const LocalCall& call) {
-  return slot_bounds(call.services.machine.shards().slots.slots_of(view.shard));
+SlotSet slots_of(const ShardView& view, const LocalCall& call) {
+  return call.services.machine.shards().slots.slots_of(view.shard);
 }
 
 Reply shard_node(const ClusterNode& node, const ShardView& view) {
@@ -52,10 +52,10 @@ Reply do_cluster_slots(LocalCall& call) {
   std::map<std::int64_t, Reply::Array> by_first_slot;
   for (const ShardView& view : views) {
     if (view.nodes.empty() || !view.nodes.front().is_master) continue;
-    const Reply::Array bounds = bounds_of(view, call);
-    for (std::size_t at = 0; at < bounds.size(); at += 2) {
-      Reply::Array& range = by_first_slot[std::get<std::int64_t>(bounds[at].value)];
-      range = {bounds[at], bounds[at + 1]};
+    const SlotSet slots = slots_of(view, call);
+    for (const SlotSpan span : slots.spans()) {
+      Reply::Array& range = by_first_slot[span.first];
+      range = {Reply::integer(span.first), Reply::integer(span.last)};
       for (const ClusterNode& node : view.nodes) {
         if (!node.state.can_serve() && !node.is_master) continue;
         range.push_back(
@@ -74,8 +74,9 @@ Reply do_cluster_shards(LocalCall& call) {
   for (const ShardView& view : view_for_aware_client(call)) {
     Reply::Array nodes;
     for (const ClusterNode& node : view.nodes) nodes.push_back(shard_node(node, view));
-    shards.push_back(Reply::map({Reply::bulk("slots"), Reply::array(bounds_of(view, call)),
-                                 Reply::bulk("nodes"), Reply::array(std::move(nodes))}));
+    shards.push_back(
+        Reply::map({Reply::bulk("slots"), Reply::array(slot_bounds(slots_of(view, call))),
+                    Reply::bulk("nodes"), Reply::array(std::move(nodes))}));
   }
   return Reply::array(std::move(shards));
 }
@@ -92,10 +93,8 @@ std::string node_line(const ClusterNode& node, const ShardView& view, const Loca
   text += node.is_master || !first.is_master ? "-" : node_name(first.id, view.shard);
   text += " 0 0 " + std::to_string(view.term.value());
   text += node.state.is_up ? " connected" : " disconnected";
-  const Reply::Array bounds = node.is_master ? bounds_of(view, call) : Reply::Array();
-  for (std::size_t at = 0; at < bounds.size(); at += 2) {
-    const auto low = std::get<std::int64_t>(bounds[at].value);
-    const auto high = std::get<std::int64_t>(bounds[at + 1].value);
+  const SlotSet slots = node.is_master ? slots_of(view, call) : SlotSet();
+  for (const auto [low, high] : slots.spans()) {
     text += " " + std::to_string(low) + (low == high ? "" : "-" + std::to_string(high));
   }
   return text;
@@ -188,11 +187,6 @@ Reply do_readwrite(LocalCall& call) {
   return Reply::ok();
 }
 
-// A slot has one owner at a time, so no node sends -ASK redirects and there is nothing to do.
-Reply do_asking(LocalCall&) {
-  return Reply::ok();
-}
-
 template <LocalHandler kRun>
 Reply in_cluster_mode(LocalCall& call) {
   if (!call.is_standalone()) return kRun(call);
@@ -206,7 +200,7 @@ constexpr LocalCommand kClusterTable[] = {
     {.spec = {.name = "asking", .arity = 1, .flags = kFast,
      .categories = categories({"connection"}), .since = "3.0.0",
      .summary = "Accepted, but has no effect: no node replies with ASK."},
-     .run = in_cluster_mode<do_asking>, .at_once = AtOnce::kOfConnection},
+     .run = in_cluster_mode<do_nothing>, .at_once = AtOnce::kOfConnection},
     {.spec = {.name = "cluster", .arity = -2, .since = "3.0.0",
      .summary = "Holdfast as clients of Redis Cluster see it."}, .kind = Kind::kContainer},
     help_of("cluster|help", group::kCluster, "5.0.0"),

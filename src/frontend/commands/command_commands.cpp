@@ -17,13 +17,9 @@ namespace {
 using kv::Command;
 
 Reply flags_of(kv::Use use) {
-  std::string_view words = kv::traits_of(use).flags;
   std::vector<Reply> list;
-  while (!words.empty()) {
-    const auto end = std::min(words.find(' '), words.size());
-    list.push_back(Reply::status(std::string(words.substr(0, end))));
-    words.remove_prefix(std::min(end + 1, words.size()));
-  }
+  for (const auto word : std::views::split(kv::traits_of(use).flags, ' '))
+    list.push_back(Reply::status(std::string(std::string_view(word))));
   return Reply::set(std::move(list));
 }
 
@@ -52,13 +48,9 @@ Reply flags_of(const Command& spec) {
 
 // {"type": type, "spec": {name: number, …}}
 Reply search_step(const char* type, std::initializer_list<std::pair<const char*, int>> numbers) {
-  std::vector<Reply> spec;
-  for (const auto& [name, number] : numbers) {
-    spec.push_back(Reply::bulk(name));
-    spec.push_back(Reply::integer(number));
-  }
-  return Reply::map(
-      {Reply::bulk("type"), Reply::bulk(type), Reply::bulk("spec"), Reply::map(std::move(spec))});
+  Fields spec;
+  for (const auto& [name, number] : numbers) spec.add(name, Reply::integer(number));
+  return Reply::map({Reply::bulk("type"), Reply::bulk(type), Reply::bulk("spec"), spec.take()});
 }
 
 // Returns one key specification.
@@ -102,9 +94,8 @@ Reply key_ranges(const Command& spec) {
     return Reply::set(
         {key_range(use_at(first), first, 0, step), key_spec(use_at(first + 1), unknown, unknown)});
   }
-  const bool is_split = later_use.has_value();
   const auto from = [end = last](int at) { return end < 0 ? end : end - at; };
-  if (!is_split) return Reply::set({key_range(use, first, from(first), step)});
+  if (!later_use) return Reply::set({key_range(use, first, from(first), step)});
   return Reply::set({key_range(use_at(first), first, 0, step),
                      key_range(use_at(first + step), first + step, from(first + step), step)});
 }
@@ -268,11 +259,6 @@ std::string_view type_of(const Command& spec, const Argument& argument) {
   return is_integer(argument.name) ? "integer" : "string";
 }
 
-// Returns the index of the key's specification in the list that COMMAND INFO returns.
-std::int64_t key_specification(const Command& spec, bool is_first_key) {
-  return spec.keys.later_use && !is_first_key ? 1 : 0;
-}
-
 Reply describe_all(const Command& spec, const std::vector<Argument>& arguments, bool& any_key);
 
 Reply describe(const Command& spec, const Argument& argument, bool& any_key) {
@@ -281,7 +267,8 @@ Reply describe(const Command& spec, const Argument& argument, bool& any_key) {
   fields.add("name", argument.name);
   fields.add("type", type);
   if (type == "key") {
-    fields.add("key_spec_index", Reply::integer(key_specification(spec, !any_key)));
+    // This is the index of the key's specification in the list that COMMAND INFO returns.
+    fields.add("key_spec_index", Reply::integer(spec.keys.later_use && any_key ? 1 : 0));
     any_key = true;
   }
   if (!argument.token.empty()) fields.add("token", argument.token);

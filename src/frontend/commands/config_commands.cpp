@@ -34,12 +34,9 @@ Reply do_config_get(LocalCall& call) {
       found[row.redis_name] = row.in_words_of_redis ? row.in_words_of_redis(value) : value;
     }
   }
-  std::vector<Reply> items;
-  for (auto& [name, value] : found) {
-    items.push_back(Reply::bulk(std::string(name)));
-    items.push_back(Reply::bulk(std::move(value)));
-  }
-  return Reply::map(std::move(items));
+  Fields fields;
+  for (const auto& [name, value] : found) fields.add(name, value);
+  return fields.take();
 }
 
 Reply refuse_setting(std::string_view name, std::string_view reason) {
@@ -55,16 +52,6 @@ struct ConfigChange {
   bool may_use_log = false;  // false in a transaction
 };
 
-// Client libraries set `noeviction`, also in transactions. There, that succeeds without the log if
-// it changes nothing.
-void add_replicated(const config::Setting& row, const replica::Status& status,
-                    ConfigChange& change) {
-  const bool changes_nothing = row.name == kv::kPolicySetting &&
-                               change.wanted.maxmemory_policy == kv::kMemoryPolicies[0] &&
-                               !status.cache_settings.has_policy();
-  if (!changes_nothing || change.may_use_log) change.replicated.push_back(&row);
-}
-
 // The cluster knows only `local` and `read-index`. Whether the latter means `lease` is each node's
 // own setting. In a transaction, a value that changes nothing needs no log.
 std::optional<std::string> add_read_mode(const config::Setting& row,
@@ -78,7 +65,7 @@ std::optional<std::string> add_read_mode(const config::Setting& row,
     if (!is_local && !change.may_use_log) return std::nullopt;
     wanted = "read-index";
   }
-  add_replicated(row, situation.status, change);
+  change.replicated.push_back(&row);
   return std::nullopt;
 }
 
@@ -107,11 +94,13 @@ std::optional<std::string> add_setting(const config::Setting& row, std::string_v
     return "clients may not turn eviction on, because this node has client-eviction no";
   }
   if (row.name == kv::kReadModeSetting) return add_read_mode(row, situation, change);
-  if (row.owner == config::Owner::kCluster) {
-    add_replicated(row, situation.status, change);
-  } else {
-    change.local.push_back(&row);
-  }
+  // Client libraries set `noeviction`, also in transactions. There, that succeeds without the log
+  // if it changes nothing.
+  if (!change.may_use_log && row.name == kv::kPolicySetting &&
+      change.wanted.maxmemory_policy == kv::kMemoryPolicies[0] &&
+      !situation.status.cache_settings.has_policy())
+    return std::nullopt;
+  (row.owner == config::Owner::kCluster ? change.replicated : change.local).push_back(&row);
   return std::nullopt;
 }
 
@@ -175,9 +164,7 @@ std::optional<Reply> submit_config_set(LocalCall& call, std::uint64_t request) {
   for (const config::Setting* row : change->replicated) {
     write.insert(write.end(), {std::string(row->name), row->text(change->wanted)});
   }
-  const auto words = views(write);
-  call.services.replica.submit({call.client.id, request}, Write{kv::parse_logged_call(words)});
-  return std::nullopt;
+  return submit_write(call, request, views(write));
 }
 
 Reply do_config_set(LocalCall& call) {

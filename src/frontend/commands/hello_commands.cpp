@@ -91,7 +91,7 @@ std::optional<Reply> parse_hello(kv::Args args, HelloOptions& options) {
   return std::nullopt;
 }
 
-Reply describe_server(const LocalCall& call) {
+Reply describe_server(LocalCall& call) {
   const bool is_master = master_of(call.client, call.services, call.settings) == call.settings.node;
   call.client.was_told_replica = !is_master;
   Fields fields;

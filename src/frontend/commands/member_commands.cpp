@@ -36,7 +36,6 @@ Reply describe_member(const raft::Member& member, const replica::Status& status,
   const auto client_address = services.cluster.client_address(member.id);
   const auto match = status.match.find(member.id);
   const bool is_known = match != status.match.end();
-  const std::uint64_t match_index = is_known ? match->second.value() : 0;
   fields.add("id", member.id.value());
   fields.add("address", member.address);
   fields.add("client_address", client_address ? client_address->to_string() : "");
@@ -45,7 +44,7 @@ Reply describe_member(const raft::Member& member, const replica::Status& status,
   fields.add("leader", member.id == status.leader ? 1 : 0);
   const NodeState state = services.cluster.state_of(member.id);
   fields.add("connected", state.is_up ? 1 : 0);
-  fields.add("match", is_known ? number_reply(match_index) : Reply::null());
+  fields.add("match", is_known ? number_reply(match->second.value()) : Reply::null());
   fields.add("lag", is_known ? lag_of(state, match->second, status.last_index) : Reply::null());
   fields.add("last_index", status.last_index.value());
   return fields.take();
@@ -80,16 +79,16 @@ std::optional<Address> parse_address(std::string_view text) {
 
 std::optional<Reply> submit(LocalCall& call, std::uint64_t request, MemberRequest change) {
   if (auto refusal = refuse_unless_leader(call)) return refusal;
-  call.services.replica.submit({call.client.id, request}, std::move(change));
-  return std::nullopt;
+  return submit_request(call, request, std::move(change));
 }
 
 // Submits a command whose only argument is a node id.
-std::optional<Reply> submit_for_node(LocalCall& call, std::uint64_t request, Change kind) {
+template <Change kKind>
+std::optional<Reply> submit_for_node(LocalCall& call, std::uint64_t request) {
   const auto node = parse_node(call.args[2]);
   if (!node) return no_node_id(call.args[2]);
   MemberRequest change;
-  change.kind = kind;
+  change.kind = kKind;
   change.node = *node;
   return submit(call, request, std::move(change));
 }
@@ -152,28 +151,13 @@ std::optional<Reply> submit_raft_move(LocalCall& call, std::uint64_t request) {
   return submit(call, request, std::move(change));
 }
 
-std::optional<Reply> submit_raft_promote(LocalCall& call, std::uint64_t request) {
-  return submit_for_node(call, request, Change::kPromote);
-}
-
-std::optional<Reply> submit_raft_remove(LocalCall& call, std::uint64_t request) {
-  return submit_for_node(call, request, Change::kRemove);
-}
-
 // Each node makes its own snapshots, so any node accepts this command.
 std::optional<Reply> submit_raft_snapshot(LocalCall& call, std::uint64_t request) {
-  call.services.replica.submit({call.client.id, request}, replica::SnapshotRequest());
-  return std::nullopt;
+  return submit_request(call, request, replica::SnapshotRequest());
 }
 
 // Limits how long one turn of the event loop takes, and how much memory an unread reply holds.
 constexpr std::int64_t kFetchBytesMax = 1 << 20;
-
-// A snapshot's number may use all 64 bits, so parse_integer() cannot parse it.
-std::optional<std::uint64_t> parse_snapshot_number(std::string_view text) {
-  const auto number = parse_unsigned<std::uint64_t>(text);
-  return number.value_or(0) != 0 ? number : std::nullopt;
-}
 
 // RAFT FETCH offset size [number | SAVED]. With SAVED, the client only says that it has stored all
 // parts. That is no command of its own, so that the rights which backups have needed are enough.
@@ -192,12 +176,11 @@ std::optional<Reply> submit_raft_fetch(LocalCall& call, std::uint64_t request) {
   replica::FetchRequest wanted{.offset = static_cast<std::uint64_t>(*offset),
                                .size = static_cast<std::size_t>(*size)};
   if (call.args.size() == 5) {
-    const auto number = parse_snapshot_number(call.args[4]);
-    if (!number) return Reply::error("ERR the snapshot number is invalid");
-    wanted.number = *number;
+    // A snapshot's number may use all 64 bits, so parse_integer() cannot parse it.
+    wanted.number = parse_unsigned<std::uint64_t>(call.args[4]).value_or(0);
+    if (wanted.number == 0) return Reply::error("ERR the snapshot number is invalid");
   }
-  call.services.replica.submit({call.client.id, request}, wanted);
-  return std::nullopt;
+  return submit_request(call, request, wanted);
 }
 
 // After a restart without a quorum, the node's log may have the revocation of this client's login,
@@ -233,8 +216,7 @@ std::optional<Reply> submit_raft_entries(LocalCall& call, std::uint64_t request)
           "backup --data`");
     }
   }
-  call.services.replica.submit({call.client.id, request}, wanted);
-  return std::nullopt;
+  return submit_request(call, request, wanted);
 }
 
 Reply do_raft_acceptloss(LocalCall& call) {
@@ -277,12 +259,12 @@ constexpr LocalCommand kMemberTable[] = {
      .submit = submit_raft_move, .lets_later_pass = true},
     {.spec = {.name = "raft|promote", .arity = 3, .flags = kAdmin,
      .audit = audit::kMembers, .since = "7.2.0",
-     .syntax = "node", .summary = "Makes a learner a voter."}, .submit = submit_raft_promote,
-     .lets_later_pass = true},
+     .syntax = "node", .summary = "Makes a learner a voter."},
+     .submit = submit_for_node<Change::kPromote>, .lets_later_pass = true},
     {.spec = {.name = "raft|remove", .arity = 3, .flags = kAdmin,
      .audit = audit::kMembers, .since = "7.2.0",
      .syntax = "node", .summary = "Removes a member from the cluster."},
-     .submit = submit_raft_remove, .lets_later_pass = true},
+     .submit = submit_for_node<Change::kRemove>, .lets_later_pass = true},
     {.spec = {.name = "raft|snapshot", .arity = 2, .flags = kAdmin, .since = "7.2.0",
      .summary = "Makes a snapshot of this replica."}, .submit = submit_raft_snapshot,
      .saves_survivor = true},

@@ -23,13 +23,12 @@ constexpr auto kBuiltInModules = std::to_array<BuiltInModule>({
 }  // namespace
 
 std::vector<std::string_view> usable_modules(const LocalCall& call) {
-  std::vector<std::string_view> names;
-  if (call.services.is_sentinel()) return names;
-  for (const BuiltInModule& built_in : kBuiltInModules) names.push_back(built_in.name);
-  return names;
+  if (call.services.is_sentinel()) return {};
+  return kBuiltInModules | std::views::transform(&BuiltInModule::name) |
+         std::ranges::to<std::vector>();
 }
 
-Reply describe_modules(const LocalCall& call) {
+Reply describe_modules(LocalCall& call) {
   Reply::Array modules;
   for (const std::string_view name : usable_modules(call)) {
     Fields fields;

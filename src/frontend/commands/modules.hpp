@@ -14,7 +14,7 @@ namespace holdfast::frontend {
 inline constexpr std::uint64_t kModuleVersion = 80000;
 
 std::vector<std::string_view> usable_modules(const LocalCall& call);
-kv::Reply describe_modules(const LocalCall& call);  // for HELLO and MODULE LIST
+kv::Reply describe_modules(LocalCall& call);  // for HELLO and MODULE LIST
 // Returns the name of the command's module, or an empty name for a core Redis command.
 std::string_view module_of(const kv::Command& spec);
 

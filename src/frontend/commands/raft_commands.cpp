@@ -6,6 +6,7 @@
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/cluster_view.hpp"
 #include "frontend/core/text.hpp"
+#include "health/verdict.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -16,15 +17,6 @@ bool is_member(const LocalCall& call, NodeId id) {
 
 Reply no_such_node(std::string_view text) {
   return Reply::error("ERR no such node: " + std::string(text.substr(0, 32)));
-}
-
-Reply match_map(const replica::Status& status) {
-  std::vector<Reply> items;
-  for (const auto& [node, index] : status.match) {
-    items.push_back(Reply::bulk(std::to_string(node.value())));
-    items.push_back(number_reply(index.value()));
-  }
-  return Reply::map(std::move(items));
 }
 
 Index awaited_index(const LocalCall& call, const replica::Status& status) {
@@ -82,7 +74,10 @@ Reply do_raft_status(LocalCall& call) {
     voters.push_back(Reply::integer(static_cast<std::int64_t>(id.value())));
   }
   fields.add("voters", Reply::array(std::move(voters)));
-  fields.add("match", match_map(status));
+  Fields match;
+  for (const auto& [node, index] : status.match)
+    match.add(std::to_string(node.value()), index.value());
+  fields.add("match", match.take());
   fields.add("cluster", fmt::format("{:016x}", status.membership.cluster));
   fields.add("membership", raft::to_string(status.membership));
   fields.add("membership_settled", status.membership_settled ? 1 : 0);
@@ -104,6 +99,31 @@ Reply do_raft_status(LocalCall& call) {
   fields.add("files_lost", status.are_files_lost ? 1 : 0);
   fields.add("last_term", status.last_term.value());
   fields.add("clock_offset_ms", call.services.machine.keyspace(0).clock_offset_ms());
+  return fields.take();
+}
+
+// RAFT HEALTH [RAW]: RAW returns the encoded health::View, for `holdfast doctor`.
+Reply do_raft_health(LocalCall& call) {
+  const bool is_raw = call.args.size() == 3 && same_word(call.args[2], "RAW");
+  if (call.args.size() > 2 && !is_raw) return syntax_error();
+  const health::View view = call.services.cluster.health_view();
+  if (is_raw) return Reply::bulk(health::encode(view));
+  const health::Verdict verdict = health::judge(view);
+  Reply::Array problems;
+  for (const health::Problem& problem : verdict.problems) {
+    Fields fields;
+    fields.add("check", problem.check);
+    fields.add("severity", problem.severity_name());
+    fields.add("node", problem.node.value());
+    fields.add("text", problem.text);
+    fields.add("advice", problem.advice);
+    if (problem.shard != 0) fields.add("shard", problem.shard);
+    problems.push_back(fields.take());
+  }
+  Fields fields;
+  fields.add("ready", health::is_ready(health::readiness(view)) ? 1 : 0);
+  fields.add("summary", verdict.summary);
+  fields.add("problems", Reply::array(std::move(problems)));
   return fields.take();
 }
 
@@ -140,7 +160,7 @@ Reply do_raft_transfer(LocalCall& call) {
   return call.services.cluster.transfer_leadership(target);
 }
 
-// RAFT CUT id …
+// RAFT CUT id …, and RAFT HEAL, which cuts off no node.
 Reply do_raft_cut(LocalCall& call) {
   std::vector<NodeId> peers;
   for (const std::string_view text : call.args.subspan(2)) {
@@ -149,10 +169,6 @@ Reply do_raft_cut(LocalCall& call) {
     peers.push_back(*id);
   }
   return call.services.cluster.cut_peers(peers);
-}
-
-Reply do_raft_heal(LocalCall& call) {
-  return call.services.cluster.cut_peers({});
 }
 
 // The client's master replies ["master", offset, [[host, port, offset] …]], any other node
@@ -181,7 +197,7 @@ Reply do_role(LocalCall& call) {
 
 // WAIT replicas timeout: returns how many nodes besides the leader have all writes of this client.
 // It runs after those writes were answered, so a majority has them. The leader may know of more
-// nodes. Connection::run_wait() repeats this until there are enough.
+// nodes. BlockedCommand repeats this until there are enough.
 Reply do_wait(LocalCall& call) {
   const auto timeout = parse_integer(call.args[2]);
   if (!parse_integer(call.args[1])) return not_an_integer();
@@ -223,7 +239,10 @@ constexpr LocalCommand kRaftTable[] = {
      .summary = "Drops all messages to and from some nodes, for tests."}, .run = do_raft_cut},
     {.spec = {.name = "raft|heal", .arity = 2, .flags = kAdmin,
      .audit = audit::kMembers, .since = "7.2.0",
-     .summary = "Ends the effect of RAFT CUT."}, .run = do_raft_heal},
+     .summary = "Ends the effect of RAFT CUT."}, .run = do_raft_cut},
+    {.spec = {.name = "raft|health", .arity = -2, .flags = kAdmin, .since = "7.2.0",
+     .syntax = "[RAW]", .summary = "Returns the problems that this node sees in the cluster."},
+     .run = do_raft_health, .kind = Kind::kNeverPaused},
     help_of("raft|help", group::kRaft, "7.2.0"),
     {.spec = {.name = "raft|id", .arity = 2, .flags = kFast | flag::kNoAuth, .since = "7.2.0",
      .summary = "Returns the id of the cluster, or zeros if this node belongs to none yet."},

@@ -29,9 +29,9 @@ std::vector<LocalCommand> sorted_with(std::vector<LocalCommand> all,
 
 std::span<const LocalCommand> local_commands() {
   static const std::vector<LocalCommand> kSorted = sorted_with(
-      {}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHealthRows, kHelloRows,
-           kInfoRows, kMemberRows, kPubsubRows, kRaftRows, kSearchConfigRows, kServerRows,
-           kShardAdminRows, kSlowlogRows, kTrackingRows, kTransactionRows});
+      {}, {kAclRows, kClientRows, kClusterRows, kCommandRows, kConfigRows, kHelloRows, kInfoRows,
+           kMemberRows, kPubsubRows, kRaftRows, kSearchConfigRows, kServerRows, kShardAdminRows,
+           kSlowlogRows, kTrackingRows, kTransactionRows});
   return kSorted;
 }
 
@@ -46,8 +46,7 @@ std::span<const LocalCommand> sentinel_commands() {
 }
 
 Reply do_help(LocalCall& call) {
-  const auto find = call.services.is_sentinel() ? resolve_at_sentinel : resolve;
-  const kv::Command& container = find(call.args).first->spec;
+  const kv::Command& container = resolve_at(call.services, call.args).first->spec;
   Reply::Array lines;
   lines.push_back(Reply::status(shown_name(container.name) +
                                 " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));

@@ -197,9 +197,7 @@ std::optional<Reply> submit_sentinel_failover(LocalCall& call, std::uint64_t req
   if (view.leader == view.self) {
     return failover_reply({call.services.cluster.transfer_leadership({})});
   }
-  call.services.replica.submit({call.client.id, request},
-                               AskPeers{{view.leader}, kTransfer, {}, failover_reply});
-  return std::nullopt;
+  return submit_request(call, request, AskPeers{{view.leader}, kTransfer, {}, failover_reply});
 }
 
 // SENTINEL RESET only returns the number of matching masters. In Redis it also forgets nodes that

@@ -1,3 +1,5 @@
+#include <charconv>
+
 #include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/text.hpp"
@@ -20,16 +22,20 @@ Reply do_time(LocalCall& call) {
 
 Reply do_debug_sleep(LocalCall& call) {
   if (auto refusal = refuse_debug(call)) return std::move(*refusal);
-  const auto seconds = parse_seconds(call.args[2]);
-  if (!seconds) return Reply::error("ERR value is not a valid float");
-  call.services.process.sleep(Duration(static_cast<std::int64_t>(*seconds * 1e6)));
+  const std::string_view text = call.args[2];
+  double seconds = 0;
+  const char* end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, seconds, std::chars_format::fixed);
+  // The negated comparison is also true for NaN, which must be rejected.
+  if (error != std::errc() || stop != end || !(seconds >= 0 && seconds <= 3600))
+    return Reply::error("ERR value is not a valid float");
+  call.services.process.sleep(Duration(static_cast<std::int64_t>(seconds * 1e6)));
   return Reply::ok();
 }
 
 // DEBUG SET-ACTIVE-EXPIRE has no effect: keys always expire on time.
 Reply do_debug_accept(LocalCall& call) {
-  if (auto refusal = refuse_debug(call)) return std::move(*refusal);
-  return Reply::ok();
+  return refuse_debug(call).value_or(Reply::ok());
 }
 
 // While a script runs, its node does nothing else. So it is over when a client gets an answer.
@@ -56,10 +62,6 @@ Reply do_lastsave(LocalCall& call) {
 
 Reply do_lolwut(LocalCall& call) {
   return Reply::verbatim("Holdfast ver. " + call.settings.version + "\n");
-}
-
-Reply do_module_list(LocalCall& call) {
-  return describe_modules(call);
 }
 
 // SHUTDOWN [NOSAVE | SAVE | NOW | FORCE] …: all data is always saved, so the options do nothing.
@@ -104,11 +106,6 @@ Reply do_memory_doctor(LocalCall& call) {
                          std::to_string(bound) + " bytes are used.\n");
 }
 
-// The allocator returns freed memory by itself, so there is nothing to do.
-Reply do_memory_purge(LocalCall&) {
-  return Reply::ok();
-}
-
 Reply do_monitor(LocalCall& call) {
   call.services.shared.statistics.monitors.insert(call.client.id);
   call.client.is_monitor = true;
@@ -151,14 +148,14 @@ constexpr LocalCommand kServerTable[] = {
     help_of("memory|help", group::kServer, "4.0.0"),
     {.spec = {.name = "memory|purge", .arity = 2, .since = "4.0.0",
      .summary = "Accepted, but has no effect: the allocator releases memory by itself."},
-     .run = do_memory_purge},
+     .run = do_nothing},
     {.spec = {.name = "memory|stats", .arity = 2, .since = "4.0.0",
      .summary = "Shows figures about this node's memory."}, .run = do_memory_stats},
     {.spec = {.name = "module", .arity = -2, .since = "4.0.0",
      .summary = "The built-in modules."}, .kind = Kind::kContainer},
     help_of("module|help", group::kServer, "5.0.0"),
     {.spec = {.name = "module|list", .arity = 2, .flags = kAdmin, .since = "4.0.0",
-     .summary = "Names the built-in modules of Redis."}, .run = do_module_list},
+     .summary = "Names the built-in modules of Redis."}, .run = describe_modules},
     {.spec = {.name = "monitor", .arity = 1, .flags = kAdmin | flag::kAlone,
      .audit = audit::kFetch, .since = "1.0.0",
      .summary = "Streams a line for each command that this node gets."}, .run = do_monitor,

@@ -15,18 +15,11 @@ namespace {
 // arguments)".
 Reply describe(const SlowLog::Entry& entry, const ReadableKeys& readable, Duration time,
                bool with_phases) {
-  Reply::Array args;
-  for (const std::string& arg : entry.words.shown_to(readable)) args.push_back(Reply::bulk(arg));
+  Reply::Array args = bulk_replies(entry.words.shown_to(readable));
   if (with_phases) args.push_back(Reply::bulk("(" + to_string(entry.spent) + ")"));
   return Reply::array({number_reply(entry.id), number_reply(entry.unix_seconds),
                        Reply::integer(time.count()), Reply::array(std::move(args)),
                        Reply::bulk(entry.address), Reply::bulk(entry.client_name)});
-}
-
-Reply describe(const std::string& name, const Statistics::Event& event) {
-  const Statistics::Spike& last = event.history.back();
-  return Reply::array({Reply::bulk(name), number_reply(last.unix_seconds),
-                       number_reply(last.milliseconds), number_reply(event.milliseconds_max)});
 }
 
 Reply histogram_of(const Statistics::CommandCounters& command) {
@@ -62,14 +55,12 @@ Reply do_slowlog_get(LocalCall& call) {
   }
   const Statistics& statistics = call.services.shared.statistics;
   const auto& entries = (of_waits ? statistics.long_waits : statistics.slowlog).entries();
-  const std::size_t end =
-      count < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(count));
   const ReadableKeys readable(call.services.machine.users(), call.client.user);
   Reply::Array shown;
-  for (std::size_t i = 0; i < end; ++i) {
-    const TimeSpent& spent = entries[i].spent;
-    shown.push_back(
-        describe(entries[i], readable, of_waits ? spent.total : spent.execution, with_phases));
+  for (const SlowLog::Entry& entry : entries) {
+    if (std::cmp_equal(shown.size(), count)) break;
+    const Duration time = of_waits ? entry.spent.total : entry.spent.execution;
+    shown.push_back(describe(entry, readable, time, with_phases));
   }
   return Reply::array(std::move(shown));
 }
@@ -87,7 +78,10 @@ Reply do_slowlog_reset(LocalCall& call) {
 Reply do_latency_latest(LocalCall& call) {
   Reply::Array events;
   for (const auto& [name, event] : call.services.shared.statistics.latency()) {
-    events.push_back(describe(name, event));
+    const Statistics::Spike& last = event.history.back();
+    events.push_back(
+        Reply::array({Reply::bulk(name), number_reply(last.unix_seconds),
+                      number_reply(last.milliseconds), number_reply(event.milliseconds_max)}));
   }
   return Reply::array(std::move(events));
 }
@@ -107,35 +101,26 @@ Reply do_latency_history(LocalCall& call) {
 // LATENCY RESET [event …]
 Reply do_latency_reset(LocalCall& call) {
   auto& events = call.services.shared.statistics.latency();
-  std::int64_t count = 0;
-  if (call.args.size() == 2) {
-    count = static_cast<std::int64_t>(events.size());
-    events.clear();
-  }
-  for (const std::string_view name : call.args.subspan(2)) {
-    const auto event = events.find(name);
-    if (event == events.end()) continue;
-    events.erase(event);
-    ++count;
-  }
-  return Reply::integer(count);
+  const std::size_t before = events.size();
+  if (call.args.size() == 2) events.clear();
+  for (const std::string_view name : call.args.subspan(2)) events.erase(std::string(name));
+  return number_reply(before - events.size());
 }
 
 // LATENCY HISTOGRAM [command …]: returns pairs of a time in microseconds, and the number of calls
 // that took at most this time. A container such as CLIENT stands for all its subcommands.
 Reply do_latency_histogram(LocalCall& call) {
   const kv::Args wanted = call.args.subspan(2);
-  std::vector<Reply> items;
+  Fields fields;
   for (const auto& [name, command] : call.services.shared.statistics.commands()) {
     const std::string_view container = name.substr(0, name.find('|'));
     const bool is_wanted = wanted.empty() || std::ranges::any_of(wanted, [&](std::string_view w) {
                              return same_word(w, name) || same_word(w, container);
                            });
     if (!is_wanted || command.calls == 0) continue;
-    items.push_back(Reply::bulk(std::string(name)));
-    items.push_back(histogram_of(command));
+    fields.add(name, histogram_of(command));
   }
-  return Reply::map(std::move(items));
+  return fields.take();
 }
 
 Reply do_latency_doctor(LocalCall& call) {

@@ -1,6 +1,9 @@
 #include "frontend/commands/syntax.hpp"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <ranges>
 
 #include "base/check.hpp"
 #include "frontend/core/text.hpp"
@@ -16,23 +19,12 @@ bool is_token(std::string_view word) {
   return std::ranges::none_of(word, [](char c) { return c >= 'a' && c <= 'z'; });
 }
 
-// Joins the arguments' names, for example to "key_value".
-std::string joined_names(const Arguments& arguments) {
-  std::string names;
-  for (const Argument& argument : arguments) {
-    names += (names.empty() ? "" : "_") + argument.name;
-  }
-  return names;
-}
-
 Argument group(Type type, Arguments arguments) {
   if (arguments.size() == 1) return std::move(arguments.front());
-  std::string name = joined_names(arguments);
+  // The names are joined, for example to "key_value".
+  std::string name =
+      fmt::to_string(fmt::join(arguments | std::views::transform(&Argument::name), "_"));
   return {.type = type, .name = std::move(name), .arguments = std::move(arguments)};
-}
-
-Argument token(std::string_view word) {
-  return {.type = Type::kToken, .name = lower(word), .token = std::string(word)};
 }
 
 // A recursive-descent parser. The text comes from our own tables, so a syntax error is a bug.
@@ -103,7 +95,7 @@ class Parser {
     const bool repeats = peek() == "...";
     if (repeats) take();
     CHECK(take() == "]");
-    if (repeats && std::ranges::equal(inside, last(items, inside.size()))) {
+    if (repeats && std::ranges::ends_with(items, inside)) {
       items.resize(items.size() - inside.size());
       items.push_back(group(Type::kBlock, std::move(inside)));
     } else {
@@ -117,13 +109,7 @@ class Parser {
     const bool is_plain = argument.type == Type::kBlock && argument.token.empty() &&
                           !argument.optional && !argument.multiple;
     if (is_plain) return std::move(argument.arguments);
-    Arguments one;
-    one.push_back(std::move(argument));
-    return one;
-  }
-  static Arguments last(const Arguments& items, std::size_t count) {
-    if (items.size() < count) return {};
-    return {items.end() - static_cast<std::ptrdiff_t>(count), items.end()};
+    return {std::move(argument)};
   }
 
   Argument with_token(std::string_view word) {
@@ -135,7 +121,8 @@ class Parser {
     }
     Arguments values;
     while (at_value()) values.push_back({.name = std::string(take())});
-    if (values.empty()) return token(word);
+    if (values.empty())
+      return {.type = Type::kToken, .name = lower(word), .token = std::string(word)};
     // "ID id [id ...]"
     if (values.size() == 1 && peek() == "[" && rest_.starts_with("[" + values[0].name + " ...]")) {
       add_item(values);

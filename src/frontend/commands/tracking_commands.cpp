@@ -176,11 +176,9 @@ Reply do_client_trackinginfo(LocalCall& call) {
   add(mode.opts_out && mode.caching_given, "caching-no");
   add(mode.no_loop, "noloop");
   add(mode.has_broken_redirect, "broken_redirect");
-  Reply::Array prefixes;
-  for (const std::string& prefix : mode.prefixes) prefixes.push_back(Reply::bulk(prefix));
   return Reply::map({Reply::bulk("flags"), Reply::set(std::move(flags)), Reply::bulk("redirect"),
                      do_client_getredir(call), Reply::bulk("prefixes"),
-                     Reply::array(std::move(prefixes))});
+                     Reply::array(bulk_replies(mode.prefixes))});
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/escape.hpp"
 #include "kv/core/text.hpp"
@@ -44,15 +43,6 @@ std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
     line += " \"" + with_escapes(word, "\n\r\t\a\b\"\\") + '"';
   }
   return line;
-}
-
-std::optional<double> parse_seconds(std::string_view text) {
-  double value = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value, std::chars_format::fixed);
-  // The negated comparison is also true for NaN, which must be rejected.
-  if (error != std::errc() || stop != end || !(value >= 0 && value <= 3600)) return std::nullopt;
-  return value;
 }
 
 }  // namespace holdfast::frontend

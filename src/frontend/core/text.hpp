@@ -23,8 +23,6 @@ bool is_plain_name(std::string_view name);
 // Returns a line of MONITOR's output. `sender` is the client's address, or "lua".
 std::string monitor_line(std::uint64_t unix_time_us, std::uint32_t database,
                          std::string_view sender, std::span<const std::string_view> words);
-// Parses seconds with an optional fraction. Returns nothing unless they are from 0 to 3600.
-std::optional<double> parse_seconds(std::string_view text);
 
 inline std::vector<std::string_view> views(const std::vector<std::string>& words) {
   return {words.begin(), words.end()};

@@ -35,18 +35,6 @@ std::optional<Reply> refuse_while_catching_up(const ConnectionContext& c, std::s
   return catching_up();
 }
 
-std::string_view reason_of(const Denial& denial) {
-  switch (denial.reason) {
-    case Denial::Reason::kCommand:
-      return "command";
-    case Denial::Reason::kKey:
-      return "key";
-    case Denial::Reason::kChannel:
-      break;
-  }
-  return "channel";
-}
-
 // Tells the node if the client asked for a command of Redis that Holdfast does not have.
 void report_missing(const ConnectionContext& c, std::string_view command) {
   if (command.empty() || !c.client.authenticated || c.services.is_sentinel()) return;
@@ -75,6 +63,18 @@ std::optional<Reply> refuse_any(const ConnectionContext& c, const kv::Call& call
 }
 
 }  // namespace
+
+std::string_view reason_of(const Denial& denial) {
+  switch (denial.reason) {
+    case Denial::Reason::kCommand:
+      return "command";
+    case Denial::Reason::kKey:
+      return "key";
+    case Denial::Reason::kChannel:
+      break;
+  }
+  return "channel";
+}
 
 std::optional<Reply> refuse_access(const ConnectionContext& c, const kv::Call& call) {
   // An internal command comes from WATCH, which was checked.

@@ -15,6 +15,8 @@ std::optional<kv::Reply> refuse_data(const ConnectionContext& c, const ClientCal
                                      bool checks_slot);  // see refuse_data_on_shards()
 // The same for any other call, which may be of an unknown command.
 std::optional<kv::Reply> refuse_local(const ConnectionContext& c, const ClientCall& call);
+// Returns "command", "key" or "channel".
+std::string_view reason_of(const kv::Denial& denial);
 // Checks only the rights of the client's user.
 std::optional<kv::Reply> refuse_access(const ConnectionContext& c, const kv::Call& call);
 // Refuses a command that may need more memory if this node uses more than `maxmemory`. A request
