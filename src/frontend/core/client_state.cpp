@@ -6,14 +6,6 @@
 
 namespace holdfast::frontend {
 
-namespace {
-
-std::string seconds(Instant from, Instant to) {
-  return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(to - from).count());
-}
-
-}  // namespace
-
 std::size_t ClientState::memory() const {
   constexpr std::size_t kWatchBytes = 64;  // for its place in the map
   return transaction.bytes() + kWatchBytes * transaction.watches().size() + tracking.prefix_bytes;
@@ -43,18 +35,15 @@ std::string flags_of(const ClientState& client, const ConnectionLoad& load) {
 
 std::string describe(const ClientState& client, const ConnectionLoad& load, Instant now) {
   std::string line = "id=" + std::to_string(client.id);
-  const auto add = [&line](const char* name, const std::string& value) {
-    line += ' ';
-    line += name;
-    line += '=';
-    line += value;
+  const auto add = [&line](const char* name, const auto& value) {
+    fmt::format_to(std::back_inserter(line), " {}={}", name, value);
   };
   const TrackingMode& tracking = client.tracking;
   add("addr", client.address);
   add("laddr", client.local_address);
   add("name", client.name);
-  add("age", seconds(client.connected_at, now));
-  add("idle", seconds(client.last_received_at, now));
+  add("age", (now - client.connected_at) / std::chrono::seconds(1));
+  add("idle", (now - client.last_received_at) / std::chrono::seconds(1));
   add("flags", flags_of(client, load));
   add("db", std::to_string(client.database));
   for (std::size_t kind = 0; const char* name : {"sub", "psub", "ssub"}) {

@@ -17,8 +17,7 @@ std::uint64_t ReplyQueue::expect(Path path, Form form, std::size_t request_bytes
 
 void ReplyQueue::put(kv::Reply reply, Form form) {
   const std::size_t bytes = frontend::reply_bytes(reply);
-  const bool is_early =
-      waiting_[0] + waiting_[1] > 0 && form.protocol == places_.back().form.protocol;
+  const bool is_early = unanswered() > 0 && form.protocol == places_.back().form.protocol;
   places_.push_back({std::move(reply), Path::kRead, form, bytes, {}});
   reply_bytes_ += bytes;
   if (!is_early) let_messages_follow_last();
@@ -104,8 +103,7 @@ void ReplyQueue::discard_due() {
 }
 
 std::size_t ReplyQueue::bytes() const {
-  const std::size_t waiting = waiting_[0] + waiting_[1];
-  return request_bytes_ + reply_bytes_ + waiting * recent_reply_bytes_;
+  return request_bytes_ + reply_bytes_ + unanswered() * recent_reply_bytes_;
 }
 
 }  // namespace holdfast::frontend

@@ -180,6 +180,11 @@ std::optional<Reply> refuse_for_memory(const kv::Call& call, const Settings& set
   return kv::out_of_memory();
 }
 
+std::optional<kv::Reply> Executor::refuse(const ClientCall& call) const {
+  if (auto refusal = refuse_data(c_, call, true)) return refusal;
+  return refuse_for_memory(call, c_.settings, c_.services);
+}
+
 kv::ScriptLimits script_limits(const ConnectionContext& c) {
   kv::ScriptLimits limits{.memory_is_full = is_over_maxmemory(c.settings, c.services)};
   if (c.client.is_restricted) limits.user = c.client.user;

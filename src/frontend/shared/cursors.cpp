@@ -100,9 +100,8 @@ void Cursors::close(std::uint64_t id) {
 }
 
 search::Dictionaries Cursors::dictionaries() const {
-  search::Dictionaries all;
-  for (const Shared& shared : shared_) all.push_back(shared.dictionary);
-  return all;
+  return shared_ | std::views::transform(&Shared::dictionary) |
+         std::ranges::to<search::Dictionaries>();
 }
 
 search::Part Cursors::census(std::uint32_t database) const {

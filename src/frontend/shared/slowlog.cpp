@@ -1,5 +1,7 @@
 #include "frontend/shared/slowlog.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <ranges>
 #include <utility>
@@ -9,11 +11,8 @@
 namespace holdfast::frontend {
 
 std::string to_string(const TimeSpent& spent) {
-  const auto phase = [](const char* name, Duration time) {
-    return std::string(name) + ' ' + std::to_string(time.count()) + " us";
-  };
-  return phase("waiting", spent.waiting) + ", " + phase("disk", spent.disk) + ", " +
-         phase("quorum", spent.quorum) + ", " + phase("apply", spent.applying);
+  return fmt::format("waiting {} us, disk {} us, quorum {} us, apply {} us", spent.waiting.count(),
+                     spent.disk.count(), spent.quorum.count(), spent.applying.count());
 }
 
 void SlowLog::add(Entry entry, std::size_t length_max) {

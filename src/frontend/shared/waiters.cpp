@@ -121,10 +121,8 @@ bool Waiters::tries_early(std::uint64_t client) const {
 
 std::vector<std::uint64_t> Waiters::take_expired(Instant now) {
   std::vector<std::uint64_t> expired;
-  while (next_deadline() <= now) {
-    expired.push_back(deadlines_.begin()->second);
-    deadlines_.erase(deadlines_.begin());
-  }
+  while (next_deadline() <= now)
+    expired.push_back(deadlines_.extract(deadlines_.begin()).value().second);
   return expired;
 }
 
@@ -163,8 +161,7 @@ bool Waiters::wakes_reader(std::optional<std::string_view> key,
 }
 
 std::vector<std::uint64_t> Waiters::clients() const {
-  std::vector<std::uint64_t> clients;
-  for (const auto& [client, waiter] : waiters_) clients.push_back(client);
+  auto clients = waiters_ | std::views::keys | std::ranges::to<std::vector>();
   std::ranges::sort(clients, {}, [&](std::uint64_t client) { return waiters_.at(client).place; });
   return clients;
 }
@@ -196,11 +193,8 @@ void Waiters::forget_remote(NodeId node) {
 }
 
 std::set<kv::Awaited> Waiters::contested_keys() const {
-  std::set<kv::Awaited> keys;
-  for (const auto& [awaited, queue] : queues_) {
-    if (is_contested(awaited)) keys.insert(awaited);
-  }
-  return keys;
+  return queues_ | std::views::keys | std::views::filter(is_contested) |
+         std::ranges::to<std::set>();
 }
 
 std::set<kv::Awaited> Waiters::take_news() {
@@ -213,12 +207,8 @@ RemoteWaiters::Places Waiters::first_places(const kv::Awaited& awaited) const {
   if (found == queues_.end()) return {};
   const Queue& queue = found->second;
   RemoteWaiters::Places places;
-  for (const std::uint64_t place : queue.trying | std::views::take(kPlacesToldMax)) {
-    places.push_back(place);
-  }
-  for (const auto& [place, client] : queue.idle | std::views::take(kPlacesToldMax)) {
-    places.push_back(place);
-  }
+  places.append_range(queue.trying | std::views::take(kPlacesToldMax));
+  places.append_range(queue.idle | std::views::keys | std::views::take(kPlacesToldMax));
   std::ranges::sort(places);
   places.resize(std::min(places.size(), kPlacesToldMax));
   return places;
