@@ -154,8 +154,7 @@ TEST(Info, InputRate_IsInKilobytesPerSecond) {
 }
 
 std::vector<std::string> all_words_of(const SlowLog::Entry& entry) {
-  const kv::User administrator = kv::User::first_default();
-  return entry.words.shown_to(ReadableKeys(administrator));
+  return entry.words.shown_to(ReadableKeys(kv::Users(), kv::kDefaultUser));
 }
 
 TEST(SlowLog, RequestThatOnlyWaited_IsListedApart) {
