@@ -10,7 +10,7 @@
 
 namespace holdfast::sim {
 
-// The simulated counterpart of server::SnapshotThread. It runs the production worker on a virtual
+// The simulated counterpart of the snapshot thread. It runs the production worker on a virtual
 // disk, one job at a time. Each job takes virtual time, and its changes reach the disk at its end.
 // After a crash before that, any part of them may be on the disk.
 class SnapshotPipe {

@@ -69,12 +69,7 @@ Machine::Machine(EventLoop& loop, node::Options& options, Parts parts)
              options.cluster_name, node::admits_only_loopback(options)),
       work_watch_(options.replica.raft.heartbeat_interval,
                   [this](const wire::Alive& alive) { peers_.send_to_all(alive); }),
-      snapshots_(std::move(parts.recovered.stored.snapshots),
-                 [this](replica::SnapshotResult result) {
-                   asio::post(loop_.executor(), [this, result = std::move(result)]() mutable {
-                     node_.snapshot_done(std::move(result));
-                   });
-                 }),
+      snapshot_worker_(std::move(parts.recovered.stored.snapshots)),
       log_(std::move(parts.recovered.stored.wal), *this, parts.sensors) {
   if (parts.io_threads > 0) io_threads_.emplace(loop, arrivals_, parts.io_threads);
   add_port(node::Port::kData, std::move(parts.clients), std::move(parts.client_security));
@@ -113,7 +108,9 @@ node::Exit Machine::run() {
   node_.close_clients();
   if (io_threads_) io_threads_->hand_over();
   count_writer_.reset();
-  snapshots_.close();
+  // The jobs that have not begun are dropped, since a snapshot can be made again later.
+  snapshot_thread_.stop();
+  snapshot_thread_.join();
   log_.close();
   // The log's thread may have reported a failure while it closed the log. Handle that report, since
   // it changes the exit code.
@@ -242,6 +239,20 @@ bool Machine::write_log_now(std::vector<raft::Persist>& batches, Duration patien
   const bool is_durable = log_.write_now(batches, *lock, patience);
   node_lock_ = lock;
   return is_durable;
+}
+
+void Machine::run(std::vector<replica::SnapshotJob> jobs) {
+  for (replica::SnapshotJob& next : jobs) {
+    asio::post(snapshot_thread_, [this, job = std::move(next)]() mutable {
+      if (std::holds_alternative<replica::job::ReturnMemory>(job)) {
+        return_free_memory();
+      } else if (auto result = snapshot_worker_.run(std::move(job))) {
+        asio::post(loop_.executor(), [this, done = std::move(*result)]() mutable {
+          node_.snapshot_done(std::move(done));
+        });
+      }
+    });
+  }
 }
 
 void Machine::run(replica::LongRead read) {

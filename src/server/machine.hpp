@@ -8,6 +8,7 @@
 #include <string>
 
 #include "node/node.hpp"
+#include "replica/worker/snapshot_worker.hpp"
 #include "server/audit_thread.hpp"
 #include "server/cold_read_threads.hpp"
 #include "server/heap.hpp"
@@ -18,7 +19,6 @@
 #include "server/net/peer_network.hpp"
 #include "server/net/periodic_thread.hpp"
 #include "server/read_threads.hpp"
-#include "server/snapshot_thread.hpp"
 #include "server/turn_meter.hpp"
 #include "server/work_watch.hpp"
 
@@ -75,7 +75,7 @@ class Machine final : private node::Environment, private LogThread::Events {
   bool write_log_now(std::vector<raft::Persist>& batches, Duration patience) override;
   void store_counts(const storage::Counts& counts) override;
   node::BootMemory map_pop_notes(std::size_t size) override;
-  void run(std::vector<replica::SnapshotJob> jobs) override { snapshots_.run(std::move(jobs)); }
+  void run(std::vector<replica::SnapshotJob> jobs) override;
   void run(replica::LongRead read) override;
   void run(std::vector<kv::ColdRead> reads) override;
   void connect_to(const std::map<NodeId, std::vector<Address>>& peers) override {
@@ -149,7 +149,8 @@ class Machine final : private node::Environment, private LogThread::Events {
   std::optional<ReadThreads> readers_;  // started for the first long read
   std::optional<ColdReadThreads> cold_readers_;
   std::optional<asio::thread_pool> count_writer_;  // started for the first write
-  SnapshotThread snapshots_;
+  replica::SnapshotWorker snapshot_worker_;        // only the snapshot thread uses it
+  asio::thread_pool snapshot_thread_{1};
   LogThread log_;
   std::optional<PeriodicThread> removal_watch_;
 };

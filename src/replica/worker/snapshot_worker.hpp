@@ -79,7 +79,7 @@ class SnapshotWorker {
   Outcome on(const job::TidyColdFiles& tidy);
   Outcome on(const job::StoreDoubt& store);
   Outcome on(const job::Free&) { return std::nullopt; }
-  Outcome on(const job::ReturnMemory&) { return std::nullopt; }  // see server::SnapshotThread
+  Outcome on(const job::ReturnMemory&) { return std::nullopt; }  // see server::Machine
 
   kv::ColdLoading cold_loading(std::uint64_t memory_bytes_max);
   storage::IoResult<void> add_with_values(const job::AddChunk& add);
