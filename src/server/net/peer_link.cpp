@@ -2,12 +2,13 @@
 
 #include <array>
 #include <deque>
+#include <mutex>
 #include <ranges>
+#include <thread>
 #include <utility>
 
 #include "base/patience.hpp"
 #include "node/core/options.hpp"
-#include "server/net/name_lookups.hpp"
 #include "server/net/peer_socket.hpp"
 
 namespace holdfast::server {
@@ -25,6 +26,14 @@ constexpr std::size_t kAnswerBytesMax = 8192;
 constexpr std::size_t kEncryptedMax = 256 << 10;
 constexpr std::size_t kWrittenInTurn = 1 << 20;  // for the same reason
 constexpr std::size_t kBuffersMax = 64;          // Asio takes no more in one write
+
+std::vector<tcp::endpoint> look_up(const Address& address, ErrorCode& error) {
+  asio::io_context unused;
+  tcp::resolver resolver(unused);
+  const auto entries = resolver.resolve(address.host, std::to_string(address.port),
+                                        tcp::resolver::numeric_service, error);
+  return {entries.begin(), entries.end()};
+}
 
 }  // namespace
 
@@ -108,18 +117,29 @@ struct PeerLink::Attempt {
   bool is_sending = false;
 };
 
+// The thread that looks up a host name may outlive the link and its event loop. So it reaches them
+// only through this object.
+struct PeerLink::Handle {
+  std::mutex mutex;
+  PeerLink* link = nullptr;  // null after the link's destructor
+};
+
 PeerLink::PeerLink(asio::any_io_executor loop, Config config, Events& events)
     : loop_(std::move(loop)),
       config_(std::move(config)),
       events_(events),
       prng_(config_.seed),
+      handle_(std::make_shared<Handle>()),
       attempt_(std::make_shared<Attempt>(loop_, *this)),
       pause_(kPauseMin) {
+  handle_->link = this;
   dial();
 }
 
 PeerLink::~PeerLink() {
   attempt_->give_up();
+  const std::lock_guard lock(handle_->mutex);
+  handle_->link = nullptr;
 }
 
 bool PeerLink::is_up() const {
@@ -159,12 +179,27 @@ void PeerLink::redial_if_hung() {
   dial();
 }
 
+// Each host name is looked up on a thread of its own, because that takes half a minute if a name
+// server is down, and other links must not wait for it.
 void PeerLink::dial() {
   attempt_->stage = Attempt::Stage::kResolving;
-  NameLookups::of(loop_).find(address(),
-                              [attempt = attempt_](const ErrorCode& error, const auto& endpoints) {
-                                if (attempt->link) attempt->link->resolved(error, endpoints);
-                              });
+  const auto report = [handle = handle_, weak = std::weak_ptr(attempt_)](
+                          const ErrorCode& error, const std::vector<tcp::endpoint>& endpoints) {
+    const std::lock_guard lock(handle->mutex);
+    if (handle->link == nullptr) return;
+    asio::post(handle->link->loop_, [weak, error, endpoints] {
+      const auto attempt = weak.lock();
+      if (attempt && attempt->link) attempt->link->resolved(error, endpoints);
+    });
+  };
+  ErrorCode is_name;
+  const auto ip = asio::ip::make_address(address().host, is_name);
+  if (!is_name) return report({}, {tcp::endpoint(ip, address().port)});
+  std::thread([name = address(), report] {
+    ErrorCode error;
+    const auto endpoints = look_up(name, error);
+    report(error, endpoints);
+  }).detach();
 }
 
 void PeerLink::resolved(const ErrorCode& error, const std::vector<tcp::endpoint>& endpoints) {

@@ -88,6 +88,7 @@ class PeerLink {
 
  private:
   struct Attempt;
+  struct Handle;
 
   void pause();
   void dial();
@@ -112,6 +113,7 @@ class PeerLink {
   Config config_;
   Events& events_;
   Prng prng_;
+  const std::shared_ptr<Handle> handle_;
   std::shared_ptr<Attempt> attempt_;
   std::vector<wire::Frame> queue_;
   std::size_t queue_bytes_ = 0;
