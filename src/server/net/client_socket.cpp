@@ -17,7 +17,7 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr int kClientKeepProbes = 3;
+constexpr int kKeepProbes = 3;
 
 constexpr std::size_t kClientReadBytes = 64 << 10;
 // So much is encrypted at once. A client that reads slowly makes the server hold this much more.
@@ -52,8 +52,18 @@ void set_keepalive(tcp::socket& socket, Duration time) {
   socket.set_option(asio::socket_base::keep_alive(seconds > 0), ignored);
   if (seconds <= 0) return;
   socket.set_option(TcpInt<TCP_KEEPIDLE>(seconds), ignored);
-  socket.set_option(TcpInt<TCP_KEEPINTVL>(std::max(seconds / kClientKeepProbes, 1)), ignored);
-  socket.set_option(TcpInt<TCP_KEEPCNT>(kClientKeepProbes), ignored);
+  socket.set_option(TcpInt<TCP_KEEPINTVL>(std::max(seconds / kKeepProbes, 1)), ignored);
+  socket.set_option(TcpInt<TCP_KEEPCNT>(kKeepProbes), ignored);
+}
+
+// Errors are ignored: without these options the connection still works, but failures are noticed
+// later.
+void prepare_peer_socket(tcp::socket& socket) {
+  constexpr int kUserTimeoutMs = 3000;
+  set_keepalive(socket, std::chrono::seconds(2));
+  ErrorCode ignored;
+  socket.set_option(tcp::no_delay(true), ignored);
+  socket.set_option(TcpInt<TCP_USER_TIMEOUT>(kUserTimeoutMs), ignored);
 }
 
 ClientSocket::ClientSocket(Channel channel)

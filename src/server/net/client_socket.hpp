@@ -15,6 +15,9 @@ namespace holdfast::server {
 // After this time without a message, the kernel checks whether the client still exists, and closes
 // the connection after twice the time if it does not answer. Zero: never.
 void set_keepalive(tcp::socket& socket, Duration time);
+// Switches Nagle's algorithm off, and lets the kernel close the connection when the peer has
+// acknowledged nothing for about three seconds.
+void prepare_peer_socket(tcp::socket& socket);
 
 // The non-blocking socket of a client, or of a peer that has connected. It is taken away from Asio,
 // because Poller watches it.

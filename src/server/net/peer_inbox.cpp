@@ -7,7 +7,7 @@
 
 #include "base/patience.hpp"
 #include "base/slot.hpp"
-#include "server/net/peer_socket.hpp"
+#include "server/net/peer_link.hpp"
 
 namespace holdfast::server {
 

@@ -9,7 +9,7 @@
 
 #include "base/patience.hpp"
 #include "node/core/options.hpp"
-#include "server/net/peer_socket.hpp"
+#include "server/net/client_socket.hpp"
 
 namespace holdfast::server {
 

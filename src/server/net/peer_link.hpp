@@ -13,6 +13,9 @@
 
 namespace holdfast::server {
 
+// How long a peer may take to send its hello on a new connection.
+inline constexpr auto kHelloTimeout = std::chrono::seconds(5);
+
 // A connection to a peer, for sending messages. When it breaks, it is opened again after a pause,
 // at the next address of the peer. The pause grows up to one second while attempts fail.
 //
