@@ -12,7 +12,6 @@
 #include "server/net/peer_inbox.hpp"
 #include "server/net/peer_link.hpp"
 #include "server/net/peer_traffic.hpp"
-#include "server/net/refusal_log.hpp"
 #include "server/net/transport.hpp"
 
 namespace holdfast::server {

@@ -11,7 +11,6 @@
 
 #include "base/address.hpp"
 #include "server/net/handshake.hpp"
-#include "server/net/refusal_log.hpp"
 #include "server/net/unix_socket.hpp"
 #include "tls/certificate_reloader.hpp"
 
@@ -66,18 +65,12 @@ std::string remote_address(const tcp::socket& socket) {
   return Address{endpoint.address().to_string(), endpoint.port()}.to_string();
 }
 
-class Transport::Plain {
- public:
-  Plain(tcp::acceptor acceptor, const std::string& remote, Accepted accepted, int at_once)
-      : listener(
-            std::move(acceptor), remote,
-            [accepted = std::move(accepted)](tcp::socket socket) {
-              accepted(Channel{.socket = std::move(socket)});
-            },
-            at_once) {}
-
-  Listener listener;
-};
+void RefusalLog::report(const std::string& address, const std::string& reason) {
+  constexpr std::size_t kReportedMax = 100;
+  if (reported_.size() >= kReportedMax) reported_.clear();
+  if (++reported_[host_of(address) + reason] > 1) return;
+  spdlog::warn("closed a connection from {} {}: {}", address, connections_, reason);
+}
 
 // All functions except the constructor, the destructor and post() run on the thread of this object.
 class Transport::Secure {
@@ -225,20 +218,22 @@ Transport::Transport(const asio::any_io_executor& loop, tcp::acceptor acceptor,
     secure_ = std::make_unique<Secure>(loop, std::move(acceptor), remote, std::move(*security),
                                        std::move(accepted));
   } else {
-    plain_ =
-        std::make_unique<Plain>(std::move(acceptor), remote, std::move(accepted), plain_at_once);
+    const auto pass_on = [accepted = std::move(accepted)](tcp::socket socket) {
+      accepted(Channel{.socket = std::move(socket)});
+    };
+    plain_ = std::make_unique<Listener>(std::move(acceptor), remote, pass_on, plain_at_once);
   }
 }
 
 Transport::~Transport() = default;
 
 void Transport::start() {
-  if (plain_) return plain_->listener.start();
+  if (plain_) return plain_->start();
   secure_->post([this] { secure_->start(); });
 }
 
 void Transport::stop_accepting() {
-  if (plain_) return plain_->listener.stop();
+  if (plain_) return plain_->stop();
   secure_->post([this] { secure_->stop_accepting(); });
 }
 
@@ -246,14 +241,6 @@ void Transport::open(tcp::socket socket, Opened opened) {
   secure_->post([this, socket = std::move(socket), opened = std::move(opened)]() mutable {
     secure_->open(std::move(socket), std::move(opened));
   });
-}
-
-Listener* Transport::plain_listener() {
-  return plain_ ? &plain_->listener : nullptr;
-}
-
-bool Transport::is_secured() const {
-  return secure_ != nullptr;
 }
 
 bool Transport::allows_plaintext() const {

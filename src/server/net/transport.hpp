@@ -2,6 +2,7 @@
 
 #include <expected>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -49,6 +50,20 @@ struct Security {
 // The address of the other side, HOST:PORT.
 std::string remote_address(const tcp::socket& socket);
 
+// Logs why connections were closed: each reason once for each host, so that a program that connects
+// again and again does not fill the disk with log lines.
+class RefusalLog {
+ public:
+  // `connections` says in log lines which ones are meant, for example "to the peer port".
+  explicit RefusalLog(std::string connections) : connections_(std::move(connections)) {}
+  // `address` is that of the other side, HOST:PORT.
+  void report(const std::string& address, const std::string& reason);
+
+ private:
+  std::string connections_;
+  std::map<std::string, int> reported_;  // by host and reason
+};
+
 // Accepts and opens connections. If they are secured, a thread of its own accepts them and performs
 // the handshakes, so that these delay nobody who is connected. The event loop does not hear of a
 // connection before the other side has proved itself.
@@ -73,16 +88,15 @@ class Transport {
   // in the event loop, with an error if the other side does not prove itself.
   // REQUIRES: is_secured().
   void open(tcp::socket socket, Opened opened);
-  Listener* plain_listener();  // null if connections are secured
-  bool is_secured() const;
+  Listener* plain_listener() { return plain_.get(); }  // null if connections are secured
+  bool is_secured() const { return secure_ != nullptr; }
   bool allows_plaintext() const;
 
  private:
-  class Plain;
   class Secure;
 
   // Exactly one of them is set.
-  std::unique_ptr<Plain> plain_;
+  std::unique_ptr<Listener> plain_;
   std::unique_ptr<Secure> secure_;
 };
 
