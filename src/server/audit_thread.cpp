@@ -3,13 +3,15 @@
 #include <spdlog/spdlog.h>
 
 #include <chrono>
-#include <condition_variable>
+#include <future>
 #include <mutex>
 #include <span>
+#include <thread>
 #include <utility>
 
 #include "base/patience.hpp"
 #include "server/monitoring/log_format.hpp"
+#include "server/net/periodic_thread.hpp"
 
 namespace holdfast::server {
 namespace {
@@ -25,6 +27,7 @@ void log_lost_audit_line(const std::string& line) {
 class AuditThread::Writer {
  public:
   explicit Writer(AuditFile file) : file_(std::move(file)) {}
+  ~Writer() { thread_.wake(); }  // the thread takes one last step before it ends
 
   void push(const frontend::AuditEntry& entry, const node::AuditStamp& stamp) {
     const std::vector<std::string> lines = node::audit_lines(entry, stamp);
@@ -33,15 +36,9 @@ class AuditThread::Writer {
     const std::size_t lost = queue_.push(entry, lines);
     facts_.lost_lines += lost;
     lock.unlock();
-    wake_.notify_one();
+    thread_.wake();
     if (entry.is_routine()) return;
     for (const std::string& line : std::span(lines).last(lost)) log_lost_audit_line(line);
-  }
-
-  void stop() {
-    const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
-    wake_.notify_one();
   }
 
   health::AuditFacts facts() {
@@ -51,23 +48,6 @@ class AuditThread::Writer {
     return {facts_.lost_lines, "a write to the file (--audit-log) hangs"};
   }
 
-  // The thread also wakes without lines, to let go of a rotated file and to retry after a failure.
-  void run() {
-    std::unique_lock lock(mutex_);
-    for (bool is_last = false; !is_last;) {
-      wake_.wait_for(lock, std::chrono::seconds(1),
-                     [&] { return is_stopping_ || !queue_.empty(); });
-      is_last = is_stopping_;
-      const Batch batch{queue_.take(), facts_, stamp_};
-      writing_since_ = Clock::now();
-      lock.unlock();
-      const health::AuditFacts result = write(batch);
-      lock.lock();
-      writing_since_.reset();
-      facts_ = {facts_.lost_lines + result.lost_lines, result.trouble};
-    }
-  }
-
  private:
   using Clock = std::chrono::steady_clock;
   struct Batch {
@@ -75,6 +55,18 @@ class AuditThread::Writer {
     health::AuditFacts before;
     node::AuditStamp stamp;
   };
+
+  // The thread also wakes without lines, to let go of a rotated file and to retry after a failure.
+  void step() {
+    std::unique_lock lock(mutex_);
+    const Batch batch{queue_.take(), facts_, stamp_};
+    writing_since_ = Clock::now();
+    lock.unlock();
+    const health::AuditFacts result = write(batch);
+    lock.lock();
+    writing_since_.reset();
+    facts_ = {facts_.lost_lines + result.lost_lines, result.trouble};
+  }
 
   // Returns the losses of this batch.
   health::AuditFacts write(const Batch& batch) {
@@ -112,33 +104,25 @@ class AuditThread::Writer {
   AuditFile file_;
   std::uint64_t announced_losses_ = 0;
 
-  std::mutex mutex_;  // guards the members below
-  std::condition_variable wake_;
+  std::mutex mutex_;  // guards the four members below
   node::AuditQueue queue_;
   node::AuditStamp stamp_;  // of the newest entry
   health::AuditFacts facts_;
   std::optional<Clock::time_point> writing_since_;
-  bool is_stopping_ = false;
+
+  PeriodicThread thread_{std::chrono::seconds(1), [this](auto&) { step(); }};
 };
 
-AuditThread::AuditThread(AuditFile file) : writer_(std::make_shared<Writer>(std::move(file))) {
-  std::promise<void> end;
-  ended_ = end.get_future();
-  thread_ = std::thread([writer = writer_, end = std::move(end)]() mutable {
-    writer->run();
-    end.set_value();
-  });
-}
+AuditThread::AuditThread(AuditFile file) : writer_(std::make_unique<Writer>(std::move(file))) {}
 
+// The writer's destructor waits for the disk, so it runs on a thread that can be left behind.
 AuditThread::~AuditThread() {
   constexpr auto kPatience = std::chrono::seconds(3);
-  writer_->stop();
-  if (ended_.wait_for(stretched(kPatience)) == std::future_status::ready) {
-    thread_.join();
-  } else {
+  std::packaged_task<void()> end([writer = std::move(writer_)]() mutable { writer.reset(); });
+  const std::future<void> ended = end.get_future();
+  std::thread(std::move(end)).detach();
+  if (ended.wait_for(stretched(kPatience)) != std::future_status::ready)
     spdlog::error("a write to the audit log hangs, so its last lines are lost");
-    thread_.detach();
-  }
 }
 
 void AuditThread::write(const frontend::AuditEntry& entry, const node::AuditStamp& stamp) {

@@ -1,8 +1,6 @@
 #pragma once
 
-#include <future>
 #include <memory>
-#include <thread>
 
 #include "health/facts.hpp"
 #include "node/audit/audit_lines.hpp"
@@ -27,9 +25,7 @@ class AuditThread {
  private:
   class Writer;
 
-  std::shared_ptr<Writer> writer_;  // a thread that is left behind keeps the writer alive
-  std::future<void> ended_;
-  std::thread thread_;
+  std::unique_ptr<Writer> writer_;
 };
 
 }  // namespace holdfast::server

@@ -26,7 +26,6 @@ class AuditQueue {
   // Returns how many lines of the entry have found no room.
   [[nodiscard]] std::size_t push(const frontend::AuditEntry& entry, std::vector<std::string> lines);
   std::vector<Line> take();
-  bool empty() const { return lines_.empty(); }
 
  private:
   std::vector<Line> lines_;
