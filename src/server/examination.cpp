@@ -17,6 +17,7 @@
 #include "server/net/listener.hpp"
 #include "server/net/unix_socket.hpp"
 #include "server/security.hpp"
+#include "storage/disk/descriptor.hpp"
 #include "storage/disk/posix_disk.hpp"
 
 namespace holdfast::server {
@@ -27,11 +28,9 @@ namespace fs = std::filesystem;
 using Remarks = std::vector<Remark>;
 
 bool is_served(const fs::path& folder) {
-  const int lock = ::open((folder / "lock").c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-  if (lock < 0) return false;
-  const bool is_locked = ::flock(lock, LOCK_SH | LOCK_NB) != 0;
-  ::close(lock);
-  return is_locked;
+  const storage::Descriptor lock(
+      ::open((folder / "lock").c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  return lock.ok() && ::flock(lock.get(), LOCK_SH | LOCK_NB) != 0;
 }
 
 bool overlap(const tcp::endpoint& one, const tcp::endpoint& other) {

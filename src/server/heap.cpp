@@ -72,10 +72,6 @@ Allocator find_allocator() {
   return is_counted ? Allocator::kJemalloc : Allocator::kOther;
 }
 
-std::string_view allocator_name(Allocator allocator) {
-  return allocator == Allocator::kJemalloc ? "jemalloc" : "libc";
-}
-
 void return_free_memory_in_background() {
   write_jemalloc("background_thread", true);
 }

@@ -14,8 +14,6 @@ namespace holdfast::server {
 // substitute another one.
 enum class Allocator : std::uint8_t { kJemalloc, kSanitizer, kOther };
 Allocator find_allocator();
-// The name of the allocator for INFO, which is "libc" for all but jemalloc.
-std::string_view allocator_name(Allocator allocator);
 
 // From now on, a thread of jemalloc gives pages back to the system when they have been free for a
 // second. Without that thread, an idle process would keep them.

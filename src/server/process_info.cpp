@@ -96,7 +96,7 @@ std::vector<std::pair<std::string, std::string>> process_info(std::size_t alloca
       {"used_memory_rss", std::to_string(resident)},
       // The kernel updates the peak less often than the current size.
       {"used_memory_peak", std::to_string(std::max(resident_bytes_max(), resident))},
-      {"mem_allocator", std::string(allocator_name(allocator))},
+      {"mem_allocator", allocator == Allocator::kJemalloc ? "jemalloc" : "libc"},
       {"total_system_memory", std::to_string(machine_memory())},
       {"used_cpu_sys", seconds(usage.ru_stime)},
       {"used_cpu_user", seconds(usage.ru_utime)},

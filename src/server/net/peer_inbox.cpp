@@ -110,13 +110,12 @@ void PeerInbox::handle_all() {
     auto item = reader_.next();
     if (!item) return refuse(item.error());
     if (!*item) return;
-    handle(std::move(**item));
+    if (const auto* hello = std::get_if<wire::Hello>(&**item)) {
+      handle_hello(*hello);
+    } else {
+      events_.received(peer(), std::move(std::get<wire::PeerMessage>(**item)));
+    }
   }
-}
-
-void PeerInbox::handle(wire::FrameReader::Item item) {
-  if (auto* hello = std::get_if<wire::Hello>(&item)) return handle_hello(*hello);
-  events_.received(peer(), std::move(std::get<wire::PeerMessage>(item)));
 }
 
 void PeerInbox::handle_hello(const wire::Hello& hello) {

@@ -48,7 +48,6 @@ class PeerInbox final : public std::enable_shared_from_this<PeerInbox>, private 
   // Returns the number of bytes; zero if no more have arrived, or if the connection is closed.
   std::size_t read_some();
   void handle_all();
-  void handle(wire::FrameReader::Item item);
   void handle_hello(const wire::Hello& hello);
   void refuse(wire::FrameError error);
   void write_then(std::string_view bytes, const std::string& reason_to_close);

@@ -7,11 +7,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <boost/asio/local/stream_protocol.hpp>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
 
 #include "base/integer.hpp"
+#include "storage/disk/descriptor.hpp"
 
 namespace holdfast::server {
 
@@ -21,13 +23,7 @@ constexpr std::size_t kSocketPathBytesMax = sizeof(sockaddr_un::sun_path) - 1;
 constexpr auto kUnchangedOwner = static_cast<uid_t>(-1);
 
 // REQUIRES: the path has at most kSocketPathBytesMax bytes.
-struct SocketPath : sockaddr_un {
-  explicit SocketPath(const std::string& path)
-      : sockaddr_un{.sun_family = AF_UNIX, .sun_path = {}} {
-    path.copy(sun_path, kSocketPathBytesMax);
-  }
-  const sockaddr* address() const { return reinterpret_cast<const sockaddr*>(this); }
-};
+using SocketPath = asio::local::stream_protocol::endpoint;
 
 int new_unix_socket() {
   return ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -35,12 +31,10 @@ int new_unix_socket() {
 
 // Returns zero if a server listens at the path, and ECONNREFUSED if none does.
 int try_to_connect(const std::string& path) {
-  const int socket = new_unix_socket();
-  if (socket < 0) return errno;
-  const int error =
-      ::connect(socket, SocketPath(path).address(), sizeof(sockaddr_un)) == 0 ? 0 : errno;
-  ::close(socket);
-  return error == EAGAIN ? 0 : error;  // EAGAIN: a server listens, but its backlog is full
+  const SocketPath address(path);
+  const storage::Descriptor socket(new_unix_socket());
+  if (socket.ok() && ::connect(socket.get(), address.data(), sizeof(sockaddr_un)) == 0) return 0;
+  return errno == EAGAIN ? 0 : errno;  // EAGAIN: a server listens, but its backlog is full
 }
 
 std::optional<gid_t> find_group(const std::string& name) {
@@ -103,7 +97,7 @@ std::expected<tcp::acceptor, std::string> UnixSocket::open(const asio::any_io_ex
   tcp::acceptor acceptor(executor, tcp::v4(), socket);
   ::unlink(path);
   struct stat status {};
-  if (::bind(socket, SocketPath(path).address(), sizeof(sockaddr_un)) != 0 ||
+  if (::bind(socket, SocketPath(path).data(), sizeof(sockaddr_un)) != 0 ||
       ::lstat(path, &status) != 0) {
     return failed("bind");
   }
