@@ -35,7 +35,7 @@ TEST(AuditQueue, FloodsHaveFilledIt_OtherUsersAndCommandsStillFit) {
   flush.command = "flushall";
   EXPECT_EQ(queue.push(flush, {"last"}), 0U);
   EXPECT_EQ(queue.take().back().text, "last");
-  EXPECT_TRUE(queue.empty());
+  EXPECT_TRUE(queue.take().empty());
 }
 
 TEST(Audit, LoginsFromManyHosts_TakeFewLinesAndAreAllCountedAfterAMinute) {
