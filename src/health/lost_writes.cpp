@@ -24,20 +24,17 @@ Problem blocked_by_put_back(const std::vector<NodeId>& suspects, const std::vect
       nodes_text(suspects));
   const std::string way_out = "accept the loss of these writes with `holdfast member accept-loss`.";
   if (down.empty()) {
-    return {"no_majority",
-            Problem::Severity::kCritical,
-            {},
-            cause + " No voter with an intact disk is left, so the cluster waits.",
-            "Start the nodes with their newest disks. If those are gone, " + way_out};
+    return Problem::critical(
+        "no_majority", cause + " No voter with an intact disk is left, so the cluster waits.",
+        "Start the nodes with their newest disks. If those are gone, " + way_out);
   }
-  return {"no_majority",
-          Problem::Severity::kCritical,
-          {},
-          fmt::format("{0} Perhaps only {1} can supply them, so the cluster waits for {1}.", cause,
-                      nodes_text(down)),
-          fmt::format("Start {} with its data; the others then catch up by themselves. If that "
-                      "data is gone for good, {}",
-                      nodes_text(down), way_out)};
+  return Problem::critical(
+      "no_majority",
+      fmt::format("{0} Perhaps only {1} can supply them, so the cluster waits for {1}.", cause,
+                  nodes_text(down)),
+      fmt::format("Start {} with its data; the others then catch up by themselves. If that "
+                  "data is gone for good, {}",
+                  nodes_text(down), way_out));
 }
 
 Problem lost_files_at(NodeId node, const std::string& loss) {

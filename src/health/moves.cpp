@@ -28,17 +28,15 @@ void examine_shard_clocks(const Facts& witness, std::vector<Problem>& found) {
   const std::uint64_t apart_ms =
       static_cast<std::uint64_t>(fastest.first) - static_cast<std::uint64_t>(slowest.first);
   if (apart_ms < kClocksLengthenPauseMs) return;
-  found.push_back(
-      {"shard_clock",
-       Problem::Severity::kWarning,
-       {},
-       fmt::format("The clock of shard {} is {} behind that of shard {}. So {}, and a moment of "
-                   "the archive is that inexact.",
-                   slowest.second, time_text(apart_ms), fastest.second,
-                   apart_ms >= kClocksPreventMovesMs
-                       ? "no slots can move between them"
-                       : "the pause of each move between them is that much longer"),
-       "Check NTP on the machines of both shards."});
+  found.push_back(Problem::warning(
+      "shard_clock",
+      fmt::format("The clock of shard {} is {} behind that of shard {}. So {}, and a moment of "
+                  "the archive is that inexact.",
+                  slowest.second, time_text(apart_ms), fastest.second,
+                  apart_ms >= kClocksPreventMovesMs
+                      ? "no slots can move between them"
+                      : "the pause of each move between them is that much longer"),
+      "Check NTP on the machines of both shards."));
 }
 
 }  // namespace
@@ -60,13 +58,11 @@ std::vector<Problem> examine_moves(const Facts& witness) {
   std::vector<Problem> found;
   for (const ShardFacts& shard : witness.shards) {
     if (shard.move_trouble.empty()) continue;
-    found.push_back(
-        {"move_stuck",
-         Problem::Severity::kWarning,
-         {},
-         fmt::format("Shard {} can't give {} slots away: {}.", shard.shard, shard.moving_slots,
-                     as_text(shard.move_trouble)),
-         "Remove the cause, and repeat the command. `holdfast shard cancel` ends the move."});
+    found.push_back(Problem::warning(
+        "move_stuck",
+        fmt::format("Shard {} can't give {} slots away: {}.", shard.shard, shard.moving_slots,
+                    as_text(shard.move_trouble)),
+        "Remove the cause, and repeat the command. `holdfast shard cancel` ends the move."));
   }
   if (witness.uptime_seconds >= kSecondsToCompareClocks) examine_shard_clocks(witness, found);
   return found;

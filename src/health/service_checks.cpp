@@ -18,14 +18,12 @@ namespace {
 using Problems = std::vector<Problem>;
 
 Problem restore_problem(const ObstacleFacts& facts) {
-  return {
+  return Problem::critical(
       "import",
-      Problem::Severity::kCritical,
-      {},
       fmt::format("A backup is being restored, and clients get LOADING. Its last part came {} ago.",
                   time_text(facts.import_silent_ms)),
       "Wait for `holdfast restore`, and repeat it if it has ended. Or run `holdfast restore "
-      "--abort`, which leaves the store empty."};
+      "--abort`, which leaves the store empty.");
 }
 
 // Reports a running or stalled import. Members that are behind or cut off are ignored, because
@@ -44,34 +42,28 @@ void check_import(const View& view, Problems& found) {
   const std::string text = fmt::format(
       "The cluster follows {}, and refuses all other writes with READONLY.", newest->import_source);
   if (newest->import_silent_ms < kImportSilentMsMax) {
-    found.push_back({"import",
-                     Problem::Severity::kWarning,
-                     {},
-                     text,
-                     "When the clients are ready to move, run `holdfast import` with this source "
-                     "and --switch-over."});
+    found.push_back(Problem::warning(
+        "import", text,
+        "When the clients are ready to move, run `holdfast import` with this source "
+        "and --switch-over."));
     return;
   }
-  found.push_back(
-      {"import_stalled",
-       Problem::Severity::kCritical,
-       {},
-       fmt::format("{} The import has stalled for {}: its source is gone or is making a snapshot, "
-                   "or `holdfast import` has ended.",
-                   text, time_text(newest->import_silent_ms)),
-       "Read the output of `holdfast import --follow`, and start it again if it has ended. Or run "
-       "`holdfast import --end` to accept writes, without those that the source has had since."});
+  found.push_back(Problem::critical(
+      "import_stalled",
+      fmt::format("{} The import has stalled for {}: its source is gone or is making a snapshot, "
+                  "or `holdfast import` has ended.",
+                  text, time_text(newest->import_silent_ms)),
+      "Read the output of `holdfast import --follow`, and start it again if it has ended. Or run "
+      "`holdfast import --end` to accept writes, without those that the source has had since."));
 }
 
 void check_shard_refusal(const View& view, Problems& found) {
   for (const Member& member : view.members) {
     if (member.current() == nullptr || member.facts->obstacles.shard_refusal.empty()) continue;
-    found.push_back({"shard_stopped",
-                     Problem::Severity::kCritical,
-                     {},
-                     "All requests are refused: " + member.facts->obstacles.shard_refusal,
-                     "Keep the data folders, and do what this error says. See \"A shard that has "
-                     "stopped serving\" in docs/disasters.md."});
+    found.push_back(Problem::critical(
+        "shard_stopped", "All requests are refused: " + member.facts->obstacles.shard_refusal,
+        "Keep the data folders, and do what this error says. See \"A shard that has "
+        "stopped serving\" in docs/disasters.md."));
     return;
   }
 }
@@ -85,13 +77,12 @@ void check_old_shard(const View& view, Problems& found) {
     if (facts == nullptr || facts->obstacles.claiming_shard == 0 || awaits_replacement(*facts) ||
         !facts->obstacles.shard_refusal.empty())
       continue;
-    found.push_back({"old_shard",
-                     Problem::Severity::kWarning,
-                     {},
-                     fmt::format("Shard {} of an earlier store at these addresses is running. It "
-                                 "may acknowledge writes that this store never gets.",
-                                 facts->obstacles.claiming_shard),
-                     "Shut its nodes down for good, and take them out of the clients' lists."});
+    found.push_back(Problem::warning(
+        "old_shard",
+        fmt::format("Shard {} of an earlier store at these addresses is running. It "
+                    "may acknowledge writes that this store never gets.",
+                    facts->obstacles.claiming_shard),
+        "Shut its nodes down for good, and take them out of the clients' lists."));
     return;
   }
 }
@@ -106,15 +97,13 @@ void check_waiting_pops(const View& view, Problems& found) {
       most = &facts->waiting_pops;
   }
   if (most == nullptr) return;
-  found.push_back(
-      {"jobs_waiting",
-       Problem::Severity::kWarning,
-       {},
-       fmt::format("Jobs wait for {}, which went down while its clients were popping them. "
-                   "Popped elements that wait: {}.",
-                   most->nodes, most->elements),
-       "Start that node again. If it is lost for good, replace it, or take it out with "
-       "`holdfast member remove`."});
+  found.push_back(Problem::warning(
+      "jobs_waiting",
+      fmt::format("Jobs wait for {}, which went down while its clients were popping them. "
+                  "Popped elements that wait: {}.",
+                  most->nodes, most->elements),
+      "Start that node again. If it is lost for good, replace it, or take it out with "
+      "`holdfast member remove`."));
 }
 
 void check_pause(const Member& member, Problems& found) {
@@ -134,15 +123,14 @@ void check_long_requests(const View& view, Problems& found) {
   }
   for (const ScriptFacts& one : stopped_scripts(view)) {
     if (one.throttled_ms == 0) continue;
-    found.push_back({"runaway_script",
-                     Problem::Severity::kWarning,
-                     {},
-                     fmt::format("Runs were stopped again and again, so {} is throttled for "
-                                 "another {}: only short calls succeed.",
-                                 script_text(one.script, one.user), time_text(one.throttled_ms)),
-                     "Correct the script, or stop its clients. SCRIPT SHOW or FUNCTION LIST "
-                     "WITHCODE has its source. If it is only long, raise max-work-ms. See \"An "
-                     "endless script\" in docs/scripts.md."});
+    found.push_back(Problem::warning(
+        "runaway_script",
+        fmt::format("Runs were stopped again and again, so {} is throttled for "
+                    "another {}: only short calls succeed.",
+                    script_text(one.script, one.user), time_text(one.throttled_ms)),
+        "Correct the script, or stop its clients. SCRIPT SHOW or FUNCTION LIST "
+        "WITHCODE has its source. If it is only long, raise max-work-ms. See \"An "
+        "endless script\" in docs/scripts.md."));
   }
 }
 
@@ -162,13 +150,12 @@ void check_addresses(const View& view, Problems& found) {
       "restart it.";
   for (const auto& [address, ids] : nodes) {
     if (ids.size() == 1) continue;
-    found.push_back({"address",
-                     Problem::Severity::kWarning,
-                     {},
-                     fmt::format("Clients are told the same address, {}, for {}. So sentinels and "
-                                 "MOVED send them to the wrong node.",
-                                 address, nodes_text(ids)),
-                     advice});
+    found.push_back(Problem::warning(
+        "address",
+        fmt::format("Clients are told the same address, {}, for {}. So sentinels and "
+                    "MOVED send them to the wrong node.",
+                    address, nodes_text(ids)),
+        advice));
   }
   if (!has_remote || local.empty()) return;
   found.push_back({"address", Problem::Severity::kWarning, local.size() == 1 ? local[0] : NodeId(),
@@ -181,27 +168,23 @@ void check_addresses(const View& view, Problems& found) {
 void check_backups(const View& view, Problems& found) {
   const BackupFacts backup = newest_backup(view);
   if (backup.age_max_seconds != 0 && backup.age_seconds > backup.age_max_seconds) {
-    found.push_back(
-        {"backup",
-         Problem::Severity::kWarning,
-         {},
-         fmt::format("The last backup was saved {} ago.", time_text(1000 * backup.age_seconds)),
-         "Run `holdfast backup`, and read the log of the job that should have. If this age is "
-         "intended, raise backup-max-age on all nodes."});
+    found.push_back(Problem::warning(
+        "backup",
+        fmt::format("The last backup was saved {} ago.", time_text(1000 * backup.age_seconds)),
+        "Run `holdfast backup`, and read the log of the job that should have. If this age is "
+        "intended, raise backup-max-age on all nodes."));
   }
   const BackupFacts archive = newest_archive(view);
   if (archive.is_archive_failing()) {
-    found.push_back(
-        {"archive",
-         Problem::Severity::kWarning,
-         {},
-         archive.lacks_base()
-             ? "The archive lacks a base backup, so no recent moment can be restored."
-             : fmt::format(
-                   "The archive ends {} ago, with log entry {}. No later moment can be restored.",
-                   time_text(1000 * archive.lag_seconds), archive.archived_index),
-         "Read the output of `holdfast backup --follow`, and start it again if it has ended. If "
-         "the archive is given up, set archive-max-lag to 0 on all nodes."});
+    found.push_back(Problem::warning(
+        "archive",
+        archive.lacks_base()
+            ? "The archive lacks a base backup, so no recent moment can be restored."
+            : fmt::format(
+                  "The archive ends {} ago, with log entry {}. No later moment can be restored.",
+                  time_text(1000 * archive.lag_seconds), archive.archived_index),
+        "Read the output of `holdfast backup --follow`, and start it again if it has ended. If "
+        "the archive is given up, set archive-max-lag to 0 on all nodes."));
   }
 }
 

@@ -20,10 +20,6 @@ constexpr auto kSettingsOfOneShard = std::to_array<std::string_view>(
     {"memory-limit", "maxmemory", "heartbeat-interval", "election-timeout-min",
      "election-timeout-max", "sentinel-listen"});
 
-Problem store_warning(std::string_view check, std::string text, std::string advice) {
-  return {check, Problem::Severity::kWarning, {}, std::move(text), std::move(advice)};
-}
-
 // Returns "A on shard 1; B on shards 2 and 3".
 std::string values_text(const ShardsByValue& values) {
   std::string text;
@@ -54,8 +50,8 @@ void compare_builds(const std::vector<ShardHealth>& shards, std::vector<Problem>
   }
   if (builds.size() < 2) return;
   found.push_back(
-      store_warning("builds", "The shards run different builds: " + values_text(builds) + ".",
-                    "Finish the upgrade: restart the remaining nodes with the new version."));
+      Problem::warning("builds", "The shards run different builds: " + values_text(builds) + ".",
+                       "Finish the upgrade: restart the remaining nodes with the new version."));
 }
 
 // The nodes that advertise the same address to clients.
@@ -95,14 +91,15 @@ void compare_addresses(const std::vector<ShardHealth>& shards, std::vector<Probl
     has_remote = has_remote || !address->is_loopback();
     if ((advertisers.has_shard_port ? advertisers.nodes.size() : advertisers.shards.size()) < 2)
       continue;
-    found.push_back(store_warning("address",
-                                  fmt::format("Clients are told the same address, {}, for {}. So "
-                                              "MOVED sends them to the wrong node, or in a circle.",
-                                              text, fmt::join(advertisers.nodes, " and ")),
-                                  advice));
+    found.push_back(
+        Problem::warning("address",
+                         fmt::format("Clients are told the same address, {}, for {}. So "
+                                     "MOVED sends them to the wrong node, or in a circle.",
+                                     text, fmt::join(advertisers.nodes, " and ")),
+                         advice));
   }
   if (!has_remote || local.empty()) return;
-  found.push_back(store_warning(
+  found.push_back(Problem::warning(
       "address",
       fmt::format("Clients are told loopback addresses for {}, which lead those on other "
                   "machines nowhere.",
@@ -133,7 +130,7 @@ void compare_memory(const std::vector<ShardHealth>& shards, std::vector<Problem>
   }
   for (const auto& [name, machine] : machines) {
     if (machine.shards.size() < 2 || machine.promised_bytes <= machine.bytes) continue;
-    found.push_back(store_warning(
+    found.push_back(Problem::warning(
         "shared_machine",
         fmt::format("Nodes of {} share the {} of memory at {}, but their limits add up to {}. The "
                     "kernel may kill one before it refuses a write.",
@@ -148,9 +145,9 @@ void compare_memory(const std::vector<ShardHealth>& shards, std::vector<Problem>
 std::vector<Problem> compare_shards(const std::vector<ShardHealth>& shards) {
   std::vector<Problem> found;
   for (std::string& text : setting_differences(shards, false)) {
-    found.push_back(store_warning("settings", std::move(text),
-                                  "Give all shards the same value, or the store behaves "
-                                  "differently from node to node, and when a slot moves."));
+    found.push_back(Problem::warning("settings", std::move(text),
+                                     "Give all shards the same value, or the store behaves "
+                                     "differently from node to node, and when a slot moves."));
   }
   compare_builds(shards, found);
   compare_addresses(shards, found);

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -24,6 +25,13 @@ struct Problem {
   std::string advice;
   std::uint64_t shard = 0;  // the affected shard; zero if it is about the whole store
 
+  // These two make a problem that belongs to no single node.
+  static Problem warning(std::string_view check, std::string text, std::string advice) {
+    return {check, Severity::kWarning, {}, std::move(text), std::move(advice)};
+  }
+  static Problem critical(std::string_view check, std::string text, std::string advice) {
+    return {check, Severity::kCritical, {}, std::move(text), std::move(advice)};
+  }
   std::string_view severity_name() const {
     return severity == Severity::kCritical ? "critical" : "warning";
   }

@@ -37,37 +37,33 @@ std::string how_to_replace(std::uint64_t shard) {
 
 void examine_shard(const ShardFacts& shard, std::vector<Problem>& found) {
   if (!shard.is_up) {
-    found.push_back({"shard_down",
-                     Problem::Severity::kCritical,
-                     {},
-                     fmt::format("Shard {} is down or can't be reached, and with it {} slots. {} "
-                                 "of its {} nodes answer.",
-                                 shard.shard, shard.slots, shard.nodes_up, shard.nodes),
-                     "Start or repair its nodes. If `holdfast doctor` finds them well, check the "
-                     "network between the shards' peer ports. If its data is gone for good, " +
-                         how_to_replace(shard.shard)});
+    found.push_back(Problem::critical(
+        "shard_down",
+        fmt::format("Shard {} is down or can't be reached, and with it {} slots. {} "
+                    "of its {} nodes answer.",
+                    shard.shard, shard.slots, shard.nodes_up, shard.nodes),
+        "Start or repair its nodes. If `holdfast doctor` finds them well, check the "
+        "network between the shards' peer ports. If its data is gone for good, " +
+            how_to_replace(shard.shard)));
   } else if (shard.behind_ms >= kBehindMsMax) {
-    found.push_back({"catalog_behind",
-                     Problem::Severity::kWarning,
-                     {},
-                     fmt::format("For {}, shard {} has had other users, functions, settings or "
-                                 "owners of slots than this one.",
-                                 time_text(shard.behind_ms), shard.shard),
-                     "Read the logs of both leaders. The shard that is behind may have a full "
-                     "disk, or a clock that is behind."});
+    found.push_back(
+        Problem::warning("catalog_behind",
+                         fmt::format("For {}, shard {} has had other users, functions, settings or "
+                                     "owners of slots than this one.",
+                                     time_text(shard.behind_ms), shard.shard),
+                         "Read the logs of both leaders. The shard that is behind may have a full "
+                         "disk, or a clock that is behind."));
   }
 }
 
 void examine_lost_slots(const ShardFacts& shard, std::vector<Problem>& found) {
   if (shard.lost_slots > 0) {
-    found.push_back(
-        {"slots_unserved",
-         Problem::Severity::kCritical,
-         {},
-         fmt::format("Shard {} does not serve {} slots, whose keys are not in its backup.",
-                     shard.shard, shard.lost_slots),
-         "Restore all shards to one moment, or give these keys up with `holdfast shard replace "
-         "ADDRESS --accept-loss`."});
+    found.push_back(Problem::critical(
+        "slots_unserved",
+        fmt::format("Shard {} does not serve {} slots, whose keys are not in its backup.",
+                    shard.shard, shard.lost_slots),
+        "Restore all shards to one moment, or give these keys up with `holdfast shard replace "
+        "ADDRESS --accept-loss`."));
   }
 }
 
@@ -98,14 +94,12 @@ void examine_balance(const View& view, const Facts& own, std::vector<Problem>& f
   if (serving.empty() || std::ranges::any_of(shards, is_giving)) return;
   const auto [least, most] = std::ranges::minmax(serving, {}, &ShardFacts::memory_bytes);
   if (most.memory_bytes < 2 * least.memory_bytes + kUnevenBytesMin) return;
-  found.push_back(
-      {"uneven",
-       Problem::Severity::kWarning,
-       {},
-       fmt::format("Shard {} uses {} of {} for {} slots, and shard {} only {} for {}.", most.shard,
-                   size_text(most.memory_bytes), own.tiering.is_on ? "memory and disk" : "memory",
-                   most.slots, least.shard, size_text(least.memory_bytes), least.slots),
-       "Run `holdfast shard rebalance --by memory`."});
+  found.push_back(Problem::warning(
+      "uneven",
+      fmt::format("Shard {} uses {} of {} for {} slots, and shard {} only {} for {}.", most.shard,
+                  size_text(most.memory_bytes), own.tiering.is_on ? "memory and disk" : "memory",
+                  most.slots, least.shard, size_text(least.memory_bytes), least.slots),
+      "Run `holdfast shard rebalance --by memory`."));
 }
 
 }  // namespace
@@ -119,13 +113,12 @@ bool awaits_replacement(const Facts& facts) {
 }
 
 Problem lost_shard(std::uint64_t shard) {
-  return {"shard_not_added",
-          Problem::Severity::kCritical,
-          {},
-          fmt::format("Another cluster runs at the addresses of shard {}, whose nodes were started "
-                      "with empty or restored folders.",
-                      shard),
-          "Start them with their own folders. If these are lost, " + how_to_replace(shard)};
+  return Problem::critical(
+      "shard_not_added",
+      fmt::format("Another cluster runs at the addresses of shard {}, whose nodes were started "
+                  "with empty or restored folders.",
+                  shard),
+      "Start them with their own folders. If these are lost, " + how_to_replace(shard));
 }
 
 // Warns if the loss of one host would cost this shard its quorum. When machines run nodes of
@@ -144,13 +137,11 @@ std::vector<Problem> examine_machines(const View& view) {
     const auto is_elsewhere = [&](const Member& other) { return host_of(other) != host; };
     const auto voters = std::ranges::count(view.members, host, host_of);
     if (host.empty() || voters < 2 || beyond_majority(view, is_elsewhere) >= 0) continue;
-    found.push_back(
-        {"shared_machine",
-         Problem::Severity::kWarning,
-         {},
-         fmt::format("{} voters of shard {} are at {}, so the shard fails with that host.", voters,
-                     own->shard, as_text(host)),
-         "Give each voter of a shard its own machine, with `holdfast member replace`."});
+    found.push_back(Problem::warning(
+        "shared_machine",
+        fmt::format("{} voters of shard {} are at {}, so the shard fails with that host.", voters,
+                    own->shard, as_text(host)),
+        "Give each voter of a shard its own machine, with `holdfast member replace`."));
     break;
   }
   return found;

@@ -113,11 +113,8 @@ ShardHealth judge_from_outside(const ShardFacts& shard) {
   seen.spare_voters =
       static_cast<int>(shard.nodes_up - std::min(shard.nodes_up, shard.nodes / 2 + 1));
   if (shard.nodes_up >= shard.nodes) return seen;
-  seen.problems.push_back({"node_down",
-                           Problem::Severity::kCritical,
-                           {},
-                           "Only " + seen.summary,
-                           "Run `holdfast doctor`, which names the others."});
+  seen.problems.push_back(Problem::critical("node_down", "Only " + seen.summary,
+                                            "Run `holdfast doctor`, which names the others."));
   return seen;
 }
 
