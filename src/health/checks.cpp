@@ -107,8 +107,8 @@ class Examination {
   // means any member. Omits refused or closed connections to a node that is known to be down.
   std::string link_failures(NodeId from, NodeId to) const {
     std::map<std::pair<NodeId, std::string>, std::vector<NodeId>> nodes;
-    for (const Member& member : view_.members) {
-      if (member.current() == nullptr || (from && member.id != from)) continue;
+    for (const Member& member : view_.reporting()) {
+      if (from && member.id != from) continue;
       const LinkFailures& failures = member.facts->link_failures;
       for (const Member& other : view_.members) {
         const auto failure = failures.find(std::to_string(other.id.value()));
@@ -154,8 +154,8 @@ class Examination {
                  "they don't connect.");
     }
     if (has_majority(view_)) return;
-    for (const Member& member : view_.members) {
-      if (member.current() == nullptr || member.facts->raft.blocking_suspects.empty()) continue;
+    for (const Member& member : view_.reporting()) {
+      if (member.facts->raft.blocking_suspects.empty()) continue;
       return problems_.push_back(
           blocked_by_put_back(member.facts->raft.blocking_suspects, voters.down));
     }
@@ -405,9 +405,8 @@ class Examination {
   // Returns "A on node 1; B on nodes 2 and 3", or nothing if all nodes that have a value agree.
   std::string differences(const std::function<std::string(const Facts&)>& value_of) const {
     std::map<std::string, std::vector<NodeId>> nodes;
-    for (const Member& member : view_.members) {
-      if (member.current() != nullptr) nodes[value_of(*member.facts)].push_back(member.id);
-    }
+    for (const Member& member : view_.reporting())
+      nodes[value_of(*member.facts)].push_back(member.id);
     nodes.erase("");
     std::string text;
     for (const auto& [value, ids] : nodes) {
@@ -467,8 +466,7 @@ std::vector<Problem> examine_cluster(const View& view) {
 
 std::vector<Problem> drift_in(const View& view, bool is_problem) {
   std::map<Drift, std::vector<NodeId>> nodes;
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr) continue;
+  for (const Member& member : view.reporting()) {
     for (const Drift& drift : member.facts->drift) {
       if (drift.is_problem == is_problem) nodes[drift].push_back(member.id);
     }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -505,6 +506,8 @@ struct View {
   std::vector<ShardHealth> other_shards = {};
 
   const Member* find(NodeId id) const;
+  // Returns the members that are up and have reported their facts.
+  auto reporting() const { return members | std::views::filter(&Member::current); }
   // REQUIRES: `observer` is not zero.
   const Facts& own() const { return *find(observer)->facts; }
 };

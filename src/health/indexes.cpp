@@ -23,8 +23,7 @@ void check_backlog(NodeId node, const IndexFacts& indexes, std::vector<Problem>&
 }  // namespace
 
 void check_indexes(const View& view, std::vector<Problem>& found) {
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr) continue;
+  for (const Member& member : view.reporting()) {
     check_backlog(member.id, member.facts->indexes, found);
     if (member.facts->indexes.without_memory.empty()) continue;
     found.push_back(
@@ -39,8 +38,8 @@ void check_indexes(const View& view, std::vector<Problem>& found) {
 
 void note_indexes(const View& view, std::vector<std::string>& notes) {
   IndexFacts furthest{.percent = 0};
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr || member.facts->indexes.count == 0) continue;
+  for (const Member& member : view.reporting()) {
+    if (member.facts->indexes.count == 0) continue;
     const IndexFacts& own = member.facts->indexes;
     if (own.percent >= furthest.percent) furthest = own;
     if (own.backlog > 0) {

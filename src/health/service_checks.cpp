@@ -58,8 +58,8 @@ void check_import(const View& view, Problems& found) {
 }
 
 void check_shard_refusal(const View& view, Problems& found) {
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr || member.facts->obstacles.shard_refusal.empty()) continue;
+  for (const Member& member : view.reporting()) {
+    if (member.facts->obstacles.shard_refusal.empty()) continue;
     found.push_back(Problem::critical(
         "shard_stopped", "All requests are refused: " + member.facts->obstacles.shard_refusal,
         "Keep the data folders, and do what this error says. See \"A shard that has "
@@ -117,8 +117,8 @@ void check_pause(const Member& member, Problems& found) {
 }
 
 void check_long_requests(const View& view, Problems& found) {
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr || member.facts->busy.empty()) continue;
+  for (const Member& member : view.reporting()) {
+    if (member.facts->busy.empty()) continue;
     found.push_back(busy_problem(member.id, member.address, member.facts->busy));
   }
   for (const ScriptFacts& one : stopped_scripts(view)) {
@@ -194,8 +194,7 @@ void check_backups(const View& view, Problems& found) {
 BackupFacts newest_by(const View& view, std::uint64_t (*time)(const BackupFacts&),
                       std::uint64_t BackupFacts::*age) {
   BackupFacts newest;
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr) continue;
+  for (const Member& member : view.reporting()) {
     const BackupFacts& own = member.facts->backups;
     if (time(own) > time(newest) || (time(own) == time(newest) && own.*age < newest.*age))
       newest = own;
@@ -211,12 +210,10 @@ std::vector<Problem> examine_service(const View& view) {
   check_old_shard(view, found);
   check_import(view, found);
   check_waiting_pops(view, found);
-  for (const Member& member : view.members) {
-    if (member.current() != nullptr) check_pause(member, found);
-  }
+  for (const Member& member : view.reporting()) check_pause(member, found);
   check_long_requests(view, found);
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr || member.facts->disk.lost_writes.empty()) continue;
+  for (const Member& member : view.reporting()) {
+    if (member.facts->disk.lost_writes.empty()) continue;
     found.push_back(lost_writes_at(member.id, member.facts->disk.lost_writes));
   }
   check_indexes(view, found);
@@ -227,8 +224,7 @@ std::vector<Problem> examine_service(const View& view) {
 
 std::vector<ScriptFacts> stopped_scripts(const View& view) {
   std::vector<ScriptFacts> all;
-  for (const Member& member : view.members) {
-    if (member.current() == nullptr) continue;
+  for (const Member& member : view.reporting()) {
     for (const ScriptFacts& one : member.facts->stopped_scripts) add_script(one, all);
   }
   return all;

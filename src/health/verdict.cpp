@@ -14,15 +14,12 @@ namespace holdfast::health {
 namespace {
 
 void take_common_settings(const View& view, ShardHealth& shard) {
-  bool is_first = true;
-  for (const Member& member : view.members) {
+  auto members = view.reporting();
+  if (members.empty()) return;
+  shard.build = members.front().facts->build;
+  shard.settings = members.front().facts->settings;
+  for (const Member& member : members) {
     const Facts* facts = member.current();
-    if (facts == nullptr) continue;
-    if (is_first) {
-      shard.build = facts->build;
-      shard.settings = facts->settings;
-    }
-    is_first = false;
     if (facts->build != shard.build) shard.build.clear();
     std::erase_if(shard.settings, [facts](const auto& setting) {
       const auto own = facts->settings.find(setting.first);

@@ -76,8 +76,7 @@ void History::add(Instant at, std::uint64_t unix_ms, const node::Sample& sample)
 void History::add_point(const health::View& view) {
   if (!points_.empty() && at_ - points_.back().at < kPointPauseMin) return;
   Point point{.at = at_};
-  for (const health::Member& member : view.members) {
-    if (member.current() == nullptr) continue;
+  for (const health::Member& member : view.reporting()) {
     const health::LoadFacts& load = member.facts->load;
     point.reads_per_second += load.reads_per_second;
     point.writes_per_second += load.writes_per_second;
