@@ -38,28 +38,23 @@ kv::ColdRule rule_with_tiering(const kv::StateMachine& machine, std::uint32_t da
 
 // Each database gets its share of the picks: the keys of all databases are numbered in a row, and
 // the picks are evenly spaced in that row.
-void CoolableSample::step(const kv::StateMachine& machine) {
+void TieringWatch::sample_keys(const kv::StateMachine& machine) {
   const std::uint64_t spacing = machine.key_count() / kSampledKeysPerStep + 1;
-  std::uint64_t next = prng_.below(spacing);
+  std::uint64_t next = sample_.prng.below(spacing);
   for (const kv::DatabaseCounts& database : machine.databases()) {
     if (next < database.keys) {
       const kv::ColdRule rule = rule_with_tiering(machine, database.number);
-      for (; next < database.keys; next += spacing, ++keys_) {
-        const kv::Entry* entry = pick_entry(machine.keyspace(database.number), prng_);
+      for (; next < database.keys; next += spacing, ++sample_.keys) {
+        const kv::Entry* entry = pick_entry(machine.keyspace(database.number), sample_.prng);
         if (entry != nullptr && rule.covers(*entry))
-          coolable_bytes_ += kv::memory_beyond_stub(*entry);
+          sample_.coolable_bytes += kv::memory_beyond_stub(*entry);
       }
     }
     next -= database.keys;
   }
-  if (keys_ < kSampledKeysMax) return;
-  keys_ /= 2;
-  coolable_bytes_ /= 2;
-}
-
-std::uint64_t CoolableSample::bytes(const kv::StateMachine& machine) const {
-  if (keys_ < kSampledKeysMin) return 0;
-  return std::min(coolable_bytes_ / keys_ * machine.key_count(), machine.memory());
+  if (sample_.keys < kSampledKeysMax) return;
+  sample_.keys /= 2;
+  sample_.coolable_bytes /= 2;
 }
 
 void TieringWatch::update(Instant now, const kv::StateMachine& machine,
@@ -69,7 +64,7 @@ void TieringWatch::update(Instant now, const kv::StateMachine& machine,
   const bool is_nearly_full = health::is_near(memory.lasting_bytes(), memory.max_bytes) ||
                               health::is_near(memory.resident_bytes, memory.machine_bytes);
   if (is_nearly_full && !status.is_on) {
-    sample_.step(machine);
+    sample_keys(machine);
   } else {
     sample_ = {};
   }
@@ -77,7 +72,9 @@ void TieringWatch::update(Instant now, const kv::StateMachine& machine,
 
 health::TieringFacts TieringWatch::facts(const kv::StateMachine& machine,
                                          const replica::TieringStatus& status) const {
-  return {.reads = reads_.facts(), .coolable_bytes = status.is_on ? 0 : sample_.bytes(machine)};
+  if (status.is_on || sample_.keys < kSampledKeysMin) return {.reads = reads_.facts()};
+  const std::uint64_t estimate = sample_.coolable_bytes / sample_.keys * machine.key_count();
+  return {.reads = reads_.facts(), .coolable_bytes = std::min(estimate, machine.memory())};
 }
 
 }  // namespace holdfast::node

@@ -7,20 +7,6 @@
 
 namespace holdfast::node {
 
-// Estimates how much memory data tiering would free, from random keys. Each step looks at a few
-// keys, and their number does not depend on the amount of data.
-class CoolableSample {
- public:
-  void step(const kv::StateMachine& machine);
-  // Returns zero until enough keys were seen.
-  std::uint64_t bytes(const kv::StateMachine& machine) const;
-
- private:
-  Prng prng_{1};
-  std::uint64_t keys_ = 0;
-  std::uint64_t coolable_bytes_ = 0;  // the sum over these keys
-};
-
 // Collects the facts about data tiering, also while tiering is off.
 class TieringWatch {
  public:
@@ -32,8 +18,17 @@ class TieringWatch {
                              const replica::TieringStatus& status) const;
 
  private:
+  // Random keys, from which the watch estimates how much memory data tiering would free.
+  struct KeySample {
+    Prng prng{1};
+    std::uint64_t keys = 0;
+    std::uint64_t coolable_bytes = 0;  // the sum over these keys
+  };
+  // Adds a few keys to the sample. Their number does not depend on the amount of data.
+  void sample_keys(const kv::StateMachine& machine);
+
   health::ColdReadMeter reads_;
-  CoolableSample sample_;
+  KeySample sample_;
 };
 
 }  // namespace holdfast::node
