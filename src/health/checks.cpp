@@ -416,8 +416,8 @@ class Examination {
   }
 
   const Facts* any_facts() const {
-    const auto member = std::ranges::find_if(view_.members, &Member::current);
-    return member == view_.members.end() ? nullptr : member->current();
+    auto members = view_.reporting();
+    return members.empty() ? nullptr : members.front().current();
   }
 
   void settings() {
@@ -481,9 +481,8 @@ std::vector<Problem> drift_in(const View& view, bool is_problem) {
 }
 
 bool has_majority(const View& view) {
-  return std::ranges::any_of(view.members, [](const Member& member) {
-    return member.current() != nullptr && member.facts->raft.has_majority;
-  });
+  return std::ranges::any_of(view.reporting(),
+                             [](const Member& member) { return member.facts->raft.has_majority; });
 }
 
 int beyond_majority(const View& view, const std::function<bool(const Member&)>& condition) {
@@ -516,8 +515,8 @@ std::string survival(const View& view) {
     return fmt::format("Node {} has no majority, and answers no reads or writes.",
                        view.observer.value());
   }
-  for (const Member& member : view.members) {
-    if (serves(view) || member.current() == nullptr || !member.facts->raft.has_majority) continue;
+  for (const Member& member : view.reporting()) {
+    if (serves(view) || !member.facts->raft.has_majority) continue;
     return fmt::format("No node serves requests. Node {} says: {}.", member.id.value(),
                        refusal_at(view, *member.facts));
   }

@@ -104,8 +104,8 @@ std::string refusal_at(const View& view, const Facts& member) {
 }
 
 bool serves(const View& view) {
-  return std::ranges::any_of(view.members, [&](const Member& member) {
-    return member.current() != nullptr && refusal_at(view, *member.facts).empty();
+  return std::ranges::any_of(view.reporting(), [&](const Member& member) {
+    return refusal_at(view, *member.facts).empty();
   });
 }
 

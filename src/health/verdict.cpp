@@ -19,11 +19,11 @@ void take_common_settings(const View& view, ShardHealth& shard) {
   shard.build = members.front().facts->build;
   shard.settings = members.front().facts->settings;
   for (const Member& member : members) {
-    const Facts* facts = member.current();
-    if (facts->build != shard.build) shard.build.clear();
-    std::erase_if(shard.settings, [facts](const auto& setting) {
-      const auto own = facts->settings.find(setting.first);
-      return own != facts->settings.end() && own->second != setting.second;
+    const Facts& facts = *member.facts;
+    if (facts.build != shard.build) shard.build.clear();
+    std::erase_if(shard.settings, [&](const auto& setting) {
+      const auto own = facts.settings.find(setting.first);
+      return own != facts.settings.end() && own->second != setting.second;
     });
   }
 }
