@@ -15,12 +15,6 @@ namespace {
 // When reporting ready sockets has taken this long, the remaining ones wait for the next turn.
 constexpr Duration kReportTime = std::chrono::milliseconds(5);
 
-int make_epoll() {
-  const int fd = ::epoll_create1(EPOLL_CLOEXEC);
-  if (fd < 0) throw std::system_error(errno, std::generic_category(), "epoll_create1");
-  return fd;
-}
-
 std::uint32_t socket_of(std::uint64_t id) {
   return static_cast<std::uint32_t>(id);
 }
@@ -32,6 +26,11 @@ int milliseconds_until(Instant deadline) {
 }
 
 }  // namespace
+
+storage::Descriptor descriptor_or_throw(int fd, const char* call) {
+  if (fd < 0) throw std::system_error(errno, std::generic_category(), call);
+  return storage::Descriptor(fd);
+}
 
 Poller::Registration::Registration(Poller& poller, int socket, Events& events, Urgency urgency)
     : poller_(poller),
@@ -59,7 +58,7 @@ bool Poller::Registration::set(Interest interest) {
          0;
 }
 
-Poller::Poller() : epoll_(make_epoll()) {}
+Poller::Poller() : epoll_(descriptor_or_throw(::epoll_create1(EPOLL_CLOEXEC), "epoll_create1")) {}
 
 std::size_t Poller::report(Instant deadline) {
   const bool is_behind = !unreported_.empty();

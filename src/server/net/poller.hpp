@@ -12,6 +12,9 @@
 
 namespace holdfast::server {
 
+// Takes the result of a system call that opens a descriptor, and throws if the call has failed.
+storage::Descriptor descriptor_or_throw(int fd, const char* call);
+
 // Watches many sockets with few system calls. Asio makes a system call for each wait on a socket.
 // Here a socket stays registered with epoll, and one call in each turn finds all sockets that are
 // ready.

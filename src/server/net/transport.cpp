@@ -72,7 +72,7 @@ void RefusalLog::report(const std::string& address, const std::string& reason) {
   spdlog::warn("closed a connection from {} {}: {}", address, connections_, reason);
 }
 
-// All functions except the constructor, the destructor and post() run on the thread of this object.
+// All functions except the constructor, the destructor and io() run on the thread of this object.
 class Transport::Secure {
  public:
   Secure(asio::any_io_executor loop, tcp::acceptor acceptor, const std::string& remote,
@@ -100,10 +100,7 @@ class Transport::Secure {
     thread_.join();
   }
 
-  template <class Task>
-  void post(Task task) {
-    asio::post(io_, std::move(task));
-  }
+  asio::io_context& io() { return io_; }
   void start() { listener_.start(); }
   void stop_accepting() { listener_.stop(); }
   bool allows_plaintext() const { return security_.allows_plaintext; }
@@ -229,18 +226,19 @@ Transport::~Transport() = default;
 
 void Transport::start() {
   if (plain_) return plain_->start();
-  secure_->post([this] { secure_->start(); });
+  asio::post(secure_->io(), [this] { secure_->start(); });
 }
 
 void Transport::stop_accepting() {
   if (plain_) return plain_->stop();
-  secure_->post([this] { secure_->stop_accepting(); });
+  asio::post(secure_->io(), [this] { secure_->stop_accepting(); });
 }
 
 void Transport::open(tcp::socket socket, Opened opened) {
-  secure_->post([this, socket = std::move(socket), opened = std::move(opened)]() mutable {
-    secure_->open(std::move(socket), std::move(opened));
-  });
+  asio::post(secure_->io(),
+             [this, socket = std::move(socket), opened = std::move(opened)]() mutable {
+               secure_->open(std::move(socket), std::move(opened));
+             });
 }
 
 bool Transport::allows_plaintext() const {

@@ -7,18 +7,10 @@
 
 namespace holdfast::server {
 
-namespace {
-
-int make_event() {
-  const int fd = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (fd < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
-  return fd;
-}
-
-}  // namespace
-
 // The counter is never read, since each write is reported anyway. It has 64 bits.
-Waker::Waker(Poller& poller) : event_(make_event()), watch_(poller, event_.get(), *this) {
+Waker::Waker(Poller& poller)
+    : event_(descriptor_or_throw(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd")),
+      watch_(poller, event_.get(), *this) {
   if (watch_.set(Poller::Interest::kNewInput)) return;
   throw std::system_error(errno, std::generic_category(), "epoll_ctl");
 }
