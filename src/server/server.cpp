@@ -101,7 +101,7 @@ void allow_bursts(const node::Options& options, std::optional<Security>& clients
 // The parts that stay while the node reads its data, and when it starts again to join its cluster.
 struct Monitoring {
   explicit Monitoring(const node::Options& options)
-      : sensors(options.data, cgroup_memory_limit()) {}
+      : sensors(options.data, usable_memory(), cgroup_memory_limit().has_value()) {}
 
   EntryMonitor entries{[](const std::string& line) { spdlog::info("{}", line); }};
   const health::AskBusy busy = [this] { return entries.busy(); };

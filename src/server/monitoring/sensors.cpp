@@ -28,10 +28,6 @@ constexpr std::size_t kRecentSyncsMax = 63;
 constexpr std::size_t kRecentSyncsMin = 3;
 constexpr Duration kRecentSyncsTime = std::chrono::minutes(1);
 
-std::uint64_t bytes_of_pages(long pages) {
-  return static_cast<std::uint64_t>(std::max(pages, 0L) * ::sysconf(_SC_PAGESIZE));
-}
-
 // Returns an id that is equal for processes that compete for the same memory. It identifies the
 // cgroup if `has_limit` is set, and otherwise the machine. The host name is hashed in to tell
 // containers apart, since each sees its cgroup as "/". The id has 32 bits, so that JavaScript can
@@ -78,7 +74,7 @@ std::uint64_t resident_bytes() {
   text.remove_prefix(text.find(' ') + 1);  // the resident pages are the second field
   long pages = 0;
   std::from_chars(text.data(), text.data() + text.size(), pages);
-  return bytes_of_pages(pages);
+  return static_cast<std::uint64_t>(pages * ::sysconf(_SC_PAGESIZE));
 }
 
 void SyncTimes::end(Instant now) {
@@ -102,11 +98,10 @@ void SyncTimes::describe(Instant now, health::Host& host) const {
   host.disk.sync_us = static_cast<std::uint64_t>(times[(times.size() - 1) / 2].count());
 }
 
-Sensors::Sensors(std::string data_folder, std::optional<std::uint64_t> memory_limit)
+Sensors::Sensors(std::string data_folder, std::uint64_t memory_bytes, bool has_limit)
     : data_folder_(std::move(data_folder)) {
-  host_.memory_bytes =
-      std::min(bytes_of_pages(::sysconf(_SC_PHYS_PAGES)), memory_limit.value_or(UINT64_MAX));
-  host_.machine_id = machine_id(memory_limit.has_value());
+  host_.memory_bytes = memory_bytes;
+  host_.machine_id = machine_id(has_limit);
   host_.started_unix_seconds = static_cast<std::uint64_t>(std::time(nullptr));
   std::getline(std::ifstream(data_folder_ + kBackupRecordFile), backup_record_);
   thread_.emplace(std::chrono::seconds(1), [this](auto&) {

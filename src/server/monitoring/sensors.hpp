@@ -39,8 +39,9 @@ class SyncTimes {
 // once a second, because a file system may take long to answer. All functions are thread-safe.
 class Sensors {
  public:
-  // `memory_limit` is the cgroup's limit in bytes.
-  Sensors(std::string data_folder, std::optional<std::uint64_t> memory_limit);
+  // `memory_bytes` is the memory that the process may use. `has_limit` says that its cgroup has a
+  // memory limit.
+  Sensors(std::string data_folder, std::uint64_t memory_bytes, bool has_limit);
 
   health::Host read() const;
   // Asks the operating system now. The thread first does so a second after the construction.
