@@ -26,11 +26,11 @@ struct Problem {
   std::uint64_t shard = 0;  // the affected shard; zero if it is about the whole store
 
   // These two make a problem that belongs to no single node.
-  static Problem warning(std::string_view check, std::string text, std::string advice) {
-    return {check, Severity::kWarning, {}, std::move(text), std::move(advice)};
+  static Problem warning(std::string_view name, std::string what, std::string remedy) {
+    return {name, Severity::kWarning, {}, std::move(what), std::move(remedy)};
   }
-  static Problem critical(std::string_view check, std::string text, std::string advice) {
-    return {check, Severity::kCritical, {}, std::move(text), std::move(advice)};
+  static Problem critical(std::string_view name, std::string what, std::string remedy) {
+    return {name, Severity::kCritical, {}, std::move(what), std::move(remedy)};
   }
   std::string_view severity_name() const {
     return severity == Severity::kCritical ? "critical" : "warning";
