@@ -2,16 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "storage/data_folder.hpp"
 #include "storage/legacy_formats.hpp"
 #include "storage/legacy_log.hpp"
-#include "storage/snapshot/snapshot_read.hpp"
-#include "storage/snapshot/snapshot_store.hpp"
 #include "tools/backup/archive.hpp"
 #include "tools/backup/archive_search.hpp"
 #include "tools/backup/backup.hpp"
@@ -34,36 +30,6 @@ std::expected<storage::LogEnd, storage::StorageError> read_any_log(storage::Disk
     return storage::legacy::read_old_log(disk, dir, *folder, visitor);
   }
   return storage::read_log(disk, dir, visitor);
-}
-
-struct ClusterInLog final : storage::LogVisitor {
-  void segment(const std::string&, const storage::SegmentHeader&) override {}
-  void record(storage::ScannedRecord record) override {
-    const auto* written = std::get_if<storage::EntriesRecord>(&record.content);
-    if (written == nullptr) return;
-    for (const raft::Entry& entry : written->entries) {
-      if (entry.kind != raft::EntryKind::kMembership) continue;
-      if (const auto members = raft::decode_membership(entry.payload.view())) id = members->cluster;
-    }
-  }
-
-  std::uint64_t id = 0;
-};
-
-// Returns the cluster id from the folder's newest membership, or zero. Errors in the log are
-// ignored here, because they are reported later, when the log is printed.
-std::uint64_t find_cluster_id(storage::Disk& disk, const std::string& dir) {
-  ClusterInLog in_log;
-  static_cast<void>(read_any_log(disk, dir, in_log));  // NOLINT(bugprone-unused-return-value)
-  if (in_log.id != 0) return in_log.id;
-  auto names = disk.list(storage::snapshot_dir(dir)).value_or(std::vector<std::string>());
-  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".snap"); });
-  if (names.empty()) return 0;
-  const std::string path = storage::snapshot_dir(dir) + "/" + std::ranges::max(names);
-  const auto file = disk.open(path, storage::OpenMode::kRead);
-  if (!file) return 0;
-  const auto snapshot = storage::read_snapshot_header(**file, path);
-  return snapshot ? snapshot->header.meta.membership.cluster : 0;
 }
 
 struct LogRange {
@@ -93,7 +59,6 @@ std::uint64_t search_data_folder(Environment& environment, const TextSink& out,
   // but more likely the user has given a wrong path.
   or_throw(disk.list(storage::log_dir(given.dir)));
   LogPrintOptions options{.json = given.json, .from = range.from.index, .limit = given.limit};
-  if (options.json) options.cluster = find_cluster_id(disk, given.dir);
   std::uint64_t time_ms = 0, found = 0;
   options.selects = [&](Index index, const raft::Entry& entry) {
     const replica::EntryView view{entry.term, entry.kind, entry.payload.view()};

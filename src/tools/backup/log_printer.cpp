@@ -176,7 +176,6 @@ void LogPrinter::segment(const std::string& path, const storage::SegmentHeader& 
   if (options_.json) {
     out_(boost::json::serialize(boost::json::object{{"file", path},
                                                     {"type", "segment"},
-                                                    {"cluster", options_.cluster},
                                                     {"directory", header.identity.directory},
                                                     {"node", header.identity.node.value()},
                                                     {"sequence", header.sequence},

@@ -15,7 +15,6 @@ struct LogPrintOptions {
   bool json = false;  // one object per line
   Index from{1};      // entries with a lower index are not printed
   std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();  // number of entries to print
-  std::uint64_t cluster = 0;  // the id that JSON shows with each segment; zero: none is known
   // If it is set, only the entries for which it returns true are printed, and no other records.
   std::function<bool(Index, const raft::Entry&)> selects = {};
 };
