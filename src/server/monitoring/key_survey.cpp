@@ -47,12 +47,8 @@ void keep_highest(std::vector<Row>& rows, std::size_t count, const Measure& meas
 
 // Returns null for another type, and for a cold value that is damaged.
 const collection::Stream* readable_stream(const kv::Entry& entry) {
-  if (entry.type() != kv::Type::kStream) return nullptr;
-  try {
-    return kv::find_in<collection::Stream>(entry.content());
-  } catch (const kv::UnreadableValue&) {
-    return nullptr;
-  }
+  if (entry.type() != kv::Type::kStream || !entry.is_readable()) return nullptr;
+  return kv::find_in<collection::Stream>(entry.content());
 }
 
 std::vector<KeyReport::Group> lagging_groups(const collection::Stream& stream) {

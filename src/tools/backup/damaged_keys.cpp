@@ -14,12 +14,7 @@ namespace {
 bool is_unreadable(const kv::Entry& entry) {
   if (!entry.is_cold()) return false;
   entry.cold().place.file()->loaded_values().trim();
-  try {
-    entry.content();
-    return false;
-  } catch (const kv::UnreadableValue&) {
-    return true;
-  }
+  return !entry.is_readable();
 }
 
 // Calls offer(keyspace, take) for each database. `take` removes an entry if it can't be read.
