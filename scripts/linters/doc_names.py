@@ -51,7 +51,8 @@ class Sources:
         code = re.sub(r"(?m)(^|\s)//.*", "", text) if is_cpp else text
         words = set(WORD.findall(code))
         self.words |= words
-        if path.startswith("src/health/"):  # these files name the metrics without their prefix holdfast_
+        # These files name the metrics without their prefix holdfast_.
+        if path in ("src/server/monitoring/metrics.cpp", "src/frontend/shared/figures.cpp"):
             self.words |= {f"holdfast_{word}" for word in words}
         for name in set(WORD.findall(" ".join(DEFINITION.findall(code)))) if is_cpp else ():
             self.scopes[name].append(words)

@@ -59,8 +59,9 @@ void TieringWatch::sample_keys(const kv::StateMachine& machine) {
 
 void TieringWatch::update(Instant now, const kv::StateMachine& machine,
                           const replica::TieringStatus& status, const health::MemoryFacts& memory) {
-  reads_.add(now,
-             {.lookups = status.lookups, .reads = status.reads, .read_time = status.read_time});
+  reads_.add(now, {.lookups = status.lookups,
+                   .reads = status.loads.reads,
+                   .read_time = status.loads.read_time});
   const bool is_nearly_full = health::is_near(memory.lasting_bytes(), memory.max_bytes) ||
                               health::is_near(memory.resident_bytes, memory.machine_bytes);
   if (is_nearly_full && !status.is_on) {

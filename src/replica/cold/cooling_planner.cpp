@@ -238,11 +238,8 @@ void CoolingPlanner::describe(TieringStatus& status) const {
   status.hot_bytes = totals.coolable_memory + (loaded_ == nullptr ? 0 : loaded_->bytes());
   status.files = tidied_.files;
   status.file_bytes = tidied_.bytes;
-  const auto counts = loaded_ == nullptr ? kv::LoadedValues::Counts() : loaded_->counts();
   status.lookups = lookups_;
-  status.reads = counts.reads;
-  status.blocking_reads = counts.blocking_reads;
-  status.read_time = counts.read_time;
+  if (loaded_ != nullptr) status.loads = loaded_->counts();
   status.data_bytes = machine_.footprint_on_disk();
   status.data_bytes_max = machine_.tiering().disk_bytes_max();
 }

@@ -192,11 +192,9 @@ struct TieringStatus {
   std::uint64_t pinned_bytes_max = 0;
   std::uint64_t files = 0;
   std::uint64_t file_bytes = 0;
-  // The next four count since this node's start.
-  std::uint64_t lookups = 0;         // values that commands have needed, hot or cold
-  std::uint64_t reads = 0;           // cold values read from the disk
-  std::uint64_t blocking_reads = 0;  // those of `reads` for which the node's thread has waited
-  Duration read_time = {};           // the sum over `reads`
+  // The next two count since this node's start.
+  std::uint64_t lookups = 0;  // values that commands have needed, hot or cold
+  kv::LoadedValues::Counts loads = {};
   std::uint64_t damaged_keys = 0;    // the keys that wait for a copy from another node
   std::uint64_t repaired_keys = 0;   // since this node was started
   Index halted_at = {};              // the entry that needs a damaged value; zero if none does
