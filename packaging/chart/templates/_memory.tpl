@@ -11,14 +11,19 @@
 {{- mulf (trimSuffix $unit $text) (get $units $unit | default 0) | int64 }}
 {{- end }}
 
-{{/* Converts a Holdfast size, such as 1300mb, to bytes. Arguments: (list NAME_FOR_ERRORS SIZE). */}}
+{{/*
+Converts a Holdfast size, such as 1300mb, to bytes. As in Redis, 1m is 1000k, and 1mb is 1024kb.
+Arguments: (list NAME_FOR_ERRORS SIZE).
+*/}}
 {{- define "holdfast.size" -}}
 {{- $text := include "holdfast.text" (last .) | lower | nospace }}
-{{- if not (regexMatch `^(\d+(b|bytes?)?|\d*\.?\d+[kmgt]i?b?)$` $text) }}
+{{- if not (regexMatch `^(\d+b?|\d*\.?\d+[kmgt]i?b?)$` $text) }}
 {{- fail (print (first .) " is " (last .) ", which is not a size such as 64mb or 1.5gb") }}
 {{- end }}
-{{- $units := dict "" 1 "k" 1024 "m" 1048576 "g" 1073741824 "t" 1099511627776 }}
-{{- mulf (regexFind `^[\d.]+` $text) (regexFind `\d[kmgt]` $text | trimAll "0123456789" | get $units) | int64 }}
+{{- $power := get (dict "" 0 "k" 1 "m" 2 "g" 3 "t" 4) (regexFind "[kmgt]" $text) }}
+{{- $bytes := regexFind `^[\d.]+` $text | float64 }}
+{{- range until $power }}{{ $bytes = mulf $bytes (ternary 1000 1024 (regexMatch "[kmgt]$" $text)) }}{{ end }}
+{{- $bytes | int64 }}
 {{- end }}
 
 {{/* A node's resources. The memory request is capped at the limit, because Kubernetes rejects a higher one. */}}
