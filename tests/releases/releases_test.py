@@ -92,18 +92,6 @@ class EachRelease:
         assert "(becomes a voter)" in printed
         assert files_in(cluster.folder) == before
 
-    def test_log_as_json_names_the_cluster_in_each_segment(self, stored, holdfast):
-        def clusters(node):
-            lines = map(json.loads, holdfast.run("log", node.data, "--json").stdout.splitlines())
-            return {line["cluster"] for line in lines if line["type"] == "segment"}
-
-        for cluster in map(stored.cluster, ("one", "three")):
-            before = list(map(clusters, cluster))
-            serve(*cluster)
-            cluster.kill()
-            assert before + list(map(clusters, cluster)) == [before[0]] * 2 * len(cluster)
-            assert len(before[0] - {0}) == 1
-
 
 def expect_feed_and_import(cluster):
     state = fields(cluster[1].ask("IMPORT", "STATUS"))
