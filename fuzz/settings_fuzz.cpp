@@ -47,7 +47,7 @@ void check_address(const Address& address) {
 
 void read_values(std::string_view text) {
   Remarks remarks;
-  if_accepted([&] { return read_number(text, 2, 1000, remarks); },
+  if_accepted([&] { return read_number(text, 2, 1000); },
               [](std::uint64_t number) { CHECK(number >= 2 && number <= 1000); });
   if_accepted(
       [&] { return read_size(text, remarks); },

@@ -44,8 +44,7 @@ void read_patience_factor() {
   const char* text = std::getenv(kPatienceVariable);
   if (text == nullptr) return;
   try {
-    Remarks remarks;
-    stretch_patience(static_cast<int>(read_number(text, 1, 100, remarks)));
+    stretch_patience(static_cast<int>(read_number(text, 1, 100)));
   } catch (const BadValue& error) {
     std::cerr << "holdfast: " << kPatienceVariable << " is ignored: " << error.what() << "\n";
   }

@@ -136,6 +136,11 @@ class Damage:
         target.load(swallowing[:25], "--allow-truncated")
         assert client.do("GET", "greeting") == b"hello"
 
+    def test_CompressedFileWithAWrongChecksumOrADamagedSecondMember_ChangesNothing(self, target, client):
+        stored = gzip.compress(self.COMMANDS, compresslevel=0)
+        for damaged in (stored.replace(b"last", b"lost"), stored + b"x" + stored[1:]):
+            self.assert_unharmed(client, target.load(damaged, "--allow-truncated", code=1))
+
     def test_TwoSnapshotsInOneFile_ChangeNothing(self, target, client):
         self.assert_unharmed(client, target.load(snapshot(GREETING) * 2, code=1))
 

@@ -84,8 +84,8 @@ std::string without_login(std::string text) {
 }  // namespace
 
 CLI::Option* as_number(CLI::Option* option, std::uint64_t min, std::uint64_t max) {
-  return read_with(option, [min, max](const std::string& text, Remarks& remarks) {
-    return std::to_string(read_number(text, min, max, remarks));
+  return read_with(option, [min, max](const std::string& text, Remarks&) {
+    return std::to_string(read_number(text, min, max));
   });
 }
 

@@ -45,7 +45,7 @@ std::uint64_t read_amount(const config::Setting& row, std::string_view text, Rem
   if (row.type == Type::kNumber) {
     const auto negative = row.min < 0 ? parse_integer(without_edge_blanks(text)) : std::nullopt;
     if (negative && *negative < 0) return static_cast<std::uint64_t>(*negative);
-    return read_number(text, min, row.max, remarks);
+    return read_number(text, min, row.max);
   }
   const BareTime bare = row.type == Type::kSeconds ? BareTime::kSeconds : BareTime::kRefused;
   const std::uint64_t amount =

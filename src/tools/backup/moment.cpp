@@ -123,8 +123,7 @@ Milliseconds read_any_time(std::string_view text, std::uint64_t now_ms) {
 
 std::uint64_t number_or_zero(std::string_view text) {
   try {
-    Remarks ignored;
-    return read_number(text, 1, INT64_MAX, ignored);
+    return read_number(text, 1, INT64_MAX);
   } catch (const BadValue&) {
     return 0;
   }

@@ -95,8 +95,7 @@ std::string shown(std::string_view text) {
   return "'" + std::string(text) + "'";
 }
 
-std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,
-                          Remarks& /*remarks*/) {
+std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max) {
   const auto number = parse_unsigned<std::uint64_t>(without_edge_blanks(text));
   if (number && *number >= min && *number <= max) return *number;
   throw BadValue(shown(text) + " is not a whole number from " + std::to_string(min) + " to " +

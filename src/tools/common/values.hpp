@@ -23,8 +23,7 @@ using Remarks = std::vector<std::string>;
 std::string shown(std::string_view text);
 
 // A whole number in decimal.
-std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max,
-                          Remarks& remarks);
+std::uint64_t read_number(std::string_view text, std::uint64_t min, std::uint64_t max);
 // Bytes: "4096", "64mb", "1.5 GiB"; see kv::parse_memory().
 std::uint64_t read_size(std::string_view text, Remarks& remarks);
 
