@@ -3,190 +3,158 @@
 #include <concepts>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <type_traits>
 #include <utility>
+#include <variant>
 #include <vector>
 
-#include "base/checksum.hpp"
 #include "base/codec.hpp"
-#include "wire/messages.hpp"
+#include "base/time.hpp"
 
-// For each type of message, a function fields() lists the fields in their order on the wire. With a
-// FieldWriter it writes them, and with a FieldReader it reads them.
+// FieldWriter and FieldReader encode the values that nodes send each other. A struct lists its
+// fields once, in their order on the wire:
+//
+//   static auto fields(auto& m) { return std::tie(m.number, m.name); }
+//
+// A derived class may add overloads for further types, which then also work inside structs and
+// containers. A decoded std::string_view points into the input. A decoded enum may have any value.
 
 namespace holdfast::wire {
 
-template <class M, class T>
-concept Is = std::same_as<std::remove_const_t<M>, T>;
-
-// The structs that are nested in a wire::Report.
-void fields(auto& io, Is<StateDigest> auto& m) {
-  io.field(m.index);
-  io.field(m.digest);
-}
-void fields(auto& io, Is<TermCount> auto& m) {
-  io.field(m.term);
-  io.field(m.count);
-}
-void fields(auto& io, Is<ServingState> auto& m) {
-  io.field(m.applied);
-  io.field(m.unapplied);
-  io.field(m.is_current);
-  io.field(m.has_listeners);
-  io.field(m.hears_receiver);
-}
-void fields(auto& io, Is<Waiters> auto& m) {
-  io.field(m.is_complete);
-  io.field(m.places);
-}
-void fields(auto& io, Is<Count> auto& m) {
-  io.field(m.directory);
-  io.field(m.count);
-}
-template <class M>
-concept ReportPart =
-    Is<M, Count> || Is<M, StateDigest> || Is<M, TermCount> || Is<M, ServingState> || Is<M, Waiters>;
+template <class T>
+concept ListsFields = requires(T& value) {
+  T::fields(value);
+};
+template <class T>
+concept EncodesItself = !ListsFields<T> && requires(const T& value, Writer& out, Reader& in) {
+  value.encode(out);
+  { T::decode(in) } -> std::same_as<T>;
+};
+template <class T>
+concept Enumeration = std::is_enum_v<T>;
 
 class FieldWriter {
  public:
-  FieldWriter(Writer& out, std::vector<Payload>& payloads) : out_(out), payloads_(payloads) {}
+  explicit FieldWriter(std::string& bytes) : out_(bytes) {}
+  explicit FieldWriter(Writer out) : out_(out) {}
 
+  template <std::integral T>
+  void put(T number) {
+    out_.put(static_cast<std::make_unsigned_t<T>>(number));
+  }
+  void put(bool flag) { out_.put(static_cast<std::uint8_t>(flag)); }
+  void put(Enumeration auto value) { put(std::to_underlying(value)); }
   template <class Tag>
-  void field(const Strong<Tag>& id) {
+  void put(Strong<Tag> id) {
     out_.put(id);
   }
-  void field(const std::uint64_t& n) { out_.put(n); }
-  void field(const Duration& time) { out_.put(static_cast<std::uint64_t>(time.count())); }
-  void field(const bool& flag) { out_.put(static_cast<std::uint8_t>(flag)); }
-  void field(const raft::TermRun& run) {
-    field(run.term);
-    field(run.first);
-  }
-  void field(const Payload& payload) {
-    out_.put(static_cast<std::uint32_t>(payload.size()));
-    out_.put(checksum(payload.view()));
-    payloads_.push_back(payload);
-  }
-  void field(const raft::Entry& entry) {
-    field(entry.term);
-    out_.put(static_cast<std::uint8_t>(entry.kind));
-    field(entry.payload);
+  void put(Duration time) { put(time.count()); }
+  void put(std::string_view text) { out_.put_bytes(text); }
+  void put(const std::string& text) { out_.put_bytes(text); }
+  void put(const EncodesItself auto& value) { value.encode(out_); }
+  template <class T>
+  void put(this auto&& self, const std::optional<T>& value) {
+    self.put(value.has_value());
+    if (value) self.put(*value);
   }
   template <class T>
-  void field(const std::vector<T>& items) {
-    out_.put(static_cast<std::uint32_t>(items.size()));
-    for (const T& item : items) field(item);
+  void put(this auto&& self, const std::vector<T>& items) {
+    self.put(static_cast<std::uint32_t>(items.size()));
+    for (const T& item : items) self.put(item);
   }
-  void field(const ReportPart auto& part) { fields(*this, part); }
-  template <class T>
-  void field(const std::optional<T>& value) {
-    field(value.value_or(T()));
+  template <class... Ts>
+  void put(this auto&& self, const std::variant<Ts...>& any) {
+    self.put(static_cast<std::uint8_t>(any.index()));
+    std::visit([&](const auto& value) { self.put(value); }, any);
   }
-  // Writes an optional field, unless the value is empty. Before the value come `tag` and two
-  // lengths: how many bytes the value adds to payloads_, and how many to out_. With these lengths,
-  // a reader can skip a field whose tag it does not know.
-  template <class T>
-  void tagged(std::uint16_t tag, const T& value) {
-    if (value == T()) return;
-    out_.put(tag);
-    const std::size_t lengths_at = out_.size();
-    const std::size_t first_payload = payloads_.size();
-    out_.put(std::uint64_t{0});
-    field(value);
-    std::size_t payload_bytes = 0;
-    for (std::size_t i = first_payload; i < payloads_.size(); ++i)
-      payload_bytes += payloads_[i].size();
-    out_.patch(lengths_at, static_cast<std::uint32_t>(payload_bytes));
-    out_.patch(lengths_at + 4, static_cast<std::uint32_t>(out_.size() - lengths_at - 8));
+  template <class... Ts>
+  void put(this auto&& self, const std::tuple<Ts&...>& fields) {
+    std::apply([&](const auto&... field) { (self.put(field), ...); }, fields);
   }
+  template <ListsFields T>
+  void put(this auto&& self, const T& value) {
+    self.put(T::fields(value));
+  }
+
+  Writer& writer() { return out_; }
 
  private:
-  Writer& out_;
-  std::vector<Payload>& payloads_;
+  Writer out_;
 };
 
+// Malformed input makes the Reader fail.
 class FieldReader {
  public:
-  FieldReader(Reader& in, std::string payloads)
-      : in_(in), all_(std::move(payloads)), payloads_(all_.view()) {}
+  explicit FieldReader(Reader& in) : in_(in) {}
 
-  template <class Tag>
-  void field(Strong<Tag>& id) {
-    id = in_.id<Strong<Tag>>();
+  template <std::integral T>
+  void get(T& number) {
+    number = static_cast<T>(in_.get<std::make_unsigned_t<T>>());
   }
-  void field(std::uint64_t& n) { n = in_.u64(); }
-  void field(Duration& time) {
-    const std::uint64_t count = in_.u64();
-    if (count > INT64_MAX) return in_.fail();
-    time = Duration(static_cast<Duration::rep>(count));
-  }
-  void field(bool& flag) {
+  void get(bool& flag) {
     const std::uint8_t value = in_.u8();
     if (value > 1) in_.fail();
     flag = value == 1;
   }
-  void field(raft::TermRun& run) {
-    field(run.term);
-    field(run.first);
+  template <Enumeration T>
+  void get(T& value) {
+    value = static_cast<T>(in_.get<std::make_unsigned_t<T>>());
   }
-  void field(Payload& payload) {
-    const std::uint32_t size = in_.u32();
-    const std::uint64_t sum = in_.u64();
-    if (!in_.ok() || size > payloads_.size()) return in_.fail();
-    const auto bytes = payloads_.substr(0, size);
-    payloads_.remove_prefix(size);
-    if (checksum(bytes) != sum) {
-      damaged_ = true;
-      return;
-    }
-    // Sharing the frame's buffer avoids a copy, but keeps the whole buffer in memory. So a payload
-    // that is smaller than 1/64 of the buffer is copied.
-    constexpr std::size_t kSharedPartsMax = 64;
-    payload =
-        size * kSharedPartsMax >= all_.size() ? all_.part(bytes) : Payload(std::string(bytes));
+  template <class Tag>
+  void get(Strong<Tag>& id) {
+    id = in_.id<Strong<Tag>>();
   }
-  void field(raft::Entry& entry) {
-    field(entry.term);
-    const auto kind = raft::entry_kind(in_.u8());
-    if (!kind) return in_.fail();
-    entry.kind = *kind;
-    field(entry.payload);
+  void get(Duration& time) { time = Duration(in_.i64()); }
+  void get(std::string_view& text) { text = in_.bytes(); }
+  void get(std::string& text) { text = in_.bytes(); }
+  template <EncodesItself T>
+  void get(T& value) {
+    value = T::decode(in_);
   }
   template <class T>
-  void field(std::vector<T>& items) {
-    const std::uint32_t count = in_.u32();
-    // `count` is untrusted, so no memory is reserved for it. Every item consumes bytes, so the loop
-    // stops at the end of the input at the latest.
-    for (std::uint32_t i = 0; i < count && in_.ok() && !damaged_; ++i) field(items.emplace_back());
+  void get(this auto&& self, std::optional<T>& value) {
+    bool has_value = false;
+    self.get(has_value);
+    value.reset();
+    if (has_value) self.get(value.emplace(T{}));
   }
-  void field(ReportPart auto& part) { fields(*this, part); }
+  // The vector grows item by item, so that a bogus count can't cause a huge allocation.
   template <class T>
-  void field(std::optional<T>& value) {
-    field(value.emplace());
+  void get(this auto&& self, std::vector<T>& items) {
+    Reader& in = self.reader();
+    std::uint32_t left = in.u32();
+    if (left > in.remaining()) in.fail();
+    for (items.clear(); left > 0 && in.ok(); --left) self.get(items.emplace_back());
   }
-  // Reads one field that FieldWriter::tagged() has written, by calling read(tag, reader). Bytes
-  // that the callback leaves unread are skipped, so the callback can simply ignore an unknown tag.
-  void tagged(const auto& read) {
-    const std::uint16_t tag = in_.u16();
-    const std::uint32_t payload_bytes = in_.u32();
-    Reader bytes(in_.bytes());
-    if (!in_.ok() || payload_bytes > payloads_.size()) return in_.fail();
-    FieldReader value(bytes, std::string(payloads_.substr(0, payload_bytes)));
-    payloads_.remove_prefix(payload_bytes);
-    read(tag, value);
-    damaged_ |= value.damaged_;
-    if (!bytes.ok()) in_.fail();
+  template <class... Ts>
+  void get(this auto&& self, std::variant<Ts...>& any) {
+    self.template get_alternative<0>(self.reader().u8(), any);
+  }
+  template <class... Ts>
+  void get(this auto&& self, const std::tuple<Ts&...>& fields) {
+    std::apply([&](auto&... field) { (self.get(field), ...); }, fields);
+  }
+  template <ListsFields T>
+  void get(this auto&& self, T& value) {
+    self.get(T::fields(value));
   }
 
-  bool damaged() const { return damaged_; }
-  bool at_end() const { return in_.at_end(); }
-  bool finished() const { return in_.finished() && payloads_.empty(); }
+  Reader& reader() const { return in_; }
 
  private:
+  template <std::size_t First, class Variant>
+  void get_alternative(this auto& self, std::size_t index, Variant& any) {
+    if constexpr (First == std::variant_size_v<Variant>) {
+      self.reader().fail();
+    } else if (index == First) {
+      self.get(any.template emplace<First>(std::variant_alternative_t<First, Variant>{}));
+    } else {
+      self.template get_alternative<First + 1>(index, any);
+    }
+  }
+
   Reader& in_;
-  Payload all_;
-  std::string_view payloads_;  // the part of all_ that was not read yet
-  bool damaged_ = false;
 };
 
 }  // namespace holdfast::wire

@@ -5,6 +5,7 @@
 #include "base/codec.hpp"
 #include "base/reserve.hpp"
 #include "base/version.hpp"
+#include "wire/fields.hpp"
 #include "wire/message_codec.hpp"
 
 namespace holdfast::wire {
@@ -31,6 +32,20 @@ std::uint32_t lengths_checksum(std::string_view head) {
 
 std::uint64_t fields_checksum(std::string_view fields, std::uint32_t payload_bytes) {
   return checksum(fields, (std::uint64_t{payload_bytes} << 32) ^ fields.size());
+}
+
+// Every release sends these fields of a hello.
+auto first_fields(auto& m) {
+  return std::tie(m.from, m.to, m.cluster, m.directory, m.added_at, m.receiver_directory,
+                  m.membership_index, m.client_address, m.peer_address, m.unix_ms, m.rules,
+                  m.rules_in_force, m.first_nodes, m.backup, m.is_settled);
+}
+
+// Each release has added fields at the end. Those that the sender lacks are read as zero. Release
+// 0.7.0 refuses a node of a store with shards unless `flag` is one.
+auto later_fields(auto& m, std::uint8_t& flag) {
+  return std::tie(m.added_term, m.membership_term, m.sentinel_address, m.replica_address,
+                  m.shard_address, m.testimony, flag, m.heard, m.committed.index, m.committed.term);
 }
 
 }  // namespace
@@ -85,33 +100,10 @@ Frame encode(const PeerMessage& message) {
 
 std::string encode(const Hello& hello) {
   std::string content;
-  Writer fields(content);
-  fields.put(hello.from);
-  fields.put(hello.to);
-  fields.put(hello.cluster);
-  fields.put(hello.directory);
-  fields.put(hello.added_at);
-  fields.put(hello.receiver_directory);
-  fields.put(hello.membership_index);
-  fields.put_bytes(hello.client_address);
-  fields.put_bytes(hello.peer_address);
-  fields.put(hello.unix_ms);
-  fields.put(hello.rules);
-  fields.put(hello.rules_in_force);
-  fields.put_bytes(hello.first_nodes);
-  fields.put(hello.backup);
-  fields.put(std::uint8_t{hello.is_settled});
-  fields.put(hello.added_term);
-  fields.put(hello.membership_term);
-  fields.put_bytes(hello.sentinel_address);
-  fields.put_bytes(hello.replica_address);
-  fields.put_bytes(hello.shard_address);
-  fields.put_bytes(hello.testimony);
-  fields.put(std::uint8_t{1});  // 0.7.0 refuses a node of a store with shards without this byte
-  fields.put(hello.heard.directory);
-  fields.put(hello.heard.count);
-  fields.put(hello.committed.index);
-  fields.put(hello.committed.term);
+  FieldWriter fields(content);
+  std::uint8_t flag = 1;
+  fields.put(first_fields(hello));
+  fields.put(later_fields(hello, flag));
   CHECK(content.size() <= kHelloBytesMax);
 
   std::string bytes;
@@ -170,33 +162,12 @@ std::expected<std::optional<FrameReader::Item>, FrameError> FrameReader::next_he
 
   const auto content = unread.substr(kHelloHead, length);
   if (checksum(content, hello.version) != sum) return std::unexpected(FrameError::kDamaged);
-  Reader fields(content);
-  hello.from = fields.id<NodeId>();
-  hello.to = fields.id<NodeId>();
-  hello.cluster = fields.u64();
-  hello.directory = fields.u64();
-  hello.added_at = fields.id<Index>();
-  hello.receiver_directory = fields.u64();
-  hello.membership_index = fields.id<Index>();
-  hello.client_address = fields.bytes();
-  hello.peer_address = fields.bytes();
-  hello.unix_ms = fields.u64();
-  hello.rules = fields.u32();
-  hello.rules_in_force = fields.u32();
-  hello.first_nodes = fields.bytes();
-  hello.backup = fields.u64();
-  hello.is_settled = fields.u8() != 0;
-  if (!fields.ok()) return std::unexpected(FrameError::kMalformed);
-  // Each release has added fields at the end. Those that the sender lacks are read as zero.
-  hello.added_term = fields.id<Term>();
-  hello.membership_term = fields.id<Term>();
-  hello.sentinel_address = fields.bytes();
-  hello.replica_address = fields.bytes();
-  hello.shard_address = fields.bytes();
-  hello.testimony = fields.bytes();
-  fields.u8();
-  hello.heard = {fields.u64(), fields.u64()};
-  hello.committed = {fields.id<Index>(), fields.id<Term>()};
+  Reader in(content);
+  FieldReader fields(in);
+  std::uint8_t flag = 0;
+  fields.get(first_fields(hello));
+  if (!in.ok()) return std::unexpected(FrameError::kMalformed);
+  fields.get(later_fields(hello, flag));
   consume(kHelloHead + length);
   hello_received_ = true;
   return hello;

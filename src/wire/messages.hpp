@@ -3,6 +3,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <variant>
 #include <vector>
 
@@ -23,6 +24,7 @@ struct Count {
   std::uint64_t count = 0;
 
   bool operator==(const Count&) const = default;
+  static auto fields(auto& m) { return std::tie(m.directory, m.count); }
 };
 
 // The first message in each direction of a peer connection. With it the receiver decides whether
@@ -189,6 +191,7 @@ struct StateDigest {
   std::uint64_t digest = 0;
 
   bool operator==(const StateDigest&) const = default;
+  static auto fields(auto& m) { return std::tie(m.index, m.digest); }
 };
 
 // A number that has a meaning only within one term.
@@ -197,6 +200,7 @@ struct TermCount {
   std::uint64_t count = 0;
 
   bool operator==(const TermCount&) const = default;
+  static auto fields(auto& m) { return std::tie(m.term, m.count); }
 };
 
 // How well the sender can serve its clients; see node::PeerMonitor.
@@ -209,6 +213,9 @@ struct ServingState {
   bool hears_receiver = true;
 
   bool operator==(const ServingState&) const = default;
+  static auto fields(auto& m) {
+    return std::tie(m.applied, m.unapplied, m.is_current, m.has_listeners, m.hears_receiver);
+  }
 };
 
 // The places of the sender's clients that wait in commands such as BLPOP; see frontend::Waiters.
@@ -220,6 +227,7 @@ struct Waiters {
   Payload places;
 
   bool operator==(const Waiters&) const = default;
+  static auto fields(auto& m) { return std::tie(m.is_complete, m.places); }
 };
 
 // Everything that a node tells the other members about itself. It sends all of its present state

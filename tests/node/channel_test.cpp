@@ -13,12 +13,13 @@ using testing::IsEmpty;
 
 struct MessageOfAllKinds {
   static constexpr auto kType = MessageType{201};
-  std::pair<bool, std::int16_t> pair;
+  bool flag = false;
+  std::int16_t number = 0;
   std::optional<Index> index;
   std::vector<std::variant<Duration, std::string, Payload, MessageType>> items;
   kv::Reply reply;
 
-  static auto fields(auto& m) { return std::tie(m.pair, m.index, m.items, m.reply); }
+  static auto fields(auto& m) { return std::tie(m.flag, m.number, m.index, m.items, m.reply); }
   bool operator==(const MessageOfAllKinds&) const = default;
 };
 
@@ -29,7 +30,8 @@ struct TruncatedText {
 
 TEST(ChannelCodec, Fields_AreReadBackUnlessBytesAreMissing) {
   const MessageOfAllKinds message{
-      {true, -2},
+      true,
+      -2,
       Index(7),
       {Duration(5), std::string("text"), Payload("bytes"), MessageType::kAnswer},
       kv::Reply::refused({kv::Refusal::Kind::kMoved, 3, 999})};

@@ -1,19 +1,16 @@
 #pragma once
 
-#include <concepts>
 #include <optional>
 #include <string>
 #include <tuple>
-#include <type_traits>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include "base/bytes.hpp"
 #include "base/codec.hpp"
-#include "base/time.hpp"
 #include "kv/core/reply.hpp"
 #include "node/channel/message_type.hpp"
+#include "wire/fields.hpp"
 
 // A message is an aggregate that names its type and lists its fields:
 //
@@ -23,160 +20,34 @@
 //     static auto fields(auto& m) { return std::tie(m.number); }
 //   };
 //
-// A decoded std::string_view points into the input. A decoded enum may have any value.
+// wire/fields.hpp has the types that a field may have. A channel adds Payload and kv::Reply.
 
 namespace holdfast::node {
 
-template <class T>
-concept ListsFields = requires(T& value) {
-  T::fields(value);
-};
-
-template <class T>
-concept EncodesItself = !ListsFields<T> && requires(const T& value, Writer& out, Reader& in) {
-  value.encode(out);
-  { T::decode(in) } -> std::same_as<T>;
-};
-
-template <class T>
-concept Enumeration = std::is_enum_v<T>;
-
-class MessageWriter {
+class MessageWriter : public wire::FieldWriter {
  public:
-  explicit MessageWriter(std::string& bytes) : out_(bytes) {}
+  using FieldWriter::FieldWriter;
+  using FieldWriter::put;
 
-  template <std::integral T>
-  void put(T number) {
-    out_.put(static_cast<std::make_unsigned_t<T>>(number));
-  }
-  void put(bool flag) { out_.put(static_cast<std::uint8_t>(flag)); }
-  void put(Enumeration auto value) { put(std::to_underlying(value)); }
-  template <class Tag>
-  void put(Strong<Tag> id) {
-    out_.put(id);
-  }
-  void put(Duration time) { put(time.count()); }
-  void put(std::string_view text) { out_.put_bytes(text); }
-  void put(const std::string& text) { out_.put_bytes(text); }
-  void put(const Payload& payload) { out_.put_bytes(payload.view()); }
-  void put(std::monostate /*nothing*/) {}
+  void put(const Payload& payload) { put(payload.view()); }
   void put(const kv::Reply& reply) {
-    kv::encode(reply, out_);
+    kv::encode(reply, writer());
     if (const auto* error = std::get_if<kv::Reply::Error>(&reply.value))
-      put_all(error->refusal.kind, error->refusal.owner, error->refusal.slot);
+      put(std::tie(error->refusal.kind, error->refusal.owner, error->refusal.slot));
   }
-  template <class T>
-  void put(const std::optional<T>& value) {
-    put(value.has_value());
-    if (value) put(*value);
-  }
-  template <class T>
-  void put(const std::vector<T>& items) {
-    put(static_cast<std::uint32_t>(items.size()));
-    for (const T& item : items) put(item);
-  }
-  template <class... Ts>
-  void put(const std::variant<Ts...>& any) {
-    put(static_cast<std::uint8_t>(any.index()));
-    std::visit([this](const auto& value) { this->put(value); }, any);
-  }
-  template <class A, class B>
-  void put(const std::pair<A, B>& pair) {
-    put_all(pair.first, pair.second);
-  }
-  template <ListsFields T>
-  void put(const T& value) {
-    std::apply([this](const auto&... field) { this->put_all(field...); }, T::fields(value));
-  }
-  void put(const EncodesItself auto& value) { value.encode(out_); }
-
- private:
-  void put_all(const auto&... value) { (put(value), ...); }
-
-  Writer out_;
 };
 
-class MessageReader {
+class MessageReader : public wire::FieldReader {
  public:
-  explicit MessageReader(std::string_view bytes) : in_(bytes) {}
+  using FieldReader::FieldReader;
+  using FieldReader::get;
 
-  bool ok() const { return in_.ok(); }
-
-  template <std::integral T>
-  void get(T& number) {
-    number = static_cast<T>(in_.get<std::make_unsigned_t<T>>());
-  }
-  void get(bool& flag) {
-    const std::uint8_t value = in_.u8();
-    if (value > 1) in_.fail();
-    flag = value == 1;
-  }
-  template <Enumeration T>
-  void get(T& value) {
-    value = static_cast<T>(next<std::underlying_type_t<T>>());
-  }
-  template <class Tag>
-  void get(Strong<Tag>& id) {
-    id = in_.id<Strong<Tag>>();
-  }
-  void get(Duration& time) { time = Duration(in_.i64()); }
-  void get(std::string_view& text) { text = in_.bytes(); }
-  void get(std::string& text) { text = in_.bytes(); }
-  void get(Payload& payload) { payload = Payload(std::string(in_.bytes())); }
-  void get(std::monostate& /*nothing*/) {}
+  void get(Payload& payload) { payload = Payload(std::string(reader().bytes())); }
   void get(kv::Reply& reply) {
-    reply = kv::decode_reply(in_);
+    reply = kv::decode_reply(reader());
     if (auto* error = std::get_if<kv::Reply::Error>(&reply.value))
-      get_all(error->refusal.kind, error->refusal.owner, error->refusal.slot);
+      get(std::tie(error->refusal.kind, error->refusal.owner, error->refusal.slot));
   }
-  template <class T>
-  void get(std::optional<T>& value) {
-    value = next<bool>() ? std::optional(next<T>()) : std::nullopt;
-  }
-  // The vector grows item by item, so that a bogus count can't cause a huge allocation.
-  template <class T>
-  void get(std::vector<T>& items) {
-    std::uint32_t left = in_.u32();
-    if (left > in_.remaining()) in_.fail();
-    for (items.clear(); left > 0 && in_.ok(); --left) get(items.emplace_back());
-  }
-  template <class... Ts>
-  void get(std::variant<Ts...>& any) {
-    get_alternative<0>(in_.u8(), any);
-  }
-  template <class A, class B>
-  void get(std::pair<A, B>& pair) {
-    get_all(pair.first, pair.second);
-  }
-  template <ListsFields T>
-  void get(T& value) {
-    std::apply([this](auto&... field) { this->get_all(field...); }, T::fields(value));
-  }
-  template <EncodesItself T>
-  void get(T& value) {
-    value = T::decode(in_);
-  }
-
- private:
-  void get_all(auto&... value) { (get(value), ...); }
-  template <class T>
-  T next() {
-    T value{};
-    get(value);
-    return value;
-  }
-  template <std::size_t First, class Variant>
-  void get_alternative(std::size_t index, Variant& any) {
-    if constexpr (First == std::variant_size_v<Variant>) {
-      in_.fail();
-    } else if (index == First) {
-      get(any.template emplace<First>(std::variant_alternative_t<First, Variant>{}));
-    } else {
-      get_alternative<First + 1>(index, any);
-    }
-  }
-
-  Reader in_;
 };
 
 // Each message in a session begins with a u64. Its lowest byte is the type, and the others are the
@@ -208,8 +79,8 @@ void append_message(const M& message, std::string& bytes) {
 template <class M>
 std::optional<M> decode_fields(std::string_view bytes) {
   std::optional<M> message(M{});
-  MessageReader in(bytes);
-  in.get(*message);
+  Reader in(bytes);
+  MessageReader(in).get(*message);
   if (!in.ok()) message.reset();
   return message;
 }
