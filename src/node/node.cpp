@@ -198,7 +198,7 @@ void Node::process() {
   shared_.pops.end_turn(now);
   shards_.flush(now);
   node_.replica.hold_results(delivery_.is_behind() || clients_.is_congested() ||
-                             shards_.is_congested());
+                             shards_.host().is_congested());
   channels_.flush(node_.now());
   if (sentinel_) sentinel_->end_turn(now);
   defragmenter_.end_turn(now);
@@ -403,8 +403,8 @@ std::optional<std::string> Node::objection_to(const wire::Hello& hello,
                                               const wire::Hello* connected) {
   if (!are_served(hello.rules))
     return std::string("it runs a release of Holdfast before 0.7.0. ") + kHowToUpgrade;
-  auto objection =
-      shard_of(hello.from) ? shards_.objection_to(hello) : identity_.objection_to(hello, connected);
+  auto objection = shard_of(hello.from) ? shards_.links().objection_to(hello)
+                                        : identity_.objection_to(hello, connected);
   if (objection) put_back_.refused(hello);
   return objection;
 }
@@ -412,7 +412,7 @@ std::optional<std::string> Node::objection_to(const wire::Hello& hello,
 void Node::peer_introduced(const wire::Hello& hello) {
   if (node_.exit) return;
   channels_.introduced(hello);
-  if (shard_of(hello.from)) return shards_.introduced(hello);
+  if (shard_of(hello.from)) return shards_.links().introduced(hello);
   if (node_.peers.add(hello)) {
     node_.log(LogLevel::kInfo, "node {} at {}, which is not a member, has connected",
               hello.from.value(), hello.peer_address);
@@ -468,7 +468,7 @@ void Node::peer_is_sending(NodeId from) {
 
 void Node::peer_lost(NodeId peer) {
   channels_.lost(peer);
-  if (shard_of(peer)) return shards_.lost(peer);
+  if (shard_of(peer)) return shards_.links().lost(peer);
   node_.log(LogLevel::kDebug, "peer {}: it closed its connections", peer.value());
   node_.replica.link_changed(node_.now(), peer, replica::link::Lost());
   // The peer may have connected again already.

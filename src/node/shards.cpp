@@ -66,7 +66,7 @@ void Shards::end_turn(Instant now, bool clients_are_behind) {
     links_.end_turn(now);
     keeper_.end_turn(now);
     index_brake_.end_turn();
-    if (may_move()) mover_.end_turn(now);
+    if (node_.serves_other_shards()) mover_.end_turn(now);
     held_.end_turn(now);
     forwarder_.end_turn(now);
   }
@@ -109,7 +109,7 @@ void Shards::follow_own_slots(Instant now) {
 Instant Shards::next_deadline() const {
   if (!is_sharded()) return gate_.next_deadline();
   return std::min({links_.next_deadline(), keeper_.next_deadline(),
-                   may_move() ? mover_.next_deadline() : gate_.next_deadline(),
+                   node_.serves_other_shards() ? mover_.next_deadline() : gate_.next_deadline(),
                    held_.next_deadline(), requests_.next_deadline(), forwarder_.next_deadline(),
                    host_.next_deadline()});
 }

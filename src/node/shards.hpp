@@ -20,13 +20,8 @@ class Shards {
   Shards(Context& node, Clients& clients, frontend::SharedState& shared, Channels& channels,
          Questions& questions, const Start& start);
 
-  // These handle the PeerEvents of nodes in other shards.
-  std::optional<std::string> objection_to(const wire::Hello& hello) {
-    return links_.objection_to(hello);
-  }
-  void introduced(const wire::Hello& hello) { links_.introduced(hello); }
+  // Takes a message from a node of another shard.
   void receive(NodeId from, const wire::PeerMessage& message);
-  void lost(NodeId peer) { links_.lost(peer); }
 
   // Returns true if this class takes over the write. Otherwise the caller submits the write. With
   // `shard_listen`, the write is examined even if the store seems unsharded, because this node may
@@ -51,7 +46,6 @@ class Shards {
   void flush(Instant now);
   void forget_client(std::uint64_t client) { forwarder_.forget_client(client); }
   void cancel_searches(std::uint64_t client) { forwarder_.cancel_searches(client); }
-  bool is_congested() const { return host_.is_congested(); }
   Instant next_deadline() const;
 
   frontend::Router& router() { return forwarder_; }
@@ -59,14 +53,11 @@ class Shards {
   const StoreRules& rules() const { return rules_; }
   ShardGate& gate() { return gate_; }
   ShardCalls& calls() { return calls_; }
+  ShardLinks& links() { return links_; }
   const ShardLinks& links() const { return links_; }
 
  private:
   bool is_sharded() const { return node_.replica.machine().shards().is_sharded(); }
-  bool may_move() const {
-    return !node_.is_asking_shards && !node_.shard_refusal &&
-           !node_.replica.state_check().may_be_wrong();
-  }
   void maybe_empty_caches();
   void follow_own_slots(Instant now);
   void receive_report(NodeId from, std::string_view encoded);

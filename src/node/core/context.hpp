@@ -57,6 +57,12 @@ struct Context {
   bool is_up(NodeId node) const;
   // Whether clients may be sent to `node`. For a peer, this relies on its last report.
   bool can_serve(NodeId node) const;
+  // Whether this node's shard has passed its ShardGate, and has not stopped serving.
+  bool is_shard_open() const { return !is_asking_shards && !shard_refusal; }
+  // Whether other shards may rely on this node, for their forwarded requests and for moved keys.
+  bool serves_other_shards() const {
+    return is_shard_open() && !replica.state_check().may_be_wrong();
+  }
   // Whether this node follows a leader, but lags so far behind that a read would wait long.
   bool is_catching_up() const;
   const wire::ServingState* serving_state_of(NodeId peer) const;  // null if not reported

@@ -98,9 +98,8 @@ void Forwarder::follow_leaders(Instant now) {
   for (const ShardId shard : state().groups | std::views::keys) {
     if (shard != state().own) upstream_of(shard);
   }
-  const bool may_forward = !node_.is_asking_shards && !node_.shard_refusal;
   for (auto& [shard, upstream] : upstreams_) {
-    const bool is_wanted = may_forward && state().groups.contains(shard);
+    const bool is_wanted = node_.is_shard_open() && state().groups.contains(shard);
     if (const NodeId host = upstream.choose_host(now, links_, is_wanted))
       upstream.attach(host, mirror_.all());
     if (is_wanted) results_.expect(shard, owners_);

@@ -94,8 +94,8 @@ void ForwardingHost::attach(NodeId peer, const forwarded::Attach& attach) {
   forget(peer);
   const std::uint64_t id =
       frontend::kFirstFarClient + (attached_++ % kIds + 1) * Downstream::kClientsMax;
-  if (!shard_of(peer) || !serves() || !node_.accepts_clients || streams_.contains(id) ||
-      !are_served(node_.rules()))
+  if (!shard_of(peer) || !node_.serves_other_shards() || !node_.accepts_clients ||
+      streams_.contains(id) || !are_served(node_.rules()))
     return channels_.send(peer, forwarded::Dropped{attach.stream});
   ids_[peer] = id;
   Downstream& stream = streams_.try_emplace(id, peer, attach).first->second;
@@ -241,7 +241,7 @@ void ForwardingHost::flush(Instant now) {
   for (auto at = streams_.begin(); at != streams_.end();) {
     auto& [id, stream] = *at++;
     stream.flush(now, channels_, state().forwarders);
-    if (!serves() || is_hopeless(now, id, stream)) drop(id);
+    if (!node_.serves_other_shards() || is_hopeless(now, id, stream)) drop(id);
   }
 }
 

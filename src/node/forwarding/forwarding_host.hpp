@@ -42,10 +42,6 @@ class ForwardingHost final : public FarClients {
 
  private:
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
-  bool serves() const {
-    return !node_.is_asking_shards && !node_.shard_refusal &&
-           !node_.replica.state_check().may_be_wrong();
-  }
   template <class M>
   void on(auto handler);
   void attach(NodeId peer, const forwarded::Attach& attach);

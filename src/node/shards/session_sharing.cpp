@@ -28,23 +28,15 @@ void SessionSharing::share(std::int64_t id, std::uint64_t slots, Done done) {
   pass_on(openings_.back(), slots);
 }
 
-std::vector<NodeId> SessionSharing::contacts() const {
-  std::vector<NodeId> peers;
-  for (const ShardId shard : state().groups | std::views::keys) {
-    if (const NodeId peer = links_.contact_of(shard)) peers.push_back(peer);
-  }
-  return peers;
-}
-
 void SessionSharing::pass_on(Opening& opening, std::uint64_t slots) {
   kv::SlotMap map = state().slots;
-  for (const NodeId peer : contacts()) {
+  for (const NodeId peer : links_.contacts()) {
     if (const ShardReport* report = links_.report_of(peer)) map = map.merged_with(report->slots);
   }
   opening.has_met_move = map.digest_of(state().own) != slots || state().moves.is_frozen();
   opening.pause = std::min(2 * opening.pause, kSharingPauseMax);
   opening.next_try_at = node_.now() + opening.pause;
-  for (const NodeId peer : contacts()) {
+  for (const NodeId peer : links_.contacts()) {
     const std::vector words{std::string(kv::kShareSession), session_id_in(opening.reply),
                             std::to_string(map.digest_of(shard_of(peer)))};
     ++opening.calls;
@@ -59,7 +51,7 @@ void SessionSharing::pass_on(Opening& opening, std::uint64_t slots) {
 
 void SessionSharing::replace(Opening& opening) {
   const std::string id = session_id_in(opening.reply);
-  for (const NodeId peer : contacts()) {
+  for (const NodeId peer : links_.contacts()) {
     calls_.call(peer, std::array<std::string_view, 2>{kv::kEndSession, id},
                 stretched(kSharingPatience), [](const ShardCalls::Result&) {});
   }

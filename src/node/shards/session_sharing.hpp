@@ -42,7 +42,6 @@ class SessionSharing {
 
   void pass_on(Opening& opening, std::uint64_t slots);
   void replace(Opening& opening);
-  std::vector<NodeId> contacts() const;
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
 
   Context& node_;

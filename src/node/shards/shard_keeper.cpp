@@ -41,14 +41,15 @@ void ShardKeeper::end_turn(Instant now) {
     // keys without knowing the store's ACL users.
     is_in_step_ = (state().catalog_version > 0 && learn_slots(*report)) ||
                   copy_catalog(peer, *report) ||
-                  (state().catalog_version > 0 && is_serving() &&
+                  (state().catalog_version > 0 && node_.is_shard_open() &&
                    (copy_scripts(peer, *report) || note_mark(shard) ||
                     (report->standing.leads && note_members(shard, report->group))));
     if (is_in_step_) return;
   }
   // The next two calls delete keys. Skip them while this shard's state may be outdated: during the
   // startup check (ShardGate), and after the shard has stopped serving.
-  is_in_step_ = state().catalog_version > 0 && is_serving() && (drop_aborted_step() || sweep());
+  is_in_step_ =
+      state().catalog_version > 0 && node_.is_shard_open() && (drop_aborted_step() || sweep());
 }
 
 Instant ShardKeeper::next_deadline() const {

@@ -33,7 +33,6 @@ class ShardKeeper {
   bool copy_scripts(NodeId peer, const ShardReport& report);
   void write(const std::vector<std::string>& words);
   void end_step(const kv::Reply& reply);
-  bool is_serving() const { return !node_.is_asking_shards && !node_.shard_refusal; }
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
 
   Context& node_;

@@ -230,7 +230,7 @@ void ShardLinks::end_turn(Instant now) {
   connect();
   told_ = own_report();
   told_.health = node_.shard_health;
-  if (!node_.is_asking_shards && !node_.shard_refusal) told_.mark = own_mark();
+  if (node_.is_shard_open()) told_.mark = own_mark();
   for (const NodeId peer : node_.far_peers | std::views::keys) {
     told_.testimony = testimonies_.about(state(), peer);
     const Payload encoded(told_.encoded());
@@ -275,6 +275,14 @@ NodeId ShardLinks::contact_of(ShardId shard) const {
     best_rank = rank;
   }
   return best;
+}
+
+std::vector<NodeId> ShardLinks::contacts() const {
+  std::vector<NodeId> peers;
+  for (const ShardId shard : state().groups | std::views::keys) {
+    if (const NodeId peer = contact_of(shard)) peers.push_back(peer);
+  }
+  return peers;
 }
 
 frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {

@@ -49,6 +49,7 @@ class ShardLinks {
   // The node that takes requests for `shard`: its leader, or another member during an election.
   // Zero if `shard` is down or stopped.
   NodeId contact_of(ShardId shard) const;
+  std::vector<NodeId> contacts() const;  // one for each other shard that has any
   frontend::ShardStatus status_of(ShardId shard) const;
   kv::ShardGroup own_group() const;
   // Whether the catalog lists this cluster. REQUIRES: this cluster is a shard.
@@ -59,7 +60,6 @@ class ShardLinks {
   // Returns a value that changes whenever the shard loses log entries, that is, when another
   // cluster takes its place or the operator accepts a data loss.
   std::uint64_t history_of(ShardId shard) const;
-  std::uint64_t process() const { return process_; }  // an id that changes when this node restarts
 
  private:
   struct FarNode {
@@ -82,7 +82,7 @@ class ShardLinks {
 
   Context& node_;
   Channels& channels_;
-  const std::uint64_t process_;
+  const std::uint64_t process_;  // an id that changes when this node restarts
   std::map<NodeId, FarNode> nodes_;
   std::map<ShardId, kv::ShardGroup> groups_;  // the members, as each leader last reported them
   kv::ShardGroups listed_;                    // the members in the catalog at the last connect()

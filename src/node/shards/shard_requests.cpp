@@ -61,18 +61,18 @@ bool ShardRequests::take_write(replica::RequestKey key, const kv::Call& call) {
     const kv::LoggedWords logged({.words = call.words, .sender = call.sender});
     open.words.assign(logged.words().begin(), logged.words().end());
   }
-  open_.emplace(Key(key.client, key.request), std::move(open));
+  open_.emplace(key, std::move(open));
   if (reach != kv::Reach::kCatalog || !state().has_copy_of_catalog()) return false;
-  send_home({key.client, key.request}, call);
+  send_home(key, call);
   return true;
 }
 
-void ShardRequests::send_home(Key key, const kv::Call& call) {
+void ShardRequests::send_home(replica::RequestKey key, const kv::Call& call) {
   const auto answered = [this, key](ShardCalls::Result result) {
     const auto open = open_.find(key);
     if (open == open_.end()) return;
     open->second.catalog_version = result.reply.is_error() ? 0 : result.catalog_version;
-    open->second.completion = {{key.first, key.second}, std::move(result.reply)};
+    open->second.completion = {key, std::move(result.reply)};
     open->second.deadline = node_.now() + node_.options.replica.request_timeout;
     node_.has_work = true;
   };
@@ -89,7 +89,7 @@ void ShardRequests::send_home(Key key, const kv::Call& call) {
 void ShardRequests::take_completions(std::span<replica::Completion> completions) {
   if (open_.empty()) return;
   for (replica::Completion& completion : completions) {
-    const auto found = open_.find({completion.key.client, completion.key.request});
+    const auto found = open_.find(completion.key);
     if (found == open_.end()) continue;
     if (!state().has_several()) {
       open_.erase(found);
@@ -106,7 +106,7 @@ void ShardRequests::take_completions(std::span<replica::Completion> completions)
   }
 }
 
-void ShardRequests::pass_on(Key key, Open& open) {
+void ShardRequests::pass_on(replica::RequestKey key, Open& open) {
   if (open.reach == kv::Reach::kCatalog) {
     open.catalog_version = state().catalog_version;
     return;
@@ -135,15 +135,12 @@ void ShardRequests::pass_on(Key key, Open& open) {
 
 std::size_t ShardRequests::call_all(const std::vector<std::string>& words,
                                     const std::function<void(const kv::Reply&)>& done) {
-  std::size_t calls = 0;
-  for (const ShardId shard : state().groups | std::views::keys) {
-    const NodeId peer = links_.contact_of(shard);
-    if (!peer) continue;
+  const std::vector<NodeId> peers = links_.contacts();
+  for (const NodeId peer : peers) {
     calls_.call(peer, frontend::views(words), stretched(kPassingOnTime),
                 [done](const ShardCalls::Result& result) { done(result.reply); });
-    ++calls;
   }
-  return calls;
+  return peers.size();
 }
 
 ShardId ShardRequests::find_shard_below(std::uint64_t version) const {

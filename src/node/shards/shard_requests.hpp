@@ -35,7 +35,6 @@ class ShardRequests {
   Instant next_deadline() const;
 
  private:
-  using Key = std::pair<std::uint64_t, std::uint64_t>;  // the client and its request
   struct Open {
     kv::Reach reach;
     std::string argument;  // the source of SCRIPT LOAD, or the id of SESSION CLOSE
@@ -47,8 +46,8 @@ class ShardRequests {
     std::uint64_t own_slots = 0;          // a digest of this shard's slots before SESSION OPEN ran
   };
 
-  void send_home(Key key, const kv::Call& call);
-  void pass_on(Key key, Open& open);
+  void send_home(replica::RequestKey key, const kv::Call& call);
+  void pass_on(replica::RequestKey key, Open& open);
   // Sends the command to every other shard that is up. Returns the number of calls made.
   std::size_t call_all(const std::vector<std::string>& words,
                        const std::function<void(const kv::Reply&)>& done);
@@ -62,7 +61,7 @@ class ShardRequests {
   const ShardLinks& links_;
   ShardCalls& calls_;
   SessionSharing sharing_;
-  std::map<Key, Open> open_;
+  std::map<replica::RequestKey, Open> open_;
   std::set<std::uint64_t> used_sessions_;  // used since the last keep-alive to the other shards
   Instant sessions_due_;
 };
