@@ -215,12 +215,10 @@ std::size_t Clients::moving() const {
 }
 
 void Clients::drain() {
-  is_draining_ = true;
   for (const auto& client : clients_ | std::views::values) client->drain();
 }
 
 void Clients::drain_others() {
-  is_draining_ = true;
   for (const auto& client : clients_ | std::views::values) {
     if (!client->is_told_to_move_) client->drain();
   }

@@ -174,7 +174,6 @@ class Clients final : public frontend::ConnectedClients {
   Instant idle_check_at_;
   Instant stall_check_at_ = Instant::max();  // the earliest InputBacklog::patience_ends_at()
   std::size_t open_ = 0;                     // clients that are connected
-  bool is_draining_ = false;
   std::uint64_t last_id_ = 0;
   std::uint64_t accepted_ = 0;
   std::uint64_t refused_ = 0;

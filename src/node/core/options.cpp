@@ -24,10 +24,6 @@ std::string describe_cluster(const std::map<NodeId, Address>& cluster) {
   return text;
 }
 
-bool is_wildcard(const std::string& host) {
-  return host == "0.0.0.0" || host == "::";
-}
-
 std::optional<std::string> check_cluster(const Options& options) {
   if (options.cluster.empty() && options.auto_join) {
     return "--auto-join needs --cluster, with this node and at least one member";
@@ -61,21 +57,13 @@ std::optional<std::string> check_cluster(const Options& options) {
 
 // Clients and peers on other machines must be able to connect to the advertised addresses.
 std::optional<std::string> check_advertised(const Options& options) {
-  const auto unusable = [](const std::optional<Address>& address) {
-    return address && (is_wildcard(address->host) || address->port == 0);
-  };
-  if (unusable(options.advertise)) return "--advertise needs a host and a port to connect to";
-  if (unusable(options.advertise_peer)) {
-    return "--advertise-peer needs a host and a port to connect to";
-  }
-  if (unusable(options.advertise_sentinel)) {
-    return "--advertise-sentinel needs a host and a port to connect to";
-  }
-  if (unusable(options.advertise_replica)) {
-    return "--advertise-replica needs a host and a port to connect to";
-  }
-  if (unusable(options.advertise_shard)) {
-    return "--advertise-shard needs a host and a port to connect to";
+  for (const auto& [flag, address] : {std::pair("--advertise", options.advertise),
+                                      std::pair("--advertise-peer", options.advertise_peer),
+                                      std::pair("--advertise-sentinel", options.advertise_sentinel),
+                                      std::pair("--advertise-replica", options.advertise_replica),
+                                      std::pair("--advertise-shard", options.advertise_shard)}) {
+    if (address && (address->is_wildcard() || address->port == 0))
+      return std::string(flag) + " needs a host and a port to connect to";
   }
   if (!options.shard_listen && (options.advertise_shard || options.shard > 1)) {
     return std::string(options.shard > 1 ? "--shard" : "--advertise-shard") +
@@ -112,7 +100,7 @@ std::optional<std::string> check_join(const Options& options) {
     return "--join and --cluster can't be used together: a node that joins asks the cluster for "
            "its members";
   }
-  const bool has_address = !is_wildcard(options.peer_listen.host) && options.peer_listen.port != 0;
+  const bool has_address = !options.peer_listen.is_wildcard() && options.peer_listen.port != 0;
   if (!options.advertise_peer && !has_address) {
     return "--peer-listen " + options.peer_listen.to_string() +
            " is not an address that other nodes can connect to; give one with --advertise-peer "
@@ -251,7 +239,7 @@ std::optional<NodeId> certified_node(const std::string& name, const std::string&
 
 Address advertised_address(const Options& options, const Address& bound) {
   if (options.advertise) return *options.advertise;
-  if (!is_wildcard(bound.host)) return bound;
+  if (!bound.is_wildcard()) return bound;
   const auto own = options.cluster.find(options.id);
   return own == options.cluster.end() ? bound : Address{own->second.host, bound.port};
 }
@@ -259,14 +247,14 @@ Address advertised_address(const Options& options, const Address& bound) {
 Address advertised_port(const Options& options, const std::optional<Address>& given,
                         const Address& bound, const Address& main) {
   if (given) return *given;
-  const bool is_beside_main = is_wildcard(bound.host) || bound.host == options.listen.host;
+  const bool is_beside_main = bound.is_wildcard() || bound.host == options.listen.host;
   return {is_beside_main ? main.host : bound.host, bound.port};
 }
 
 Address advertised_peer_address(const Options& options, const Address& bound) {
   if (options.advertise_peer) return *options.advertise_peer;
   const auto own = options.cluster.find(options.id);
-  const bool is_named = own != options.cluster.end() && !is_wildcard(own->second.host);
+  const bool is_named = own != options.cluster.end() && !own->second.is_wildcard();
   return is_named && own->second.port != 0 ? own->second : bound;
 }
 

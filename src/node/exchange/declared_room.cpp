@@ -1,10 +1,10 @@
 #include "node/exchange/declared_room.hpp"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <string>
-#include <vector>
 
 #include "kv/request/transaction.hpp"
 
@@ -54,9 +54,7 @@ void DeclaredRoom::write_missing() {
                              is_about(own->second->memory_bytes, room.memory_bytes) &&
                              is_about(own->second->disk_bytes, room.disk_bytes);
   if (is_room_right && (are_members_right || !leads)) return;
-  std::vector<std::uint64_t> ids;
-  ids.reserve(members.size());
-  for (const raft::Member& member : members) ids.push_back(member.id.value());
+  const auto ids = members | std::views::transform([](const auto& one) { return one.id.value(); });
   node_.own_writes.submit(topic_,
                           {std::string(kv::kSetRoom), std::to_string(node_.options.id.value()),
                            std::to_string(room.memory_bytes), std::to_string(room.disk_bytes),

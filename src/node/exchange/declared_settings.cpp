@@ -1,5 +1,7 @@
 #include "node/exchange/declared_settings.hpp"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <ranges>
 #include <utility>
@@ -14,9 +16,7 @@ namespace {
 constexpr Duration kComparisonPause = std::chrono::milliseconds(250);
 
 std::string id_list(const std::set<NodeId>& ids) {
-  std::string text;
-  for (const NodeId id : ids) text += (text.empty() ? "" : ",") + std::to_string(id.value());
-  return text;
+  return fmt::format("{}", fmt::join(ids | std::views::transform(&NodeId::value), ","));
 }
 
 }  // namespace

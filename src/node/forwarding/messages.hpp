@@ -20,6 +20,14 @@ struct Position {
   static auto fields(auto& m) { return std::tie(m.entry, m.message); }
 };
 
+// A message that only names a stream of results.
+template <MessageType Type>
+struct AboutStream {
+  static constexpr MessageType kType = Type;
+  std::uint64_t stream = 0;
+  static auto fields(auto& m) { return std::tie(m.stream); }
+};
+
 // The following messages go from the client's node to the host, which executes its requests.
 
 struct SubscriptionChange {
@@ -51,11 +59,7 @@ struct Attach {
   }
 };
 
-struct Detach {
-  static constexpr MessageType kType = MessageType::kDetach;
-  std::uint64_t stream = 0;
-  static auto fields(auto& m) { return std::tie(m.stream); }
-};
+using Detach = AboutStream<MessageType::kDetach>;
 
 struct Request {
   static constexpr MessageType kType = MessageType::kForwardedRequest;
@@ -170,16 +174,8 @@ struct Results {
 
 // The host has had an outage, or has not heard the receiver for a while. It refuses the receiver's
 // writes until that node opens a new epoch.
-struct Interrupted {
-  static constexpr MessageType kType = MessageType::kInterrupted;
-  std::uint64_t stream = 0;
-  static auto fields(auto& m) { return std::tie(m.stream); }
-};
+using Interrupted = AboutStream<MessageType::kInterrupted>;
 
-struct Dropped {  // the host has ended the stream
-  static constexpr MessageType kType = MessageType::kDropped;
-  std::uint64_t stream = 0;
-  static auto fields(auto& m) { return std::tie(m.stream); }
-};
+using Dropped = AboutStream<MessageType::kDropped>;  // the host has ended the stream
 
 }  // namespace holdfast::node::forwarded

@@ -51,7 +51,7 @@ Settler::Settler(Context& node, Channels& channels, Evidence evidence, OtherShar
       channels_(channels),
       evidence_(evidence),
       shards_(shards),
-      topic_(node.own_writes.add({.needs = kv::feature::kHolds})) {
+      topic_(node.own_writes.add()) {
   channels.on<PopReminder>([this](NodeId from, const PopReminder& held) {
     if (shard_of(from)) settle_if_decided(node_.now(), shard_of(from), held);
   });
