@@ -2,6 +2,8 @@
 
 #include <cstdint>
 
+#include "kv/core/rules.hpp"
+
 // After a restore, revisions and other counters must not repeat a number that clients have seen. So
 // they continue above a floor, which exceeds every number that the lost cluster handed out.
 //
@@ -24,6 +26,11 @@ inline constexpr std::uint64_t kShortNumbersIdFactor = std::uint64_t{1} << 25;
 // rises faster than a database's revision counter can. It always stays below 2^53, the limit of
 // exact integers in Lua and JavaScript.
 std::uint64_t floor_at(std::uint64_t cluster_ms);
+
+// Whether a restore of a backup with these rules may have used the long floor without being asked.
+constexpr bool may_have_got_long_floor(std::uint32_t rules) {
+  return !has(rules, feature::kShortNumbers);
+}
 
 // The highest number that a cluster is known to have given out, and when.
 struct KnownNumber {

@@ -180,7 +180,7 @@ void warn_of_numbers(Environment& environment, const kv::StateHeader& state, boo
         "print only 14, so fencing tokens repeat unless scripts use string.format('%d', token)");
   }
   const bool is_fast = kv::is_above_short_floor(known);
-  if (!is_fast && kv::has(state.rules, kv::feature::kShortNumbers)) return;
+  if (!is_fast && !kv::may_have_got_long_floor(state.rules)) return;
   environment.notice(fmt::format(
       "new revisions begin above {}. If {} since this backup was made, clients may have higher "
       "fencing tokens; then restore with --long-numbers",
