@@ -14,15 +14,17 @@ class RateLimit {
   Instant next_at() const { return next_at_; }  // the earliest time for the next chunk
   void set_next_at(Instant at) { next_at_ = at; }
   void count(Instant now, std::uint64_t bytes, std::uint64_t bytes_per_second) {
-    next_at_ = std::max(next_at_, now - kCatchUpMax) + time_for(bytes, bytes_per_second);
+    const Duration time = time_for(bytes, bytes_per_second);
+    const Duration catch_up_max = std::max(kBurstMax - time, Duration());
+    next_at_ = std::max(next_at_, now - catch_up_max) + time;
   }
   static Duration time_for(std::uint64_t bytes, std::uint64_t bytes_per_second) {
     return Duration(bytes * 1'000'000 / bytes_per_second);
   }
 
  private:
-  // Chunks that were delayed, for example by long turns, catch up by at most this much.
-  static constexpr Duration kCatchUpMax = std::chrono::milliseconds(20);
+  // Delayed chunks catch up in a burst. It has one chunk, or the bytes for at most this time.
+  static constexpr Duration kBurstMax = std::chrono::milliseconds(20);
 
   Instant next_at_;
 };
