@@ -13,6 +13,7 @@
 #include "health/checks.hpp"
 #include "health/text.hpp"
 #include "health/verdict.hpp"
+#include "kv/index/indexer.hpp"
 #include "node/exchange/drift.hpp"
 #include "node/moves/move_facts.hpp"
 #include "node/pops/waiting_pops.hpp"
@@ -210,9 +211,9 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
     facts.busy = host.busy->text();
   facts.waits_to_stop = shutdown_.is_waiting();
   facts.disk.lost_files = node_.lost_files;
-  facts.disk.read_refusal = node_.replica.read_refusal();
-  facts.disk.write_refusal = node_.replica.write_refusal();
-  facts.disk.refuses_deletes = !node_.replica.can_log_reads();
+  facts.disk.read_refusal = node_.replica.disks().read_refusal();
+  facts.disk.write_refusal = node_.replica.disks().write_refusal(false);
+  facts.disk.refuses_deletes = !node_.replica.disks().can_commit();
   for (const replica::CacheStatus& cache : status.caches) {
     facts.caches.bytes += cache.bytes;
     facts.caches.budget_bytes += cache.rule.budget_bytes;
@@ -224,7 +225,7 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
         facts.memory.used_bytes - std::min(facts.memory.used_bytes, status.data_memory);
   }
   facts.indexes = sum_of_indexes(node_.replica.machine().indexer().status());
-  if (facts.raft.is_caught_up) node_.replica.note_caught_up();
+  if (facts.raft.is_caught_up) node_.replica.machine_for_upkeep().indexer().note_caught_up();
   // A follower's indexes can also fall behind because it is slower than the nodes of the writers.
   const bool lags = !node_.raft().is_leader() && facts.indexes.backlog_ms >= health::kBehindMsMax;
   facts.indexes.is_rebuilding = lags || node_.replica.machine().indexer().is_rebuilding();
@@ -286,7 +287,7 @@ health::SecurityFacts HealthCollector::security_facts(const health::Host& host) 
 health::ObstacleFacts HealthCollector::obstacle_facts(Instant now) {
   health::ObstacleFacts obstacles{.asks_shards = node_.is_asking_shards,
                                   .claiming_shard = node_.claiming_shard.value()};
-  obstacles.wrong_data = node_.replica.objection_to_data();
+  obstacles.wrong_data = node_.replica.state_check().objection();
   if (node_.shard_refusal)
     obstacles.shard_refusal = std::get<kv::Reply::Error>(node_.shard_refusal->value).text;
   if (const kv::ImportState& import = node_.replica.machine().import_state(); import.is_active()) {
@@ -376,7 +377,7 @@ health::PortFacts HealthCollector::port_facts() const {
 std::int64_t HealthCollector::clock_ahead_ms(Instant now) const {
   std::vector<std::int64_t> aheads{0};
   for (const raft::Member& member : node_.raft().membership().members) {
-    const std::uint64_t ms = node_.replica.wall_clocks().of(member.id, now);
+    const std::uint64_t ms = node_.replica.time().wall_clocks().of(member.id, now);
     if (ms == 0 || member.id == node_.options.id || !node_.is_up(member.id)) continue;
     aheads.push_back(static_cast<std::int64_t>(node_.unix_ms() - ms));
   }
@@ -457,7 +458,7 @@ Sample HealthCollector::sample(const Clients& clients) {
           .figures = frontend::all_figures(status, services_.shared.statistics),
           .events = events_,
           .traffic = traffic_of(services_.shared, clients),
-          .work_patience = node_.replica.work_patience(),
+          .work_patience = replica::work_patience(node_.replica.machine()),
           .scripts = {std::from_range, machine.script_guard().stops()},
           .indexes = machine.indexer().status(),
           .is_restored = import.is_of_backup() && !import.is_active()};

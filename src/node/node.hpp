@@ -69,10 +69,12 @@ class Node final : public PeerEvents {
   void counts_stored(const std::string& error) { put_back_.counts_stored(error); }
   // See Environment::run().
   void snapshot_done(replica::SnapshotResult result) {
-    node_.replica.snapshot_done(node_.now(), std::move(result));
+    node_.replica.job_done(node_.now(), std::move(result));
   }
-  void read_done(replica::Completion completion) { node_.replica.read_done(std::move(completion)); }
-  void cold_read_done(kv::ColdRead read) { node_.replica.cold_read_done(std::move(read)); }
+  void read_done(replica::Completion completion) {
+    node_.replica.job_done(node_.now(), std::move(completion));
+  }
+  void cold_read_done(kv::ColdRead read) { node_.replica.job_done(node_.now(), std::move(read)); }
 
   // Stops the node within a few seconds; see Shutdown::stop().
   void stop(const std::string& reason) { shutdown_.stop(reason); }

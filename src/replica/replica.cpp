@@ -52,10 +52,6 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   if (s.must_check_writes()) s.cold_write_check.add(call);
 }
 
-void Replica::note_caught_up() {
-  state_->machine.indexer().note_caught_up();
-}
-
 void Replica::set_memory(const MemoryLimits& limits,
                          const std::function<std::uint64_t()>& heap_bytes) {
   constexpr std::uint64_t kLogMemoryDivisor = 64;
@@ -114,14 +110,6 @@ void Replica::submit_long_read(Instant now, LongRead job) {
   state_->now = now;
   state_->reads.continue_search(now, std::move(job));
   state_->reads.postpone();  // asks for a turn
-}
-
-void Replica::read_done(Completion completion) {
-  job_done(state_->now, std::move(completion));
-}
-
-void Replica::cold_read_done(kv::ColdRead read) {
-  job_done(state_->now, std::move(read));
 }
 
 void Replica::set_interest(kv::ApplyEvents::Interest interest) {
@@ -339,7 +327,7 @@ Output Replica::take_output(Instant now) {
   s.end_turn_of_tiering();
   if (!s.holds_results) s.output.long_reads = s.reads.take_long_reads(now);
   s.output.delayed_searches = s.reads.take_delayed_searches();
-  s.disk.maybe_refuse_reads(now, s.reads);
+  s.disk.maybe_refuse_reads(s.reads);
   if (s.cooling.is_active() || !s.repair.is_idle()) {
     if (s.snapshots.has_keys()) s.repair.step(now);
     s.snapshots.serve_halted_peers(s.repair.halted_peers());

@@ -4,8 +4,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
-#include <string>
 #include <variant>
 
 #include "kv/core/command.hpp"
@@ -190,28 +188,6 @@ class Replica {
   WriteQueue& writes();  // to cancel or withdraw submitted writes, or to send them again
   LocalReads& local_reads();
   const LocalReads& local_reads() const;
-
-  // These are short for calls of job_done(), work_patience() and the parts above.
-  void snapshot_done(Instant now, SnapshotResult result) { job_done(now, std::move(result)); }
-  void read_done(Completion completion);
-  void cold_read_done(kv::ColdRead read);
-  Duration work_patience() const { return replica::work_patience(machine()); }
-  void note_caught_up();
-  bool can_log_reads() const { return disks().can_commit(); }
-  const WallClocks& wall_clocks() const;
-  bool can_elect() const;
-  std::string read_refusal() const;
-  std::string write_refusal() const;
-  std::size_t pending_bytes() const;
-  bool has_unsent_writes() const;
-  bool has_writes_in_doubt() const;
-  std::uint64_t last_submitted_write() const;
-  std::uint64_t last_finished_write() const;
-  Instant oldest_write_at() const;
-  bool may_be_wrong() const;
-  std::string objection_to_data() const;
-  const std::set<NodeId>& healthy_nodes() const;
-  bool is_free() const;
 
  private:
   struct State;

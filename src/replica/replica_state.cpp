@@ -58,7 +58,7 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
 // This node, or one that it waits for, was executing a long command at the time `busy`.
 void Replica::State::extend_deadlines(Instant busy) {
   const DeadlineExtension extension{.until = busy + config.request_timeout / 2,
-                                    .most = replica::work_patience(machine)};
+                                    .most = work_patience(machine)};
   writes.extend(extension);
   reads.extend(extension);
   raft::Hints(core).excuse_delay(busy);

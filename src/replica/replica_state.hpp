@@ -117,7 +117,6 @@ struct Replica::State {
   ColdWriteCheck cold_write_check{machine, load_limits, writes};
   StateCheck state_check;
   Timekeeper time{core, machine, clock, output};
-  const WallClocks& wall_clocks = time.wall_clocks();
   Elections elections{core, disk.members()};
   Backlog backlog{core, machine, writes, reads, proposer};
   std::vector<wire::StateDigest> digests_to_tell;  // see take_report()

@@ -69,7 +69,7 @@ Status Replica::status() const {
                 .wall_ahead_ms = s.clock.wall_ahead_ms(s.now),
                 .pending_writes = s.writes.size(),
                 .pending_reads = s.reads.size(),
-                .pending_bytes = pending_bytes(),
+                .pending_bytes = s.backlog.request_bytes(),
                 .rules = s.machine.rules(),
                 .rules_known = s.config.rules,
                 .key_events = s.machine.key_events().letters(),
@@ -112,74 +112,16 @@ std::vector<DatabaseStatus> Replica::State::describe_databases() const {
   return databases;
 }
 
-bool Replica::is_free() const {
-  const State& s = *state_;
-  const std::size_t requests = s.writes.size() + s.reads.size();
-  return s.core.is_leader() ? requests <= 1 && !s.proposer.is_awaited() : requests == 0;
-}
-
-const WallClocks& Replica::wall_clocks() const {
-  return state_->wall_clocks;
-}
-
 bool Replica::is_current() const {
   return state_->core.leader() && state_->writes.has_opened();
 }
 
 bool Replica::is_ready() const {
-  return state_->writes.has_opened() && !state_->is_joining && !may_be_wrong();
-}
-
-bool Replica::can_elect() const {
-  return !state_->disk.members().block_commits();
-}
-
-std::string Replica::read_refusal() const {
-  return state_->disk.read_refusal(state_->now);
-}
-
-std::string Replica::write_refusal() const {
-  return state_->disk.write_refusal(false);
+  return state_->writes.has_opened() && !state_->is_joining && !state_->state_check.may_be_wrong();
 }
 
 bool Replica::is_receiving_snapshot() const {
   return state_->snapshots.is_receiving();
-}
-
-std::size_t Replica::pending_bytes() const {
-  return state_->writes.bytes() + state_->reads.bytes();
-}
-
-bool Replica::has_writes_in_doubt() const {
-  return state_->writes.awaits_epoch();
-}
-
-std::uint64_t Replica::last_submitted_write() const {
-  return state_->writes.last_added();
-}
-
-std::uint64_t Replica::last_finished_write() const {
-  return state_->writes.last_finished();
-}
-
-bool Replica::has_unsent_writes() const {
-  return state_->proposer.waiting_bytes() > 0;
-}
-
-Instant Replica::oldest_write_at() const {
-  return state_->writes.oldest_added_at();
-}
-
-bool Replica::may_be_wrong() const {
-  return state_->state_check.may_be_wrong();
-}
-
-std::string Replica::objection_to_data() const {
-  return state_->state_check.objection();
-}
-
-const std::set<NodeId>& Replica::healthy_nodes() const {
-  return state_->state_check.healthy_nodes();
 }
 
 const raft::Core& Replica::core() const {

@@ -154,7 +154,7 @@ node::BootMemory Machine::map_pop_notes(std::size_t size) {
 void Machine::run_turn() {
   Instant deadline = node_.next_deadline();
   if (io_threads_) {
-    deadline = std::min(deadline, io_threads_->prepare_wait(!node_.replica().is_free()));
+    deadline = std::min(deadline, io_threads_->prepare_wait(!node_.replica().backlog().is_free()));
   }
   loop_.run_until(deadline);
   if (node_.has_stalled()) arrivals_.report_closes();

@@ -72,7 +72,7 @@ TEST_P(NoQuorumCanWrite, WriteIsUnderWay_LeaderStaysAndAllNodesAnswerReads) {
     if (!cluster.is_up(id)) continue;
     EXPECT_EQ(cluster.await(cluster.read(id, {"LLEN", "jobs"}), 100), kv::Reply::integer(2));
     EXPECT_EQ(cluster.await(cluster.read(id, {"GET", "due"}), 100), kv::Reply::bulk("v"));
-    EXPECT_EQ(cluster.at(id).read_refusal(), "");
+    EXPECT_EQ(cluster.at(id).disks().read_refusal(), "");
   }
 }
 
@@ -142,12 +142,12 @@ TEST(ReadRefusal, FollowerCannotStoreACommittedEntry_IsKnownWithoutAReadAndEndsW
   DiskTrial trial(3);
   trial.strike(".f.");
   Replica& follower = trial.cluster.at(trial.node(1));
-  EXPECT_EQ(follower.read_refusal(), "");
+  EXPECT_EQ(follower.disks().read_refusal(), "");
   const wire::ServingState ahead{.applied = follower.status().last_index.next()};
   follower.receive(trial.cluster.now(), NodeId(trial.leader), wire::Report{.serving = ahead});
-  EXPECT_THAT(follower.read_refusal(), HasSubstr("lacks the newest writes"));
+  EXPECT_THAT(follower.disks().read_refusal(), HasSubstr("lacks the newest writes"));
   trial.cluster.free_disk(trial.node(1));
-  EXPECT_EQ(follower.read_refusal(), "");
+  EXPECT_EQ(follower.disks().read_refusal(), "");
 }
 
 }  // namespace

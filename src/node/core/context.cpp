@@ -101,7 +101,7 @@ bool Context::is_up(NodeId node) const {
 bool Context::can_serve(NodeId node) const {
   if (node == options.id) {
     return replica.is_ready() && accepts_clients && link != frontend::Link::kCutOff &&
-           !is_catching_up() && is_shard_open() && replica.read_refusal().empty();
+           !is_catching_up() && is_shard_open() && replica.disks().read_refusal().empty();
   }
   const auto known = reports.find(node);
   return known != reports.end() && known->second.can_serve && is_up(node);

@@ -64,6 +64,7 @@ bool DiskSpace::must_drop(const raft::Message& message) const {
 }
 
 void DiskSpace::step(Instant now, std::vector<std::string>& warnings) {
+  now_ = now;
   disks_.step(now);
   const bool were_lost = std::exchange(were_files_lost_, are_files_lost());
   if (are_files_lost() && !were_lost) next_transfer_ = now + kOthersNoticeLoss;
@@ -116,19 +117,19 @@ bool DiskSpace::lacks_entries() const {
   return committed_ > std::max(core_.commit_index(), core_.verified_index());
 }
 
-std::string DiskSpace::read_refusal(Instant now) const {
+std::string DiskSpace::read_refusal() const {
   if (!may_refuse_reads()) return {};
   if (!core_.is_term_durable())
     return own_trouble("this node can't follow a new leader; read from another node");
-  if (!lacks_entries() && now >= lags_until_) return {};
+  if (!lacks_entries() && now_ >= lags_until_) return {};
   return own_trouble("this node lacks the newest writes; read from another node");
 }
 
-void DiskSpace::maybe_refuse_reads(Instant now, ReadQueue& reads) {
+void DiskSpace::maybe_refuse_reads(ReadQueue& reads) {
   if (!may_refuse_reads()) return;
   if (lacks_entries() || reads.needs_entries_after(core_.commit_index()))
-    lags_until_ = now + kLagLasts;
-  const std::string refusal = read_refusal(now);
+    lags_until_ = now_ + kLagLasts;
+  const std::string refusal = read_refusal();
   if (refusal.empty()) return;
   reads.refuse_above(core_.commit_index(), disk_error(refusal));
   if (!core_.is_term_durable()) reads.refuse_unconfirmed(disk_error(refusal));

@@ -39,7 +39,7 @@ class DiskSpace {
   std::optional<kv::Reply> refuse(const kv::Call& write) const;
   // These return why writes or reads are refused, or an empty string if they are accepted.
   std::string write_refusal(bool frees_space) const;
-  std::string read_refusal(Instant now) const;
+  std::string read_refusal() const;
   // Whether the core must not get this message, because it may begin a term that can't be stored.
   bool must_drop(const raft::Message& message) const;
   // While this disk is full and this node leads, tries every Config::resend_interval to transfer
@@ -49,7 +49,7 @@ class DiskSpace {
   void step(Instant now, std::vector<std::string>& warnings);
   // Follower: while nothing can be written, refuses the reads that would wait for room. These need
   // missing entries, or a request to the leader in a term that is not on disk.
-  void maybe_refuse_reads(Instant now, ReadQueue& reads);
+  void maybe_refuse_reads(ReadQueue& reads);
 
  private:
   bool may_refuse_reads() const { return !can_write() && !core_.is_leader(); }
@@ -61,6 +61,7 @@ class DiskSpace {
   const Config& config_;
   raft::Core& core_;
   MemberDisks disks_;
+  Instant now_;                        // of the last step
   bool were_files_lost_ = false;       // at the last step
   bool were_commits_blocked_ = false;  // at the last step
   Instant next_transfer_;
