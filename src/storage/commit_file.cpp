@@ -22,9 +22,7 @@ std::string commit_file_text(const CommitFile& file) {
 }  // namespace
 
 IoResult<void> write_commit_file(Disk& disk, const std::string& dir, const CommitFile& file) {
-  const auto created = create_durably(disk, commit_file_path(dir), commit_file_text(file));
-  if (!created) return std::unexpected(created.error());
-  return {};
+  return create_durably(disk, commit_file_path(dir), commit_file_text(file));
 }
 
 std::optional<CommitFile> read_commit_file(Disk& disk, const std::string& dir) {

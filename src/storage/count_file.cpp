@@ -79,9 +79,7 @@ IoResult<void> write_counts(Disk& disk, const std::string& dir, const Counts& co
   if (!file) {
     if (file.error().kind != IoError::Kind::kNotFound) return std::unexpected(file.error());
     const std::string slots = encode_count_slot(0, counts) + encode_count_slot(1, counts);
-    const auto created = create_durably(disk, count_file_path(dir), slots);
-    if (!created) return std::unexpected(created.error());
-    return {};
+    return create_durably(disk, count_file_path(dir), slots);
   }
   const auto bytes = (*file)->read(0, kCountFileBytes);
   if (!bytes) return std::unexpected(bytes.error());

@@ -33,21 +33,6 @@ std::unexpected<StorageError> refuse_identity(const std::string& dir, const Iden
           "the cluster adds it again.");
 }
 
-// Returns nothing if DIR has no identity file.
-std::expected<std::optional<IdentityFile>, StorageError> load_identity(Disk& disk,
-                                                                       const std::string& dir) {
-  auto file = disk.open(identity_path(dir), OpenMode::kRead);
-  if (!file) {
-    if (file.error().kind == IoError::Kind::kNotFound) return std::optional<IdentityFile>();
-    return std::unexpected(file.error());
-  }
-  const auto text = (*file)->read(0, kIdentityBytesMax);
-  if (!text) return std::unexpected(text.error());
-  auto identity = decode_identity(*text);
-  if (!identity) return refuse_identity(dir, identity.error());
-  return std::move(*identity);
-}
-
 // Creates `dir` and its missing parents durably. Returns true if `dir` did not exist.
 IoResult<bool> make_dirs(Disk& disk, const std::string& dir) {
   auto made = disk.make_dir(dir);
@@ -117,39 +102,26 @@ IoResult<bool> has_set_aside_data(Disk& disk, const std::string& dir) {
   return std::ranges::any_of(*names, [](const auto& name) { return !!parse_damaged_name(name); });
 }
 
-IoResult<void> make_subdirs(Disk& disk, const std::string& dir) {
+IoResult<void> make_first_segment(Disk& disk, const std::string& dir, const Identity& identity) {
+  const SegmentHeader header{.identity = identity};
+  return create_durably(disk, log_dir(dir) + "/" + segment_name(header.sequence), encode(header),
+                        header.file_bytes);
+}
+
+// Creates the contents of the data folder. REQUIRES: its directory exists.
+Outcome create(Disk& disk, const std::string& dir, const Identity& identity,
+               const DataFolder::Filler& fill = {}) {
+  if (auto done = sync_parents(disk, dir); !done) return done;
   for (const auto& path : {log_dir(dir), snapshot_dir(dir)}) {
     auto made = disk.make_dir(path);
     if (!made && made.error().kind != IoError::Kind::kExists) return made;
   }
-  return disk.sync_dir(dir);
-}
-
-Outcome make_first_segment(Disk& disk, const std::string& dir, const Identity& identity) {
-  const SegmentHeader header{.identity = identity};
-  auto segment = create_durably(disk, log_dir(dir) + "/" + segment_name(header.sequence),
-                                encode(header), header.file_bytes);
-  if (!segment) return std::unexpected(segment.error());
-  return {};
-}
-
-// The identity is created after the log. A folder that has an identity but no log has therefore
-// lost its log, and is refused.
-Outcome make_identity(Disk& disk, const std::string& dir, const Identity& identity) {
-  auto file = create_durably(disk, identity_path(dir), encode(identity));
-  if (!file) return std::unexpected(file.error());
-  return {};
-}
-
-// Creates the contents of the data folder. REQUIRES: its directory exists.
-Outcome create(Disk& disk, const std::string& dir, const Identity& identity) {
-  // This comes first, because a refused folder must stay as it is. If set_aside() was interrupted,
-  // its next call would take a new DIR/log for a part of other data.
-  if (auto unused = expect_unused(disk, dir); !unused) return unused;
-  if (auto done = sync_parents(disk, dir); !done) return std::unexpected(done.error());
-  if (auto done = make_subdirs(disk, dir); !done) return std::unexpected(done.error());
+  if (auto done = disk.sync_dir(dir); !done) return done;
   if (auto done = make_first_segment(disk, dir, identity); !done) return done;
-  return make_identity(disk, dir, identity);
+  if (auto done = fill ? fill() : Outcome(); !done) return done;
+  // The identity is created after the log. A folder that has an identity but no log has therefore
+  // lost its log, and is refused.
+  return create_durably(disk, identity_path(dir), encode(identity));
 }
 
 Outcome expect_empty(Disk& disk, const std::string& dir, std::string_view own_name = {}) {
@@ -178,7 +150,7 @@ class UseFinder final : public LogVisitor {
 }  // namespace
 
 bool is_unused(Disk& disk, const std::string& dir) {
-  const auto found = load_identity(disk, dir);
+  const auto found = read_identity(disk, dir);
   const auto names = list_if_exists(disk, dir);
   if (!found || !names) return false;
   if (!names->empty() && has_set_aside_data(disk, dir).value_or(true)) return false;
@@ -195,16 +167,13 @@ bool is_unused(Disk& disk, const std::string& dir) {
 
 // After each step, the folder is either unused or new, so a crash does no harm.
 Outcome release_if_unused(Disk& disk, const std::string& dir, NodeId node) {
-  const auto found = load_identity(disk, dir).value_or(std::nullopt);
+  const auto found = read_identity(disk, dir).value_or(std::nullopt);
   if (!found || found->identity.node == node) return {};
   const auto lock = disk.lock(dir + "/lock");
   if (!lock) return std::unexpected(lock.error());
   if (!is_unused(disk, dir)) return {};
   if (auto done = make_first_segment(disk, dir, found->identity); !done) return done;
-  if (auto done = disk.remove_durably(identity_path(dir)); !done) {
-    return std::unexpected(done.error());
-  }
-  return {};
+  return disk.remove_durably(identity_path(dir));
 }
 
 StorageError foreign_folder(const std::string& dir, NodeId found, NodeId expected) {
@@ -222,9 +191,12 @@ std::expected<DataFolder, StorageError> DataFolder::open(Disk& disk, const std::
   auto lock = disk.lock(dir + "/lock");
   if (!lock) return std::unexpected(lock.error());
 
-  auto found = load_identity(disk, dir);
+  auto found = read_identity(disk, dir);
   if (!found) return std::unexpected(found.error());
   if (!*found) {
+    // This comes first, because a refused folder must stay as it is. If set_aside() was
+    // interrupted, its next call would take a new DIR/log for a part of other data.
+    if (auto unused = expect_unused(disk, dir); !unused) return std::unexpected(unused.error());
     if (auto done = create(disk, dir, identity); !done) return std::unexpected(done.error());
     *found = IdentityFile{identity};
   }
@@ -260,20 +232,23 @@ std::expected<DataFolder, StorageError> DataFolder::create_filled(Disk& disk,
   if (!lock) return std::unexpected(lock.error());
   // Another process may have filled the folder before this one got the lock.
   if (auto empty = expect_empty(disk, dir, "lock"); !empty) return std::unexpected(empty.error());
-  if (auto done = sync_parents(disk, dir); !done) return std::unexpected(done.error());
-  if (auto done = make_subdirs(disk, dir); !done) return std::unexpected(done.error());
-  if (auto done = make_first_segment(disk, dir, identity); !done) {
-    return std::unexpected(done.error());
-  }
-  if (auto done = fill(); !done) return std::unexpected(done.error());
-  if (auto done = make_identity(disk, dir, identity); !done) return std::unexpected(done.error());
+  if (auto done = create(disk, dir, identity, fill); !done) return std::unexpected(done.error());
   if (auto done = disk.sync_dir(dir); !done) return std::unexpected(done.error());
   return DataFolder(std::move(*lock), identity, false);
 }
 
 std::expected<std::optional<IdentityFile>, StorageError> read_identity(Disk& disk,
                                                                        const std::string& dir) {
-  return load_identity(disk, dir);
+  auto file = disk.open(identity_path(dir), OpenMode::kRead);
+  if (!file) {
+    if (file.error().kind == IoError::Kind::kNotFound) return std::optional<IdentityFile>();
+    return std::unexpected(file.error());
+  }
+  const auto text = (*file)->read(0, kIdentityBytesMax);
+  if (!text) return std::unexpected(text.error());
+  auto identity = decode_identity(*text);
+  if (!identity) return refuse_identity(dir, identity.error());
+  return std::move(*identity);
 }
 
 }  // namespace holdfast::storage

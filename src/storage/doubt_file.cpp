@@ -23,9 +23,7 @@ std::string doubt_file_text(const Doubt& doubt) {
 IoResult<void> write_doubt_file(Disk& disk, const std::string& dir,
                                 const std::optional<Doubt>& doubt) {
   if (!doubt) return disk.remove_durably(doubt_file_path(dir));
-  const auto created = create_durably(disk, doubt_file_path(dir), doubt_file_text(*doubt));
-  if (!created) return std::unexpected(created.error());
-  return {};
+  return create_durably(disk, doubt_file_path(dir), doubt_file_text(*doubt));
 }
 
 std::optional<Doubt> read_doubt_file(Disk& disk, const std::string& dir) {

@@ -30,14 +30,12 @@ std::string parent_dir(const std::string& path) {
   return last == std::string::npos ? "/" : path.substr(0, last + 1);
 }
 
-IoResult<std::unique_ptr<File>> create_durably(Disk& disk, const std::string& path,
-                                               std::string_view bytes, std::uint64_t file_bytes) {
+IoResult<void> create_durably(Disk& disk, const std::string& path, std::string_view bytes,
+                              std::uint64_t file_bytes) {
   const std::string temporary = path + std::string(kTemporarySuffix);
-  auto file = write_temporary(disk, temporary, bytes, file_bytes);
-  if (!file) return file;
-  if (auto done = rename_durably(disk, temporary, path); !done)
-    return std::unexpected(done.error());
-  return file;
+  const auto file = write_temporary(disk, temporary, bytes, file_bytes);
+  if (!file) return std::unexpected(file.error());
+  return rename_durably(disk, temporary, path);
 }
 
 }  // namespace holdfast::storage

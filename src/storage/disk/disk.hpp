@@ -119,10 +119,9 @@ std::string parent_dir(const std::string& path);
 
 // Creates a file that is either complete or does not exist after a power loss: writes it under a
 // temporary name, syncs it, renames it, and syncs its directory. If `file_bytes` is larger than
-// `bytes`, the rest of the file is zeros, with disk space reserved. Returns the open file.
-[[nodiscard]] IoResult<std::unique_ptr<File>> create_durably(Disk& disk, const std::string& path,
-                                                             std::string_view bytes,
-                                                             std::uint64_t file_bytes = 0);
+// `bytes`, the rest of the file is zeros, with disk space reserved.
+[[nodiscard]] IoResult<void> create_durably(Disk& disk, const std::string& path,
+                                            std::string_view bytes, std::uint64_t file_bytes = 0);
 inline constexpr std::string_view kTemporarySuffix = ".tmp";
 
 }  // namespace holdfast::storage

@@ -7,8 +7,8 @@
 
 #include "storage/disk/disk.hpp"
 
-// The two steps of create_durably(), for a caller that does other work between them. Each step
-// takes one sync.
+// The two steps of create_durably(), for a caller that does other work between them, or keeps the
+// file open. Each step takes one sync.
 namespace holdfast::storage {
 
 // Creates the file `temporary` with the contents `bytes`, pads it with zeros up to the size

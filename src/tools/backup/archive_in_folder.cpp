@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/disk/temporary_file.hpp"
 #include "tools/backup/archive_store.hpp"
 
 namespace holdfast::tools {
@@ -80,8 +81,11 @@ class FolderStore final : public ArchiveStore {
     return head.log_bytes >= kLogFileBytes;
   }
   void begin_log(const ArchiveHead& /*head*/, const ArchiveLogHeader& header) override {
-    log_ =
-        written(storage::create_durably(disk_, log_file_path(dir_, header.first), encode(header)));
+    const std::string path = log_file_path(dir_, header.first);
+    const std::string temporary = path + std::string(storage::kTemporarySuffix);
+    auto file = written(storage::write_temporary(disk_, temporary, encode(header), 0));
+    written(storage::rename_durably(disk_, temporary, path));
+    log_ = std::move(file);
   }
   void append(const ArchiveHead& head, std::string_view block) override {
     written(log_->write_at(head.log_bytes, block));
