@@ -21,9 +21,7 @@ std::expected<Snapshot, StorageError> copy_chunks(Disk& disk, File& backup, cons
   });
   if (!written) return std::unexpected(written.error());
   if (!read) return std::unexpected(read.error());
-  auto snapshot = store->finish();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  return std::move(*snapshot);
+  return store->finish();
 }
 
 // Makes the log continue after the snapshot. The node begins in the term of the snapshot's last
@@ -36,10 +34,8 @@ std::expected<void, StorageError> reset_log(Disk& disk, const std::string& dir,
   batch.hard_state = raft::HardState{.term = last.term, .voted_for = NodeId()};
   batch.reset = last;
   batch.first = last.index.next();
-  auto done = opened->wal.append(std::move(batch));
-  if (done) done = opened->wal.close();
-  if (!done) return std::unexpected(done.error());
-  return {};
+  if (auto done = opened->wal.append(std::move(batch)); !done) return done;
+  return opened->wal.close();
 }
 
 }  // namespace

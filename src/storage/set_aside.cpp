@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 
@@ -17,72 +19,39 @@ constexpr auto kMoved = std::to_array<std::string_view>(
 
 using Names = std::vector<std::string>;
 
-bool has(const Names& names, std::string_view name) {
-  return std::ranges::find(names, name) != names.end();
-}
-
-// Moves the data of a locked folder.
-class Mover {
- public:
-  Mover(Disk& disk, const std::string& dir) : disk_(disk), dir_(dir) {}
-
-  // Returns the path that the data was moved to, or nothing if there was never any data.
-  IoResult<std::optional<std::string>> run();
-
- private:
-  IoResult<void> choose_target(const Names& names, const Names& moving);
-  IoResult<void> move(const std::string& name);
-
-  Disk& disk_;
-  const std::string& dir_;
-  std::string target_;  // DIR/damaged-N; empty if there is nothing to move
-};
-
-IoResult<std::optional<std::string>> Mover::run() {
-  const auto names = disk_.list(dir_);
-  if (!names) return std::unexpected(names.error());
-  Names moving;
-  for (const auto name : kMoved) {
-    if (has(*names, name)) moving.emplace_back(name);
-  }
-  if (auto done = choose_target(*names, moving); !done) return std::unexpected(done.error());
-  if (target_.empty()) return std::nullopt;
-  for (const auto& name : moving) {
-    if (auto done = move(name); !done) return std::unexpected(done.error());
-  }
-  // An interrupted call may have moved files without syncing the directories.
-  for (const auto& dir : {target_, dir_}) {
-    if (auto done = disk_.sync_dir(dir); !done) return std::unexpected(done.error());
-  }
-  return target_;
-}
-
-// Uses the newest damaged-N if it has none of the files that are still to be moved, because then an
-// interrupted call has created it. Otherwise creates a new one.
-IoResult<void> Mover::choose_target(const Names& names, const Names& moving) {
+// Returns the folder DIR/damaged-N for the files `moving`, or an empty string if there was never
+// any data. `names` are the contents of DIR. Uses the newest such folder if it has none of these
+// files, because then an interrupted call has created it. Otherwise creates a new one.
+IoResult<std::string> choose_target(Disk& disk, const std::string& dir, const Names& names,
+                                    const Names& moving) {
   std::uint64_t newest = 0;
   for (const auto& name : names) newest = std::max(newest, parse_damaged_name(name).value_or(0));
   const auto path = [&](std::uint64_t n) {
-    return dir_ + "/" + std::string(kDamagedPrefix) + std::to_string(n);
+    return dir + "/" + std::string(kDamagedPrefix) + std::to_string(n);
   };
   if (newest != 0) {
-    const auto inside = disk_.list(path(newest));
+    const auto inside = disk.list(path(newest));
     if (!inside) return std::unexpected(inside.error());
-    target_ = path(newest);
-    if (std::ranges::none_of(moving, [&](const auto& name) { return has(*inside, name); })) {
-      return {};
-    }
+    if (std::ranges::find_first_of(moving, *inside) == moving.end()) return path(newest);
   }
-  if (moving.empty()) return {};
-  target_ = path(newest + 1);
-  if (auto done = disk_.make_dir(target_); !done) return done;
-  return disk_.sync_dir(dir_);
+  if (moving.empty()) return std::string();
+  if (auto done = disk.make_dir(path(newest + 1)); !done) return std::unexpected(done.error());
+  if (auto done = disk.sync_dir(dir); !done) return std::unexpected(done.error());
+  return path(newest + 1);
 }
 
-IoResult<void> Mover::move(const std::string& name) {
-  if (auto done = disk_.rename(dir_ + "/" + name, target_ + "/" + name); !done) return done;
-  if (auto done = disk_.sync_dir(target_); !done) return done;
-  return disk_.sync_dir(dir_);
+IoResult<void> move_files(Disk& disk, const std::string& dir, const Names& moving,
+                          const std::string& target) {
+  const auto sync_both = [&] {
+    return disk.sync_dir(target).and_then([&] { return disk.sync_dir(dir); });
+  };
+  for (const auto& name : moving) {
+    auto done = disk.rename(fmt::format("{}/{}", dir, name), fmt::format("{}/{}", target, name));
+    if (done) done = sync_both();
+    if (!done) return done;
+  }
+  // An interrupted call may have moved files without syncing the directories.
+  return sync_both();
 }
 
 }  // namespace
@@ -101,10 +70,18 @@ std::expected<std::optional<DataFolder::SetAside>, StorageError> DataFolder::set
     if (lock.error().kind == IoError::Kind::kNotFound) return std::nullopt;
     return std::unexpected(lock.error());
   }
-  auto moved = Mover(disk, dir).run();
-  if (!moved) return std::unexpected(moved.error());
-  if (!*moved) return std::nullopt;
-  SetAside aside{.path = **moved, .identity = std::nullopt};
+  const auto names = disk.list(dir);
+  if (!names) return std::unexpected(names.error());
+  Names moving;
+  for (const auto name : kMoved) {
+    if (std::ranges::contains(*names, name)) moving.emplace_back(name);
+  }
+  const auto target = choose_target(disk, dir, *names, moving);
+  if (!target) return std::unexpected(target.error());
+  if (target->empty()) return std::nullopt;
+  if (auto done = move_files(disk, dir, moving, *target); !done)
+    return std::unexpected(done.error());
+  SetAside aside{.path = *target, .identity = std::nullopt};
   if (const auto file = read_identity(disk, aside.path); file && *file) {
     aside.identity = (*file)->identity;
   }

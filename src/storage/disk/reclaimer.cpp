@@ -18,16 +18,6 @@ constexpr std::size_t kFilesMax = 64;  // the space of further files is freed at
 
 }  // namespace
 
-Reclaimer::~Reclaimer() {
-  if (!thread_.joinable()) return;
-  {
-    const std::lock_guard lock(mutex_);
-    closing_ = true;
-  }
-  changed_.notify_one();
-  thread_.join();
-}
-
 void Reclaimer::free_space(Descriptor file, std::uint64_t bytes) {
   {
     const std::lock_guard lock(mutex_);
@@ -41,21 +31,20 @@ void Reclaimer::free_space(Descriptor file, std::uint64_t bytes) {
 bool Reclaimer::has_thread() {
   if (thread_.joinable()) return true;
   try {
-    thread_ = std::thread([this] { run(); });
+    thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
   } catch (const std::system_error&) {
     return false;  // the system can't start another thread
   }
   return true;
 }
 
-void Reclaimer::run() {
+void Reclaimer::run(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  while (true) {
-    changed_.wait(lock, [this] { return closing_ || !waiting_.empty(); });
-    if (closing_) return;
+  while (changed_.wait(lock, stop, [this] { return !waiting_.empty(); }) &&
+         !stop.stop_requested()) {
     std::optional<Removed> removed = std::move(waiting_.front());
     waiting_.pop_front();
-    while (!closing_ && removed) {
+    while (!stop.stop_requested() && removed) {
       const auto before = removed->bytes;
       const auto step = kStepBytes * std::max<std::uint64_t>(1, bytes_ / kBytesOfSmallSteps);
       lock.unlock();
@@ -63,7 +52,7 @@ void Reclaimer::run() {
       if (!goes_on) removed.reset();
       lock.lock();
       bytes_ -= before - (goes_on ? removed->bytes : 0);
-      changed_.wait_for(lock, kPause, [this] { return closing_; });
+      changed_.wait_for(lock, stop, kPause, [] { return false; });
     }
   }
 }

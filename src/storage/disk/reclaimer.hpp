@@ -14,13 +14,9 @@ namespace holdfast::storage {
 //
 // A file system that is mounted with `discard` tells the disk to discard all space of a removed
 // file. For a whole segment of the log, this may block the disk for tens of milliseconds, while the
-// log waits for an fdatasync.
+// log waits for an fdatasync. The destructor frees the remaining space at once.
 class Reclaimer {
  public:
-  Reclaimer() = default;
-  // Frees the remaining space at once.
-  ~Reclaimer();
-
   // Frees the space of a removed file of size `bytes`. May be called by any thread.
   void free_space(Descriptor file, std::uint64_t bytes);
 
@@ -29,17 +25,16 @@ class Reclaimer {
     Descriptor file;
     std::uint64_t bytes = 0;
   };
-  void run();
+  void run(const std::stop_token& stop);
   bool has_thread();
   // Shortens the file by `step` bytes. Returns false if it is empty or can't be shortened.
   static bool shrink(Removed& removed, std::uint64_t step);
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   std::deque<Removed> waiting_;
   std::uint64_t bytes_ = 0;  // of all waiting files and the one that is being shortened
-  bool closing_ = false;
-  std::thread thread_;  // started with the first file
+  std::jthread thread_;      // starts with the first file; comes last, because it uses the others
 };
 
 }  // namespace holdfast::storage

@@ -35,7 +35,7 @@ std::expected<void, std::string_view> LogState::apply(Index first,
   while (!runs_.empty() && runs_.back().first >= first) runs_.pop_back();
   Index index = first;
   for (const auto& entry : entries) {
-    if (runs_.empty() || runs_.back().term != entry.term) runs_.push_back({index, entry.term});
+    if (runs_.empty() || runs_.back().term != entry.term) runs_.push_back({entry.term, index});
     ++index;
   }
   summary_.next = index;
@@ -65,7 +65,7 @@ std::expected<void, std::string_view> LogState::commit(Index index) {
 
 // Returns the term of the entry before `index`, or zero if there is none or its term is unknown.
 Term LogState::term_before(Index index) const {
-  const auto after = std::ranges::lower_bound(runs_, index, {}, &Run::first);
+  const auto after = std::ranges::lower_bound(runs_, index, {}, &raft::TermRun::first);
   if (after != runs_.begin()) return std::prev(after)->term;
   return index > base_.index ? base_.term : Term();
 }

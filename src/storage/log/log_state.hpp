@@ -53,15 +53,11 @@ class LogState {
   Index committed() const { return committed_; }
 
  private:
-  struct Run {  // consecutive entries of one term
-    Index first;
-    Term term;
-  };
   Term term_before(Index index) const;
 
   LogSummary summary_;
   raft::Position base_;  // the entry before the first one in the log
-  std::vector<Run> runs_;
+  std::vector<raft::TermRun> runs_;
   // A segment's header needs no commit index. A record commits no entry of a later segment, and a
   // segment is dropped only if a snapshot has its entries.
   Index committed_;

@@ -62,9 +62,11 @@ IoResult<void> write_unproven_again(File& file, const LogEnd& end) {
   return file.write_at(end.proven, *bytes);
 }
 
-IoResult<std::unique_ptr<File>> repair(Disk& disk, const std::string& dir, const LogEnd& end,
-                                       std::vector<std::string>& notes) {
-  if (auto done = remove_leftovers(disk, dir, end, notes); !done) {
+}  // namespace
+
+IoResult<std::unique_ptr<File>> repair_log(Disk& disk, const std::string& dir, const LogEnd& end,
+                                           std::vector<std::string>& notes) {
+  if (auto done = remove_leftovers(disk, log_dir(dir), end, notes); !done) {
     return std::unexpected(done.error());
   }
   if (!end.has_records && !end.previous_path.empty()) {
@@ -85,16 +87,6 @@ IoResult<std::unique_ptr<File>> repair(Disk& disk, const std::string& dir, const
   if (end.marked && end.rest_end == 0) return file;
   if (auto done = (*file)->sync(); !done) return std::unexpected(done.error());
   return file;
-}
-
-}  // namespace
-
-std::expected<std::unique_ptr<File>, StorageError> repair_log(Disk& disk, const std::string& dir,
-                                                              const LogEnd& end,
-                                                              std::vector<std::string>& notes) {
-  auto file = repair(disk, log_dir(dir), end, notes);
-  if (!file) return std::unexpected(file.error());
-  return std::move(*file);
 }
 
 std::expected<void, StorageError> check_no_gap(const std::string& dir, raft::Position last,

@@ -13,8 +13,9 @@ namespace holdfast::storage {
 // segment before the last one, removes a torn group at the end, and makes durable what was read. If
 // a crash interrupts this, the next start repeats it. Returns the last segment, open for writing.
 // Appends a line for the server's log to `notes` for each repair.
-[[nodiscard]] std::expected<std::unique_ptr<File>, StorageError> repair_log(
-    Disk& disk, const std::string& dir, const LogEnd& end, std::vector<std::string>& notes);
+[[nodiscard]] IoResult<std::unique_ptr<File>> repair_log(Disk& disk, const std::string& dir,
+                                                         const LogEnd& end,
+                                                         std::vector<std::string>& notes);
 
 // Checks that no entries are missing between the newest snapshot and the log. `last` is the last
 // entry of the snapshot; its index is zero if there is no snapshot. Only this check detects that

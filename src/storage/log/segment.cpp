@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <charconv>
 #include <limits>
 
 #include "base/check.hpp"
@@ -13,8 +14,6 @@ namespace holdfast::storage {
 namespace {
 
 constexpr std::string_view kSegmentMagic = "HOLDFLOG";
-constexpr std::string_view kSegmentSuffix = ".seg";
-constexpr std::size_t kSequenceDigits = 16;
 // Long groups are split into records of about this size, so that a crash during the write loses as
 // few entries as possible.
 constexpr std::size_t kBodyBytesGoal = 1 << 20;
@@ -152,19 +151,13 @@ std::expected<SegmentHeader, HeaderFlaw> decode_header(std::string_view file,
 }
 
 std::string segment_name(std::uint64_t sequence) {
-  return fmt::format("{:0{}x}{}", sequence, kSequenceDigits, kSegmentSuffix);
+  return fmt::format("{:016x}.seg", sequence);
 }
 
 std::optional<std::uint64_t> parse_segment_name(std::string_view name) {
-  if (name.size() != kSequenceDigits + kSegmentSuffix.size() || !name.ends_with(kSegmentSuffix))
-    return {};
   std::uint64_t sequence = 0;
-  for (const char c : name.substr(0, kSequenceDigits)) {
-    const auto digit = std::string_view("0123456789abcdef").find(c);
-    if (digit == std::string_view::npos) return {};
-    sequence = sequence << 4 | digit;
-  }
-  return sequence;
+  std::from_chars(name.begin(), name.end(), sequence, 16);
+  return name == segment_name(sequence) ? std::optional(sequence) : std::nullopt;
 }
 
 std::uint64_t segment_seed(const Identity& identity, std::uint64_t sequence) {

@@ -20,10 +20,6 @@ constexpr std::string_view kReceiving = "/receiving.tmp";
 constexpr std::uint64_t kSmallStepBytes = 500'000;
 constexpr std::uint64_t kLargeStepBytes = 4 << 20;
 
-bool is_same(const SnapshotId& a, const SnapshotId& b) {
-  return a.last == b.last && a.number == b.number;
-}
-
 // Returns the number for a snapshot that replaces one of the same position. It must be higher,
 // because recovery and prune() treat the name that sorts last as the newest. The step is random,
 // since another node may replace the same file. It changes the upper 32 bits, in which a backup may
@@ -204,9 +200,7 @@ std::expected<Snapshot, StorageError> SnapshotStore::finish_receive(const ChunkV
   if (!meta) return std::unexpected(meta.error());
   // Check this before the file gets its final name, because the next start would load it.
   if (!is_state(*meta)) return std::unexpected(incomplete_state(receiving.draft.path()));
-  auto published = publish(receiving.draft, {.id = receiving.id, .meta = std::move(*meta)});
-  if (!published) return std::unexpected(published.error());
-  return std::move(*published);
+  return publish(receiving.draft, {.id = receiving.id, .meta = std::move(*meta)});
 }
 
 // Checks that the received file is valid, and that it is the announced one.
@@ -224,21 +218,16 @@ std::expected<raft::SnapshotMeta, StorageError> SnapshotStore::verify(
 
 IoResult<Snapshot> SnapshotStore::publish(SnapshotDraft& draft, Snapshot snapshot) {
   // If the same snapshot was received again, keep the existing file: replacing it could fail.
-  const auto same = [&](const Snapshot& other) { return is_same(other.id, snapshot.id); };
-  const auto known = std::ranges::find_if(snapshots_, same);
+  snapshot.path = dir_ + "/" + snapshot_name(snapshot.id.last, snapshot.id.number);
+  const auto known = std::ranges::find(snapshots_, snapshot.path, &Snapshot::path);
   if (known != snapshots_.end()) return *known;
 
   snapshot.id.bytes = draft.size();
-  snapshot.path = dir_ + "/" + snapshot_name(snapshot.id.last, snapshot.id.number);
   if (auto done = draft.publish(snapshot.path); !done) return std::unexpected(done.error());
-  insert(snapshot);
+  snapshots_.insert(std::ranges::upper_bound(snapshots_, snapshot.path, {}, &Snapshot::path),
+                    snapshot);
   prune(kSnapshotsKept, snapshot.id);
   return snapshot;
-}
-
-void SnapshotStore::insert(Snapshot snapshot) {
-  const auto after = [](const Snapshot& a, const Snapshot& b) { return a.path < b.path; };
-  snapshots_.insert(std::ranges::upper_bound(snapshots_, snapshot, after), std::move(snapshot));
 }
 
 // Removes the oldest snapshots, but neither the newest nor `spared`. If a removal fails, a later
@@ -251,7 +240,7 @@ void SnapshotStore::prune(std::size_t kept_max, const SnapshotId& spared) {
   auto excess = snapshots_.size() - std::min(snapshots_.size(), kept);
   const SnapshotId newest = snapshots_.back().id;
   for (auto it = snapshots_.begin(); excess > 0 && it != snapshots_.end();) {
-    if (it->id == spared || it->id == newest || is_pinned(it->id)) {
+    if (it->id == spared || it->id == newest || std::ranges::contains(pinned_, it->id)) {
       ++it;
       continue;
     }
@@ -278,10 +267,6 @@ void SnapshotStore::pin(std::vector<SnapshotId> ids) {
 void SnapshotStore::keep_only_newest() {
   keeps_only_newest_ = true;
   prune(1);
-}
-
-bool SnapshotStore::is_pinned(const SnapshotId& id) const {
-  return std::ranges::find(pinned_, id) != pinned_.end();
 }
 
 }  // namespace holdfast::storage

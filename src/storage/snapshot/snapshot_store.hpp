@@ -116,9 +116,7 @@ class SnapshotStore {
                                                          const ChunkVisitor& visit) const;
   IoResult<void> write(std::string_view bytes, bool is_urgent = false);
   IoResult<Snapshot> publish(SnapshotDraft& draft, Snapshot snapshot);
-  void insert(Snapshot snapshot);
   void prune(std::size_t kept_max, const SnapshotId& spared = {});
-  bool is_pinned(const SnapshotId& id) const;
   std::vector<Snapshot>::iterator remove(std::vector<Snapshot>::iterator at);
 
   Disk* disk_;
