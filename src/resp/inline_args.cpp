@@ -1,6 +1,6 @@
 #include "resp/inline_args.hpp"
 
-#include <optional>
+#include "base/integer.hpp"
 
 namespace holdfast::resp {
 
@@ -12,13 +12,6 @@ bool is_blank(char c) {
 // Vertical tabs and form feeds are skipped between arguments but do not end one, as in Redis.
 bool ends_argument(char c) {
   return c == ' ' || c == '\n' || c == '\r' || c == '\t';
-}
-
-std::optional<int> hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return std::nullopt;
 }
 
 char unescape(char c) {
@@ -85,9 +78,9 @@ class Splitter {
 
   bool take_hex_escape() {
     if (in_.size() < 3 || in_[0] != 'x') return false;
-    const auto high = hex_digit(in_[1]), low = hex_digit(in_[2]);
-    if (!high || !low) return false;
-    out_ += static_cast<char>(*high * 16 + *low);
+    const auto byte = parse_unsigned<std::uint8_t>(in_.substr(1, 2), 16);
+    if (!byte) return false;
+    out_ += static_cast<char>(*byte);
     in_.remove_prefix(3);
     return true;
   }

@@ -26,10 +26,6 @@ void ReplyWriter::line(char type, std::string_view text) {
   out_ += "\r\n";
 }
 
-void ReplyWriter::header(char type, std::size_t size) {
-  put_number(type, size, out_);
-}
-
 void ReplyWriter::status(std::string_view text) {
   line('+', text);
 }
@@ -81,23 +77,23 @@ void ReplyWriter::big_number(std::string_view digits) {
 
 void ReplyWriter::verbatim(std::string_view text) {
   if (!resp3()) return bulk(text);
-  header('=', text.size() + 4);
+  put_number('=', text.size() + 4, out_);
   out_ += "txt:";
   out_ += text;
   out_ += "\r\n";
 }
 
 void ReplyWriter::array(std::size_t size) {
-  header('*', size);
+  put_number('*', size, out_);
 }
 void ReplyWriter::map(std::size_t size) {
-  header(resp3() ? '%' : '*', resp3() ? size : size * 2);
+  put_number(resp3() ? '%' : '*', resp3() ? size : size * 2, out_);
 }
 void ReplyWriter::push(std::size_t size) {
-  header(resp3() ? '>' : '*', size);
+  put_number(resp3() ? '>' : '*', size, out_);
 }
 void ReplyWriter::set(std::size_t size) {
-  header(resp3() ? '~' : '*', size);
+  put_number(resp3() ? '~' : '*', size, out_);
 }
 
 }  // namespace holdfast::resp

@@ -43,7 +43,6 @@ class ReplyWriter {
 
  private:
   void line(char type, std::string_view text);
-  void header(char type, std::size_t size);
 
   std::string& out_;
   Protocol protocol_;
