@@ -7,8 +7,7 @@
 namespace holdfast::search {
 namespace {
 
-// An encoded cursor has the total and then the rows. If it has a cursor_origin(), then this number
-// and the origin come first.
+// An encoded cursor has this number, the cursor_origin(), the total, and then the rows.
 constexpr std::uint64_t kOriginFollows = UINT64_MAX;
 
 enum class CellKind : std::uint8_t { kNull, kNumber, kText, kList };
@@ -79,11 +78,9 @@ struct LooseColumn {
 std::string encode_cursor(const Part& result) {
   std::string bytes;
   Writer out(bytes);
-  if (!result.words.empty()) {
-    out.put(kOriginFollows);
-    out.put(std::uint64_t{result.words.size()});
-    for (const std::string& word : result.words) out.put_bytes(word);
-  }
+  out.put(kOriginFollows);
+  out.put(std::uint64_t{result.words.size()});
+  for (const std::string& word : result.words) out.put_bytes(word);
   out.put(result.total);
   for (const Row& row : result.rows) row.encode(out);
   return bytes;
@@ -91,12 +88,9 @@ std::string encode_cursor(const Part& result) {
 
 CursorRows::CursorRows(std::string_view encoded, const Dictionaries& known) {
   Reader in(encoded);
+  in.u64();  // kOriginFollows
+  for (std::uint64_t left = in.u64(); left > 0 && in.ok(); --left) origin_.emplace_back(in.bytes());
   total_ = in.u64();
-  if (total_ == kOriginFollows) {
-    for (std::uint64_t left = in.u64(); left > 0 && in.ok(); --left)
-      origin_.emplace_back(in.bytes());
-    total_ = in.u64();
-  }
   std::vector<LooseColumn> loose(1);
   for (; !in.at_end(); ++size_) {
     const Row row = Row::decode(in);

@@ -22,27 +22,27 @@ Scope with_room_for_cursor(Scope scope) {
   return scope;
 }
 
-// Parses the command, calls action(command, budget), and turns a Refusal into an error.
-template <class Action>
-std::expected<void, Error> with_command(Verb verb, Words words, const Scope& scope,
-                                        const Action& action) {
+// Parses the command, returns action(command, budget), and turns a Refusal into an error.
+template <class Result, class Action>
+std::expected<Result, Error> with_command(Verb verb, Words words, const Scope& scope,
+                                          const Action& action) {
   const WorkMeter meter;
   Budget budget(with_room_for_cursor(scope));
-  std::expected<void, Error> result;
+  std::expected<Result, Error> result;
   try {
     budget.spend(words.size() * 2 * price::kValue);
     switch (verb) {
       case Verb::kSearch:
-        action(Ranking(words, budget), budget);
+        result = action(Ranking(words, budget), budget);
         break;
       case Verb::kAggregate:
-        action(Aggregation(words, budget), budget);
+        result = action(Aggregation(words, budget), budget);
         break;
       case Verb::kInfo:
-        action(Description(words, budget), budget);
+        result = action(Description(words, budget), budget);
         break;
       case Verb::kTagValues:
-        action(TagValues(words, budget), budget);
+        result = action(TagValues(words, budget), budget);
         break;
     }
   } catch (const TooMuchWork& refusal) {
@@ -123,30 +123,23 @@ constexpr Scope kQuickLook{.work_max = 10'000'000};
 
 std::expected<Unfinished, Error> answer(const Index& index, Verb verb, Words words,
                                         const Scope& scope, resp::ReplyWriter& out) {
-  Unfinished left;
-  const auto done = with_command(verb, words, scope, [&](const auto& command, Budget& budget) {
+  return with_command<Unfinished>(verb, words, scope, [&](const auto& command, Budget& budget) {
     Paging paging = paging_of(scope, budget);
     Part result = run_command(command, index, scope, paging, true, budget);
-    left = finish(command, std::move(paging), std::move(result), out);
+    return finish(command, std::move(paging), std::move(result), out);
   });
-  if (!done) return std::unexpected(done.error());
-  return left;
 }
 
 std::expected<std::string, Error> answer_part(const Index& index, Verb verb, Words words,
                                               const Scope& scope) {
-  std::string bytes;
-  const auto done = with_command(verb, words, scope, [&](const auto& command, Budget& budget) {
-    bytes = encode(run_command(command, index, scope, paging_of(scope, budget), false, budget));
+  return with_command<std::string>(verb, words, scope, [&](const auto& command, Budget& budget) {
+    return encode(run_command(command, index, scope, paging_of(scope, budget), false, budget));
   });
-  if (!done) return std::unexpected(done.error());
-  return bytes;
 }
 
 std::expected<Unfinished, Error> merge(std::span<const std::string_view> parts, Verb verb,
                                        Words words, const Scope& scope, resp::ReplyWriter& out) {
-  Unfinished left;
-  const auto done = with_command(verb, words, scope, [&](const auto& command, Budget& budget) {
+  return with_command<Unfinished>(verb, words, scope, [&](const auto& command, Budget& budget) {
     Paging paging = paging_of(scope, budget);
     const bool is_late_page = paging.kind == Paging::Kind::kLatePage;
     if (!is_late_page || paging.round > 0) {
@@ -155,30 +148,23 @@ std::expected<Unfinished, Error> merge(std::span<const std::string_view> parts, 
       const auto is_loaded = [loading = Loading(paging, false)](const Row& row) {
         return loading.wants(row.key);
       };
-      if (!is_late_page || std::ranges::all_of(all.rows, std::ref(is_loaded))) {
-        left = finish(command, std::move(paging), std::move(all), out);
-        return;
-      }
+      if (!is_late_page || std::ranges::all_of(all.rows, std::ref(is_loaded)))
+        return finish(command, std::move(paging), std::move(all), out);
     }
-    left = next_round(command, join_parts(parts, budget), paging.round).encode();
+    return Unfinished(next_round(command, join_parts(parts, budget), paging.round).encode());
   });
-  if (!done) return std::unexpected(done.error());
-  return left;
 }
 
 Plan plan_of(Verb verb, Words words) {
-  Plan plan;
-  const auto done = with_command(verb, words, kQuickLook,
-                                 [&](const auto& command, Budget&) { plan = command.plan(); });
-  return done ? plan : Plan();
+  const auto plan = [](const auto& command, Budget&) { return command.plan(); };
+  return with_command<Plan>(verb, words, kQuickLook, plan).value_or(Plan());
 }
 
 bool uses_fields_from(std::size_t first, const Definition& definition, Verb verb, Words words) {
-  bool uses = true;
-  const auto done = with_command(verb, words, kQuickLook, [&](const auto& command, Budget&) {
-    uses = command.uses_fields_from(first, definition);
-  });
-  return !done || uses;
+  const auto uses = [&](const auto& command, Budget&) {
+    return command.uses_fields_from(first, definition);
+  };
+  return with_command<bool>(verb, words, kQuickLook, uses).value_or(true);
 }
 
 std::vector<std::string> some_keys(const Index& index, std::size_t count, const Scope& scope) {
