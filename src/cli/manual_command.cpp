@@ -1,5 +1,7 @@
 // The man page and the completion for bash, which are made from the definition of the command line.
 
+#include <absl/strings/str_replace.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <iostream>
@@ -33,24 +35,8 @@ The full manual is in \fI/usr/share/doc/holdfast\fR or \fI/usr/local/share/doc/h
 .BR redis\-cli (1)
 )roff";
 
-std::string roff_escaped(std::string_view text) {
-  std::string escaped;
-  for (const char c : text) {
-    switch (c) {
-      case '\\':
-        escaped += "\\e";
-        break;
-      case '-':
-        escaped += "\\-";
-        break;
-      case '`':
-        escaped += "\\(ga";
-        break;
-      default:
-        escaped += c;
-    }
-  }
-  return escaped;
+std::string roff_escaped(const std::string& text) {
+  return absl::StrReplaceAll(text, {{"\\", "\\e"}, {"-", "\\-"}, {"`", "\\(ga"}});
 }
 
 // Writes a help text as roff. The text was wrapped for the narrow column of --help, so roff is

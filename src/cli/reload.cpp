@@ -47,7 +47,7 @@ void Reload::run(const server::ChangeOptions& change) {
 }
 
 void Reload::reload(const server::ChangeOptions& change) {
-  const node::Options wanted = settings_.read_again();
+  const node::Options wanted = settings_.read_values();
   auto texts = settings_.sources().texts();
   node::Options next = options_;
   std::vector<const config::Setting*> changed;

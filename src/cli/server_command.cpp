@@ -145,7 +145,7 @@ ServerSettings::ServerSettings(CLI::App& command) : settings_(command) {
   add_rows(settings_, options_, members_);
 }
 
-void ServerSettings::read_values() {
+Options ServerSettings::read_values() {
   options_ = Options();
   members_ = ServerList();
   settings_.collect();
@@ -173,17 +173,13 @@ void ServerSettings::read_values() {
         "--maxmemory-clients is less than twice --max-value-bytes, so a client that sends or reads "
         "a large value may be disconnected");
   }
+  return options_;
 }
 
 Options ServerSettings::read() {
   read_values();
   if (const auto error = node::check(options_)) settings_.refuse(*error);
   guard_against_empty_store(settings_, options_);
-  return options_;
-}
-
-Options ServerSettings::read_again() {
-  read_values();
   return options_;
 }
 

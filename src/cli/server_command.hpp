@@ -23,15 +23,13 @@ class ServerSettings {
   // Reads the settings from all sources, and checks them against each other and the data folder.
   // REQUIRES: the command line is parsed.
   node::Options read();
-  // Rereads the configuration file and the secret files. Unlike read(), it checks each value only
-  // by itself, not against the other settings.
-  node::Options read_again();
+  // Like read(), but checks each value only by itself, not against the other settings. Each call
+  // reads the configuration file and the secret files again.
+  node::Options read_values();
   const Settings& sources() const { return settings_; }
   const std::vector<Settings::Note>& notes() const { return settings_.notes(); }
 
  private:
-  void read_values();
-
   node::Options options_;
   ServerList members_;          // the value of --join
   std::uint64_t instance_ = 0;  // the value of --instance, or zero

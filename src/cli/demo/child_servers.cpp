@@ -76,11 +76,6 @@ class ChildServers::ReservedPort {
   std::uint16_t port_ = 0;
 };
 
-ChildServers::ChildServers(int count, std::vector<std::string> args)
-    : ChildServers(count, Home(), std::move(args), {}) {
-  args_.insert(args_.begin(), "--enable-fault-injection");
-}
-
 ChildServers::ChildServers(int count, const Home& home, std::vector<std::string> args,
                            std::vector<std::string> variables)
     : args_(std::move(args)),
@@ -182,20 +177,10 @@ void ChildServers::signal(int id, int number) {
   if (nodes_.at(id).pid != 0) ::kill(nodes_.at(id).pid, number);
 }
 
-void ChildServers::kill9(int id) {
-  if (nodes_.at(id).pid == 0) return;
-  ::kill(nodes_.at(id).pid, SIGKILL);
-  wait_for_exit(id);
-}
-
-int ChildServers::terminate(int id) {
-  if (nodes_.at(id).pid == 0) return -1;
-  ::kill(nodes_.at(id).pid, SIGTERM);
-  return wait_for_exit(id);
-}
-
-int ChildServers::wait_for_exit(int id) {
+int ChildServers::stop(int id, int number) {
   Node& node = nodes_.at(id);
+  if (node.pid == 0) return -1;
+  ::kill(node.pid, number);
   siginfo_t ended;
   while (::waitid(P_PID, static_cast<id_t>(node.pid), &ended, WEXITED | WNOWAIT) < 0 &&
          errno == EINTR) {
@@ -240,9 +225,11 @@ std::expected<client::NodeStatus, client::Failure> ChildServers::status(
   return ask(id, {"RAFT", "STATUS"}, access).transform(client::NodeStatus::of_pairs);
 }
 
-std::vector<Address> ChildServers::endpoints() const {
+std::vector<Address> ChildServers::endpoints(int shard) const {
   std::vector<Address> endpoints;
-  for (const auto& [id, node] : nodes_) endpoints.push_back(node.client);
+  for (const auto& [id, node] : nodes_) {
+    if (node.shard == shard) endpoints.push_back(node.client);
+  }
   return endpoints;
 }
 

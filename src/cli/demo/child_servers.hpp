@@ -2,6 +2,7 @@
 
 #include <sys/types.h>
 
+#include <csignal>
 #include <cstdint>
 #include <expected>
 #include <filesystem>
@@ -42,10 +43,8 @@ class ChildServers {
   static constexpr int kHttpPortDistance = 400;
   static constexpr int kShardPortDistance = 500;
 
-  // For a trial: the home is temporary, and faults may be injected. `args` are added to the command
-  // line of every server.
-  explicit ChildServers(int count, std::vector<std::string> args);
-  // `variables` are NAME=VALUE, and are added to the environment of every server.
+  // `args` are added to the command line of every server, and `variables` (NAME=VALUE) to its
+  // environment.
   ChildServers(int count, const Home& home, std::vector<std::string> args,
                std::vector<std::string> variables);
   ~ChildServers();
@@ -54,11 +53,11 @@ class ChildServers {
 
   void start(int id);
   void start_all();
-  void kill9(int id);
   void signal(int id, int number);
-  // Sends SIGTERM and waits for the end. Returns the exit code, or -1 if a signal killed the
+  // Sends the signal and waits for the end. Returns the exit code, or -1 if a signal killed the
   // server.
-  int terminate(int id);
+  int stop(int id, int number);
+  void kill9(int id) { stop(id, SIGKILL); }
   bool is_running(int id);
   // The status, as from waitpid(), with which the server has last ended.
   int end_status(int id) const { return nodes_.at(id).end_status; }
@@ -81,7 +80,7 @@ class ChildServers {
   Address client_address(int id) const { return nodes_.at(id).client; }
   Address sentinel_address(int id) const { return nodes_.at(id).sentinel; }
   Address http_address(int id) const { return nodes_.at(id).http; }
-  std::vector<Address> endpoints() const;
+  std::vector<Address> endpoints(int shard) const;
   std::filesystem::path folder() const { return folder_; }
   std::filesystem::path data_folder(int id) const;
   // Holds the node's stdout and stderr since its first start.
@@ -107,8 +106,6 @@ class ChildServers {
   class ReservedPort;
 
   Node make_node(int id);
-  // Waits until the server has ended. Returns the same as terminate().
-  int wait_for_exit(int id);
   void remove_temporary_folder();
 
   std::vector<std::string> args_;

@@ -208,14 +208,14 @@ void compare_replicas(LocalCluster& cluster) {
 
 void stop_cleanly(LocalCluster& cluster) {
   const int leader = cluster.wait_for_leader();
-  const int code = cluster.servers().terminate(leader);
+  const int code = cluster.servers().stop(leader, SIGTERM);
   expect(code == 0, "exit code 0", std::to_string(code));
   const auto begin = Clock::now();
   say(fmt::format(
       "sent SIGTERM to node {}, the leader: it exited, and node {} was the leader {} later", leader,
       cluster.wait_for_leader(), milliseconds_since(begin)));
   for (const int id : cluster.others(leader)) {
-    const int exit_code = cluster.servers().terminate(id);
+    const int exit_code = cluster.servers().stop(id, SIGTERM);
     expect(exit_code == 0, fmt::format("exit code 0 of node {}", id), std::to_string(exit_code));
   }
   say("sent SIGTERM to the others: they exited cleanly too");
@@ -290,8 +290,7 @@ void explain(const NotAsExpected& failure, const ChildServers& servers) {
 
 int run_demo() {
   const sigset_t signals = InterruptWatch::block();
-  // The demo waits until an isolated node gives up on a request: a short timeout saves time.
-  LocalCluster cluster(3, {"--request-timeout=2s"});
+  LocalCluster cluster;
   ChildServers shards(3, {.folder = {}, .shards = 2}, {}, {});
   const InterruptWatch watch(signals, cluster.servers(), shards);
   const std::vector<DemoStep> steps = demo_steps(shards);

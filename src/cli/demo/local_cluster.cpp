@@ -39,9 +39,6 @@ std::string milliseconds_since(LocalCluster::Time begin) {
                      std::chrono::duration_cast<std::chrono::milliseconds>(passed).count());
 }
 
-LocalCluster::LocalCluster(int count, std::vector<std::string> args)
-    : servers_(count, std::move(args)) {}
-
 client::NodeStatus LocalCluster::status(int id) const {
   auto status = status_and_digest(servers_, id);
   expect(status.has_value(), fmt::format("node {} to answer", id),

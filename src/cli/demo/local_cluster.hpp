@@ -23,11 +23,11 @@ class LocalCluster {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  // Passes its arguments to ChildServers.
-  explicit LocalCluster(int count, std::vector<std::string> args);
+  // The demo waits until an isolated node gives up on a request: a short timeout saves time.
+  LocalCluster() : servers_(3, {}, {"--enable-fault-injection", "--request-timeout=2s"}, {}) {}
 
   ChildServers& servers() { return servers_; }
-  client::Clerk clerk() const { return client::Clerk(servers_.endpoints()); }
+  client::Clerk clerk() const { return client::Clerk(servers_.endpoints(1)); }
 
   // Waits until all running nodes agree on a leader, and returns its id.
   int wait_for_leader();

@@ -16,14 +16,6 @@ constexpr int kDemoCounters = 64;
 constexpr int kDemoValues = 3000;  // enough data that the slots move in several batches
 constexpr std::size_t kDemoValueBytes = 100;
 
-std::vector<Address> shard_endpoints(const ChildServers& servers, int shard) {
-  std::vector<Address> addresses;
-  for (int id = 1; id <= servers.count(); ++id) {
-    if (servers.shard_of(id) == shard) addresses.push_back(servers.client_address(id));
-  }
-  return addresses;
-}
-
 // Returns the id of shard 2's leader once it has received some keys, and zero until then.
 int receiving_leader(const ChildServers& servers) {
   for (int id = 1; id <= servers.count(); ++id) {
@@ -51,7 +43,7 @@ void append_in_turn(const std::stop_token& stop, client::Clerk& clerk, int& appe
 void add_shard_under_load(ChildServers& servers,
                           const std::function<void(const std::string&)>& say) {
   servers.start_all();
-  const std::vector<Address> home = shard_endpoints(servers, 1);
+  const std::vector<Address> home = servers.endpoints(1);
   client::Clerk clerk(home);
   const std::string value(kDemoValueBytes, 'v');
   for (int i = 0; i < kDemoValues; ++i)
@@ -69,7 +61,7 @@ void add_shard_under_load(ChildServers& servers,
       exit_code = tools::run_in_process([&](tools::Environment& environment) {
         client::Cluster store(environment, {home});
         store.accept_shards();
-        return tools::add_shard(environment, store, {shard_endpoints(servers, 2)},
+        return tools::add_shard(environment, store, {servers.endpoints(2)},
                                 {.bytes_per_second = 100'000});
       });
       has_ended = true;
