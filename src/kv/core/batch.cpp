@@ -21,7 +21,7 @@ enum class BatchKind : std::uint8_t {
 
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;  // leaves room to add a count
 
-std::optional<Batch> get_command_batch(Reader& in, BatchKind kind) {
+CommandBatch get_command_batch(Reader& in, BatchKind kind) {
   CommandBatch batch;
   batch.source = in.id<NodeId>();
   batch.epoch = in.id<Index>();
@@ -36,50 +36,41 @@ std::optional<Batch> get_command_batch(Reader& in, BatchKind kind) {
   batch.commands = in.bytes();
   const bool numbered = batch.source && batch.epoch && batch.first_seq != 0 &&
                         batch.first_seq <= kSeqMax && batch.count != 0;
-  if (!in.ok() || !numbered) {
-    in.fail();
-    return std::nullopt;
+  if (!numbered) in.fail();
+  return batch;
+}
+
+// The result means nothing if `in` has failed.
+Batch get_unchecked_batch(Reader& in) {
+  switch (const auto kind = static_cast<BatchKind>(in.u8())) {
+    case BatchKind::kCommands:
+    case BatchKind::kCommandsWithBudget:
+    case BatchKind::kCommandsWithLimit:
+      return get_command_batch(in, kind);
+    case BatchKind::kOpen: {
+      const OpenEpoch batch{.source = in.id<NodeId>(), .nonce = in.u64()};
+      if (!batch.source) in.fail();
+      return batch;
+    }
+    case BatchKind::kRules: {
+      const RaiseRules batch{.version = in.u32()};
+      if (are_unreleased_rules(batch.version)) in.fail();
+      return batch;
+    }
+    case BatchKind::kEvict: {
+      const Evict batch{.victims = in.bytes()};
+      Reader victims(batch.victims);
+      while (victims.ok() && !victims.at_end()) get_victim(victims);
+      if (!victims.ok()) in.fail();
+      return batch;
+    }
+    case BatchKind::kRenumber:
+      return Renumber{.cluster = in.u64(), .cluster_ms = in.u64()};
+    case BatchKind::kClockOffset:
+      return SetClockOffset{.offset_ms = in.u64()};
   }
-  return batch;
-}
-
-std::optional<Batch> get_open_epoch(Reader& in) {
-  OpenEpoch batch;
-  batch.source = in.id<NodeId>();
-  batch.nonce = in.u64();
-  if (!in.ok() || !batch.source) {
-    in.fail();
-    return std::nullopt;
-  }
-  return batch;
-}
-
-std::optional<Batch> get_raise_rules(Reader& in) {
-  const RaiseRules batch{.version = in.u32()};
-  if (are_unreleased_rules(batch.version)) in.fail();
-  if (!in.ok()) return std::nullopt;
-  return batch;
-}
-
-std::optional<Batch> get_evict(Reader& in) {
-  const Evict batch{.victims = in.bytes()};
-  Reader victims(batch.victims);
-  while (victims.ok() && !victims.at_end()) get_victim(victims);
-  if (!victims.ok()) in.fail();
-  if (!in.ok()) return std::nullopt;
-  return batch;
-}
-
-std::optional<Batch> get_renumber(Reader& in) {
-  const Renumber batch{.cluster = in.u64(), .cluster_ms = in.u64()};
-  if (!in.ok()) return std::nullopt;
-  return batch;
-}
-
-std::optional<Batch> get_clock_offset(Reader& in) {
-  const SetClockOffset batch{.offset_ms = in.u64()};
-  if (!in.ok()) return std::nullopt;
-  return batch;
+  in.fail();
+  return {};
 }
 
 }  // namespace
@@ -206,24 +197,9 @@ void put_batch(const Batch& batch, Writer& out) {
 }
 
 std::optional<Batch> get_validated_batch(Reader& in) {
-  switch (const auto kind = static_cast<BatchKind>(in.u8())) {
-    case BatchKind::kCommands:
-    case BatchKind::kCommandsWithBudget:
-    case BatchKind::kCommandsWithLimit:
-      return get_command_batch(in, kind);
-    case BatchKind::kOpen:
-      return get_open_epoch(in);
-    case BatchKind::kRules:
-      return get_raise_rules(in);
-    case BatchKind::kEvict:
-      return get_evict(in);
-    case BatchKind::kRenumber:
-      return get_renumber(in);
-    case BatchKind::kClockOffset:
-      return get_clock_offset(in);
-  }
-  in.fail();
-  return std::nullopt;
+  const Batch batch = get_unchecked_batch(in);
+  if (!in.ok()) return std::nullopt;
+  return batch;
 }
 
 void put_entry_header(const EntryHeader& header, Writer& out) {

@@ -1,5 +1,7 @@
 #include "kv/core/call.hpp"
 
+#include <utility>
+
 #include "base/integer.hpp"
 #include "kv/core/common_replies.hpp"
 
@@ -51,48 +53,33 @@ Call read_markers(Args logged) {
   Call call{.words = logged};
   Args& words = call.words;
   if (words.empty() || !words[0].starts_with('|')) return call;
-  if (words.size() > 2 && words[0] == kRoute && !words[1].empty()) {
-    call.routing = words[1];
-    words = words.subspan(2);
-  }
-  if (words.size() > 2 && words[0] == kPop && !words[1].empty()) {
-    call.pop = words[1];
-    words = words.subspan(2);
-  }
+  const auto take_flag = [&](std::string_view marker) {
+    const bool is_next = words.size() > 1 && words[0] == marker;
+    if (is_next) words = words.subspan(1);
+    return is_next;
+  };
+  const auto take_text = [&](std::string_view marker) {
+    const bool is_next = words.size() > 2 && words[0] == marker && !words[1].empty();
+    return is_next ? std::exchange(words, words.subspan(2))[1] : std::string_view();
+  };
+  call.routing = take_text(kRoute);
+  call.pop = take_text(kPop);
   if (words.size() > 3 && words[0] == kAs) {
     const auto created_at = parse_unsigned<std::uint64_t>(words[2]);
     if (!created_at) return call;
     call.sender = {words[1], Index(*created_at)};
     words = words.subspan(3);
   }
-  if (words.size() > 1 && words[0] == kFull) {
-    call.limits.memory_is_full = true;
-    words = words.subspan(1);
-  }
+  call.limits.memory_is_full = take_flag(kFull);
   if (words.size() > 2 && words[0] == kUser) {
     call.limits.user = words[1];
     words = words.subspan(2);
   }
-  if (words.size() > 1 && words[0] == kForShard) {
-    call.limits.is_for_shard = true;
-    words = words.subspan(1);
-  }
-  if (words.size() > 2 && words[0] == kAtAddress && !words[1].empty()) {
-    call.limits.address = words[1];
-    words = words.subspan(2);
-  }
-  if (words.size() > 1 && words[0] == kInResp3) {
-    call.search_form.is_resp3 = true;
-    words = words.subspan(1);
-  }
-  if (words.size() > 1 && words[0] == kAsPart) {
-    call.search_form.is_part = true;
-    words = words.subspan(1);
-  }
-  if (words.size() > 2 && words[0] == kPaging && !words[1].empty()) {
-    call.search_form.paging = words[1];
-    words = words.subspan(2);
-  }
+  call.limits.is_for_shard = take_flag(kForShard);
+  call.limits.address = take_text(kAtAddress);
+  call.search_form.is_resp3 = take_flag(kInResp3);
+  call.search_form.is_part = take_flag(kAsPart);
+  call.search_form.paging = take_text(kPaging);
   if (words.size() < 3 || words[0] != kDatabase) return call;
   const auto number = parse_integer(words[1]);
   if (!number || *number < 1 || *number >= kDatabasesMax) return call;
