@@ -127,8 +127,7 @@ std::optional<RuleError> Selector::add_channels(std::string_view pattern) {
 
 std::optional<RuleError> Selector::add_command(bool allows, std::string_view name,
                                                CommandNameCheck check_name) {
-  CommandRule rule{.allows = allows, .name = std::string(name)};
-  std::ranges::transform(rule.name, rule.name.begin(), lower);
+  CommandRule rule{.allows = allows, .name = lower_case(name)};
   if (name.empty() || has_space(name)) return RuleError::kUnknownCommand;
   if (name.starts_with('@')) rule.category = find_category(name.substr(1)).value_or(0);
   if (name.starts_with('@') && !is_category_of_redis8(rule.name)) {

@@ -148,11 +148,9 @@ bool User::has_all_rights() const {
 }
 
 bool User::is_administrator(Logins logins) const {
-  static constexpr Command kRight{
-      .name = "acl|setuser", .flags = flag::kAdmin, .group = &group::kServer};
   const bool has_proof =
       needs_no_password_ || !password_hashes_.empty() || logins == Logins::kAlsoCertificates;
-  return is_on_ && has_proof && !check(kRight, {});
+  return is_on_ && has_proof && !check(kSetUserRight, {});
 }
 
 bool User::has_login_beyond(const User& other) const {

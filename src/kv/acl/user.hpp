@@ -16,6 +16,7 @@ namespace holdfast::kv {
 inline constexpr std::string_view kDefaultUser = "default";
 // The administrator that a node makes if it has the setting rescue-password.
 inline constexpr std::string_view kRescueUser = "rescue";
+inline constexpr Command kSetUserRight = admin_right("acl|setuser", group::kServer);
 
 // The ways in which clients can prove who they are.
 enum class Logins : std::uint8_t { kPasswords, kAlsoCertificates };

@@ -209,6 +209,11 @@ struct Command {
   }
 };
 
+// Returns a row that only stands for an operator's right; see Command::checked_as.
+constexpr Command admin_right(std::string_view name, const Group& group) {
+  return {.name = name, .flags = flag::kAdmin, .group = &group};
+}
+
 constexpr bool is_of_indexes(const Command& row) {
   return row.group == &group::kSearch;
 }

@@ -20,9 +20,7 @@ char take(std::string_view& rest) {
 std::optional<Glob> Glob::parse(std::string_view pattern, Case letters) {
   if (pattern.size() > kBytesMax) return std::nullopt;
   if (letters == Case::kExact) return Glob(pattern);
-  std::string lower_case(pattern);
-  std::ranges::transform(lower_case, lower_case.begin(), lower);
-  Glob glob(lower_case);
+  Glob glob(lower_case(pattern));
   for (char c = 'A'; c <= 'Z'; ++c) {
     std::copy_n(&glob.listed_[glob.row_of(lower(c))], glob.words_, &glob.listed_[glob.row_of(c)]);
   }

@@ -52,24 +52,21 @@ const ShardState& StateMachine::shards() const {
 }
 
 std::uint64_t StateMachine::digest_of_settings() const {
-  return ClusterSettings{request_limits(), key_events(), state_->databases.cache_settings()}
-             .digest() +
-         index_definitions().digest();
+  return settings_in(*state_).digest() + index_definitions().digest();
 }
 
 std::string StateMachine::catalog(std::uint32_t reader_rules) const {
   const State& state = *state_;
-  Catalog catalog{
-      .version = state.shards.catalog_version,
-      .script_flushes = state.shards.script_flushes,
-      .last_session_id = state.sessions.last_id(),
-      .groups = state.shards.groups,
-      .removed = state.shards.removed,
-      .slots = state.shards.slots,
-      .plan = state.shards.moves.plan,
-      .users = state.users,
-      .settings = {state.request_limits, key_events(), state.databases.cache_settings()},
-      .indexes = index_definitions()};
+  Catalog catalog{.version = state.shards.catalog_version,
+                  .script_flushes = state.shards.script_flushes,
+                  .last_session_id = state.sessions.last_id(),
+                  .groups = state.shards.groups,
+                  .removed = state.shards.removed,
+                  .slots = state.shards.slots,
+                  .plan = state.shards.moves.plan,
+                  .users = state.users,
+                  .settings = settings_in(state),
+                  .indexes = index_definitions()};
   for (const auto& [name, library] : state.libraries.all())
     catalog.libraries.push_back(library->source);
   return catalog.encoded(std::min(reader_rules, state.rules));

@@ -28,19 +28,6 @@ Reply do_set_key_events(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-ClusterSettings settings_in(const Execution& execution) {
-  return {execution.request_limits, execution.notifier.setting,
-          execution.databases.cache_settings()};
-}
-
-Reply store_settings(ClusterSettings settings, Execution& execution) {
-  execution.guard.limits_change(execution.request_limits, settings.limits);
-  execution.request_limits = settings.limits;
-  execution.databases.declare(std::move(settings.caches));
-  execution.notifier.setting = settings.key_events;
-  return Reply::ok();
-}
-
 // |configure name value [name value …]. The node that got CONFIG SET has checked the values.
 Reply do_configure(Execution& execution, Args args) {
   if (args.size() % 2 == 0) return syntax_error();
@@ -54,7 +41,8 @@ Reply do_configure(Execution& execution, Args args) {
       return Reply::error("ERR data-tiering stays on, because " + *obstacle);
   }
   for (std::size_t at = 1; at < args.size(); at += 2) execution.declarations.overrule(args[at]);
-  return store_settings(std::move(settings), execution);
+  store_settings(std::move(settings), execution);
+  return Reply::ok();
 }
 
 // Parses a list such as "1,2,3". Returns an empty set if it is malformed.
@@ -90,7 +78,8 @@ Reply follow_declarations(Execution& execution, const Change& change) {
                        before.second != execution.index &&
                        has(execution.rules, feature::kStoreScope);
   if (execution.shards.is_sharded() && !is_same) ++execution.shards.catalog_version;
-  return store_settings(std::move(settings), execution);
+  store_settings(std::move(settings), execution);
+  return Reply::ok();
 }
 
 // |declare NODE HAS-STARTED MEMBERS [name value …]
@@ -233,12 +222,8 @@ Reply do_set_run_duration(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-constexpr Command operators_command(std::string_view name) {
-  return {.name = name, .flags = flag::kAdmin, .group = &group::kServer};
-}
-constexpr Command kConfigSet = operators_command("config|set");
-constexpr Command kAclSetuser = operators_command("acl|setuser");
-constexpr Command kAclDeluser = operators_command("acl|deluser");
+constexpr Command kConfigSet = admin_right("config|set", group::kServer);
+constexpr Command kAclDeluser = admin_right("acl|deluser", group::kServer);
 
 }  // namespace
 
@@ -258,7 +243,7 @@ constexpr Command kAdminCommands[] = {
     {.name = kSetUser, .arity = -3, .flags = flag::kAlone,
      .reach = Reach::kCatalog, .run = do_set_user,
      .is_secret = [](Args args, std::size_t at) { return is_secret_rule(args[at]); },
-     .checked_as = &kAclSetuser},
+     .checked_as = &kSetUserRight},
     {.name = kDeleteUsers, .arity = -2, .flags = flag::kAlone,
      .reach = Reach::kCatalog, .run = do_delete_users,
      .checked_as = &kAclDeluser},

@@ -17,12 +17,6 @@
 namespace holdfast::kv {
 namespace {
 
-std::optional<std::uint64_t> parse_positive(std::string_view text) {
-  const auto n = parse_integer(text);
-  if (!n || *n <= 0) return std::nullopt;
-  return static_cast<std::uint64_t>(*n);
-}
-
 Reply no_session(const Sessions& sessions, std::uint64_t id) {
   const std::string number = std::to_string(id);
   return id > sessions.last_id()
@@ -110,16 +104,11 @@ Reply execute_in_session(const Call& call, Execution& execution) {
 }
 
 Reply describe(const Session& session, std::uint64_t session_time_ms) {
-  const auto number = [](std::uint64_t n) { return Reply::integer(static_cast<std::int64_t>(n)); };
-  return Reply::map({Reply::bulk("id"), number(session.id),                          //
-                     Reply::bulk("lowest-awaited"), number(session.lowest_awaited),  //
-                     Reply::bulk("replies"), number(session.replies.size()),         //
-                     Reply::bulk("reply-bytes"), number(session.reply_bytes),        //
-                     Reply::bulk("idle-ms"), number(session_time_ms - session.used_ms)});
-}
-
-Reply close_session(Sessions& sessions, std::uint64_t id) {
-  return sessions.close(id) ? Reply::ok() : no_session(sessions, id);
+  return Reply::map({Reply::bulk("id"), size_reply(session.id),                          //
+                     Reply::bulk("lowest-awaited"), size_reply(session.lowest_awaited),  //
+                     Reply::bulk("replies"), size_reply(session.replies.size()),         //
+                     Reply::bulk("reply-bytes"), size_reply(session.reply_bytes),        //
+                     Reply::bulk("idle-ms"), size_reply(session_time_ms - session.used_ms)});
 }
 
 // A well-formed ONCE does not get here; see Call.
@@ -133,8 +122,7 @@ Reply do_session(Execution& execution, Args args) {
   if (same_word(args[1], "open")) {
     const ShardId shard = execution.shards.own;
     if (args.size() > (shard ? 3 : 2)) return wrong_arity("session|open");
-    return Reply::integer(static_cast<std::int64_t>(
-        execution.sessions.open(execution.index, execution.session_time_ms, shard)));
+    return size_reply(execution.sessions.open(execution.index, execution.session_time_ms, shard));
   }
   const bool close = same_word(args[1], "close");
   if (!close && !same_word(args[1], "info")) {
@@ -143,11 +131,12 @@ Reply do_session(Execution& execution, Args args) {
                          "'. Try SESSION OPEN, SESSION CLOSE <id> or SESSION INFO <id>."});
   }
   if (args.size() != 3) return wrong_arity(close ? "session|close" : "session|info");
-  const auto id = parse_positive(args[2]);
-  if (!id) return not_an_integer();
-  if (close) return close_session(execution.sessions, *id);
-  const Session* session = execution.sessions.find(*id);
-  return session == nullptr ? no_session(execution.sessions, *id)
+  const std::int64_t number = parse_integer(args[2]).value_or(0);
+  if (number <= 0) return not_an_integer();
+  const auto id = static_cast<std::uint64_t>(number);
+  if (close && execution.sessions.close(id)) return Reply::ok();
+  const Session* session = execution.sessions.find(id);
+  return session == nullptr ? no_session(execution.sessions, id)
                             : describe(*session, execution.session_time_ms);
 }
 

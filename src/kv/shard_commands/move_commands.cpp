@@ -316,10 +316,8 @@ Reply changing_slots(Execution& execution, Args args) {
   return reply;
 }
 
-constexpr Command kHoldMovesRight{
-    .name = "shard|hold", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kAcceptLossRight{
-    .name = "shard|accept", .flags = flag::kAdmin, .group = &group::kCluster};
+constexpr Command kHoldMovesRight = admin_right("shard|hold", group::kCluster);
+constexpr Command kAcceptLossRight = admin_right("shard|accept", group::kCluster);
 constexpr Flags kEndsMove = flag::kAlone | kFrees;
 
 // Returns the new revision floor for a shard that gains slots whose keys are lost. All further

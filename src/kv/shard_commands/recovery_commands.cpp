@@ -147,12 +147,9 @@ Reply do_resume_shard(Execution& execution, Args) {
   return Reply::ok();
 }
 
-constexpr Command kAdoptRight{
-    .name = "shard|adopt", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kFollowHomeRight{
-    .name = "shard|follow", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kResumeRight{
-    .name = "shard|resume", .flags = flag::kAdmin, .group = &group::kCluster};
+constexpr Command kAdoptRight = admin_right("shard|adopt", group::kCluster);
+constexpr Command kFollowHomeRight = admin_right("shard|follow", group::kCluster);
+constexpr Command kResumeRight = admin_right("shard|resume", group::kCluster);
 constexpr Flags kOfRecovery = flag::kAlone | kFrees;
 
 }  // namespace

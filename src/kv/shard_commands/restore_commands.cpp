@@ -54,9 +54,8 @@ Reply restore_is_over() {
 // Returns an error unless the user may run ACL SETUSER. A restore needs that right, because it
 // installs the backup's users.
 std::optional<Reply> refuse_restorer(const Execution& execution) {
-  static constexpr Command kRight{
-      .name = "acl|setuser", .flags = flag::kAdmin, .group = &group::kServer};
-  const auto denial = execution.user == nullptr ? std::nullopt : execution.user->check(kRight, {});
+  const auto denial =
+      execution.user == nullptr ? std::nullopt : execution.user->check(kSetUserRight, {});
   if (!denial) return std::nullopt;
   return no_permission(*denial, execution.sender);
 }
@@ -78,7 +77,6 @@ void drop_restored_data(Execution& execution) {
 Reply do_import_check(Execution& execution, Args) {
   if (auto refusal = refuse_restorer(execution)) return std::move(*refusal);
   const ImportState& state = execution.import;
-  const auto yes_if = [](bool holds) { return Reply::integer(holds ? 1 : 0); };
   const std::uint64_t last = std::max(execution.shards.catalog_version, state.owner);
   Reply::Array fields({Reply::bulk("phase"), Reply::bulk_of(state.phase_name()),             //
                        Reply::bulk("source"), Reply::bulk(state.source),                     //
@@ -86,9 +84,9 @@ Reply do_import_check(Execution& execution, Args) {
                        Reply::bulk("next-attempt"), size_reply(last + kVersionsPerRestore),  //
                        Reply::bulk("records"), size_reply(state.writes),                     //
                        Reply::bulk("checksum"), size_reply(state.offset),                    //
-                       Reply::bulk("has-data"), yes_if(has_client_data(execution)),          //
+                       Reply::bulk("has-data"), flag_reply(has_client_data(execution)),      //
                        Reply::bulk("is-changed"),
-                       yes_if(state.offset != execution.databases.revision())});
+                       flag_reply(state.offset != execution.databases.revision())});
   if (has(execution.rules, feature::kClockOffset)) {
     fields.push_back(Reply::bulk("time-ms"));
     fields.push_back(size_reply(execution.databases[0].unix_ms()));
@@ -317,17 +315,13 @@ void end_restore(Execution& execution) {
 // Applies the backup's settings, except those that a node of this cluster has in its own
 // configuration. A restore into a data directory has the same precedence.
 void take_restored_settings(const ClusterSettings& saved, Execution& execution) {
-  ClusterSettings settings{execution.request_limits, execution.notifier.setting,
-                           execution.databases.cache_settings()};
+  ClusterSettings settings = settings_in(execution);
   for (const std::string_view name : ClusterSettings::kNames) {
     if (saved.get(name) != ClusterSettings::default_of(name) &&
         execution.declarations.values_of(name).empty())
       settings.set(name, saved.get(name));
   }
-  execution.guard.limits_change(execution.request_limits, settings.limits);
-  execution.request_limits = settings.limits;
-  execution.notifier.setting = settings.key_events;
-  execution.databases.declare(std::move(settings.caches));
+  store_settings(std::move(settings), execution);
 }
 
 // Adds the backup's users, and returns the reply to IMPORT COMMIT. From feature::kKeptLogins on,

@@ -256,16 +256,11 @@ Reply do_open_forwarding(Execution& execution, Args args) {
   return Reply::array_of(size_reply(epoch.number), size_reply(epoch.last_seq));
 }
 
-constexpr Command kShardMeetRight{
-    .name = "shard|meet", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kShardPlanRight{
-    .name = "shard|plan", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kShardRemoveRight{
-    .name = "shard|remove", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kShardDetachRight{
-    .name = "shard|detach", .flags = flag::kAdmin, .group = &group::kCluster};
-constexpr Command kShardReadmitRight{
-    .name = "shard|readmit", .flags = flag::kAdmin, .group = &group::kCluster};
+constexpr Command kShardMeetRight = admin_right("shard|meet", group::kCluster);
+constexpr Command kShardPlanRight = admin_right("shard|plan", group::kCluster);
+constexpr Command kShardRemoveRight = admin_right("shard|remove", group::kCluster);
+constexpr Command kShardDetachRight = admin_right("shard|detach", group::kCluster);
+constexpr Command kShardReadmitRight = admin_right("shard|readmit", group::kCluster);
 constexpr Flags kOfNodes = flag::kAlone | kFrees;
 
 }  // namespace
@@ -293,10 +288,7 @@ Reply take_catalog(Execution& execution, Catalog catalog) {
   if (catalog.plan.id != shards.moves.plan.id) shards.moves.pinned.clear();
   shards.moves.plan = std::move(catalog.plan);
   execution.users = std::move(catalog.users);
-  execution.guard.limits_change(execution.request_limits, catalog.settings.limits);
-  execution.request_limits = catalog.settings.limits;
-  execution.notifier.setting = catalog.settings.key_events;
-  execution.databases.declare(std::move(catalog.settings.caches));
+  store_settings(std::move(catalog.settings), execution);
   if (catalog.indexes) execution.databases.set_indexes(std::move(*catalog.indexes));
   maybe_end_restore(execution);
   return Reply::ok();

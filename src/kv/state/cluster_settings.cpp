@@ -2,6 +2,8 @@
 
 #include "base/checksum.hpp"
 #include "base/integer.hpp"
+#include "kv/commands/execution.hpp"
+#include "kv/state/script_guard.hpp"
 
 namespace holdfast::kv {
 
@@ -55,6 +57,13 @@ std::uint64_t ClusterSettings::digest() const {
     if (!is_recent || get(name) != default_of(name)) sum = checksum(get(name), sum);
   }
   return sum;
+}
+
+void store_settings(ClusterSettings settings, Execution& execution) {
+  execution.guard.limits_change(execution.request_limits, settings.limits);
+  execution.request_limits = settings.limits;
+  execution.notifier.setting = settings.key_events;
+  execution.databases.declare(std::move(settings.caches));
 }
 
 }  // namespace holdfast::kv

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "kv/core/cache_settings.hpp"
+#include "kv/core/command.hpp"
 #include "kv/core/request_limits.hpp"
 #include "kv/core/rules.hpp"
 #include "kv/store/notifier.hpp"
@@ -40,5 +41,11 @@ struct ClusterSettings {
   EventSetting key_events = {};
   CacheSettings caches = {};
 };
+
+// `state` is a State or an Execution.
+ClusterSettings settings_in(const auto& state) {
+  return {state.request_limits, state.notifier.setting, state.databases.cache_settings()};
+}
+void store_settings(ClusterSettings settings, Execution& execution);
 
 }  // namespace holdfast::kv

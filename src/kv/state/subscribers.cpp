@@ -102,15 +102,14 @@ bool Subscribers::restore(std::string_view bytes) {
 
 Reply answer_pubsub(Args args, const SubscriberView& view) {
   using Kind = Subscribers::Kind;
-  const auto number = [](std::uint64_t n) { return Reply::integer(static_cast<std::int64_t>(n)); };
-  if (same_word(args[1], "numpat")) return number(view.names(Kind::kPattern).size());
+  if (same_word(args[1], "numpat")) return size_reply(view.names(Kind::kPattern).size());
   const bool is_sharded = same_word(args[1], "shardnumsub") || same_word(args[1], "shardchannels");
   const Kind kind = is_sharded ? Kind::kShardChannel : Kind::kChannel;
   Reply::Array items;
   if (same_word(args[1], "numsub") || same_word(args[1], "shardnumsub")) {
     for (const std::string_view name : args.subspan(2)) {
       items.push_back(Reply::bulk_of(name));
-      items.push_back(number(view.count(kind, name)));
+      items.push_back(size_reply(view.count(kind, name)));
     }
     return Reply::array(std::move(items));
   }
