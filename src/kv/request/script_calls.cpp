@@ -15,6 +15,7 @@
 #include "kv/state/libraries.hpp"
 #include "kv/state/scripts.hpp"
 #include "kv/state/subscribers.hpp"
+#include "kv/store/apply_events.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -235,10 +236,11 @@ Reply ScriptCalls::run_known(const Command& spec, Args args) {
   const Notifier* notifier = execution_ == nullptr ? nullptr : &execution_->notifier;
   if (notifier != nullptr && !refusal) {
     const WorkMeter uncounted;  // each node has other monitors
-    notifier->called(reading_.database, spec.name, args);
+    notifier->events->called(notifier->origin, reading_.database, spec.name, args);
   }
   Reply reply = refusal ? *refusal : is_own ? answer(spec.name, args) : run(spec, args);
-  if (notifier != nullptr && reply.is_error()) notifier->call_failed(spec.name, reply, !refusal);
+  if (notifier != nullptr && reply.is_error())
+    notifier->events->call_failed(notifier->origin, spec.name, reply, !refusal);
   const auto* receivers = std::get_if<Reply::Receivers>(&reply.value);
   if (receivers != nullptr && has(reading_.rules, feature::kSubscriberCounts))
     reply = count(*receivers);
@@ -366,7 +368,8 @@ void ScriptCalls::log(script::LogLevel level, std::string_view text) {
   constexpr std::size_t kLinesMax = 100;
   constexpr std::size_t kLineBytesMax = 1024;
   if (execution_ == nullptr || ++log_lines_ > kLinesMax) return;
-  execution_->notifier.logged(level, text.substr(0, kLineBytesMax));
+  const Notifier& notifier = execution_->notifier;
+  notifier.events->logged(notifier.origin, level, text.substr(0, kLineBytesMax));
 }
 
 }  // namespace holdfast::kv

@@ -167,14 +167,6 @@ void KeyTables::remember(std::uint16_t slot, const Entry& entry) {
   count_sizes(slot, entry, field_expires_ms != 0, 1);
 }
 
-void KeyTables::forget(const Entry& entry) {
-  forget(hashes_of(entry.key()).slot, entry);
-}
-
-void KeyTables::remember(const Entry& entry) {
-  remember(hashes_of(entry.key()).slot, entry);
-}
-
 // This is on the path of each write, so it measures the value only once. It adds what
 // snapshot_bytes_of() and weight_of() return.
 void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_expiring_field,

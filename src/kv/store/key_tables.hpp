@@ -113,8 +113,6 @@ class KeyTables {
   // To change an entry in place, call forget() before, and remember() and mark_changed() after it.
   void forget(std::uint16_t slot, const Entry& entry);
   void remember(std::uint16_t slot, const Entry& entry);
-  void forget(const Entry& entry);
-  void remember(const Entry& entry);
   void mark_changed(std::uint16_t slot) { digests_.mark_changed(slot); }
 
   bool compact_deadlines(Deadlines::Cursor& of_keys, Deadlines::Cursor& of_fields,

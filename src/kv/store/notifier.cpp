@@ -56,18 +56,6 @@ void Notifier::deliver(std::string_view channel, std::string_view text, bool is_
                     {channel, text, is_sharded, position, is_for_all ? ++*published_count : 0});
 }
 
-void Notifier::logged(script::LogLevel level, std::string_view text) const {
-  events->logged(origin, level, text);
-}
-
-void Notifier::called(std::uint32_t database, std::string_view name, Args args) const {
-  events->called(origin, database, name, args);
-}
-
-void Notifier::call_failed(std::string_view name, const Reply& error, bool was_executed) const {
-  events->call_failed(origin, name, error, was_executed);
-}
-
 void Notifier::changed(std::optional<std::string_view> key) const {
   if (events == nullptr || !events->interest.changes) return;
   held != nullptr ? held->add_change(key) : events->changed(origin, key);

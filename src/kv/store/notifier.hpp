@@ -75,11 +75,6 @@ class Notifier {
  public:
   // A message was published. REQUIRES: is called while an entry is applied.
   void published(std::string_view channel, std::string_view text, bool is_sharded) const;
-  // A script has called redis.log().
-  void logged(script::LogLevel level, std::string_view text) const;
-  // A script calls this command. REQUIRES: `name` is that in the command table.
-  void called(std::uint32_t database, std::string_view name, Args args) const;
-  void call_failed(std::string_view name, const Reply& error, bool was_executed) const;
   // The key may have another value or expiry now. nullopt: this holds for all keys.
   void changed(std::optional<std::string_view> key) const;
   // The same from a keyspace. Only feeds need a change that is repeated within a step.

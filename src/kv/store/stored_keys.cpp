@@ -166,9 +166,9 @@ void StoredKeys::sweep(std::uint64_t count) {
     const Location location = tables_.locate(tables_.unswept().next_key());
     const EntryHandle& entry = **location.entry;
     const Usage usage = cached_.remove(*entry);
-    tables_.forget(*entry);
+    tables_.forget(location.slot, *entry);
     find_in<collection::SortedSet>(entry.edit())->sweep(kAtOnce);
-    tables_.remember(*entry);
+    tables_.remember(location.slot, *entry);
     cached_.add(*entry, usage);
   }
 }
