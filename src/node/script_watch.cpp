@@ -94,7 +94,7 @@ std::vector<health::ScriptFacts> ScriptWatch::facts(const replica::Status& statu
       node_.unix_ms() - static_cast<std::uint64_t>(status.wall_ahead_ms));
   const kv::Throttle& of_reads = node_.replica.machine().throttle_of_reads();
   std::vector<health::ScriptFacts> all;
-  for (const auto& some : {guard().throttled_in_log(now_ms, estimate_ms()),
+  for (const auto& some : {guard().logged().throttled(now_ms, estimate_ms()),
                            of_reads.throttled(monotonic_ms(node_.now()), estimate_ms())}) {
     for (const kv::ThrottledCalls& one : some)
       health::add_script({one.script, one.user, one.left_ms}, all);

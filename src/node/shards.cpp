@@ -12,7 +12,7 @@ Shards::Shards(Context& node, Clients& clients, frontend::SharedState& shared, C
       clients_(clients),
       channels_(channels),
       links_(node, channels, start.seed),
-      calls_(node, links_, questions),
+      calls_(node, questions),
       forwarder_(node, channels, clients, shared.waiters, links_),
       host_(node, channels, clients, shared, forwarder_.results()) {
   channels.on<ShardReportMessage>([this](NodeId from, const ShardReportMessage& message) {

@@ -209,7 +209,7 @@ Reply do_shard_catalog(LocalCall& call) {
   if (auto refusal = refuse_catalog(call)) return std::move(*refusal);
   if (call.services.machine.shards().catalog_version == 0)
     return Reply::error("ERR this cluster is no shard of a store");
-  return Reply::bulk(call.services.machine.catalog(call.services.machine.rules()));
+  return Reply::bulk(call.services.machine.catalog());
 }
 
 std::optional<Reply> submit_shard_adopt(LocalCall& call, std::uint64_t request) {

@@ -41,14 +41,11 @@ inline constexpr Feature kConditionalWrites{4};   // DELEX, DIGEST, MSETEX, SET 
 inline constexpr Feature kUnchangedBits{4};       // SETBIT and BITFIELD write only if a bit changes
 inline constexpr Feature kHistory{4};             // replicas compare their states; see State::history
 inline constexpr Feature kWorkLimits{4};          // work is limited for every request, not only transactions
-// Nodes send each other their wall clocks, and keepalives (wire::Alive) during long commands.
-inline constexpr Feature kClockMessages{4};
 
 inline constexpr Feature kUndo{5};  // a request that reaches a limit is undone; see Journal
 inline constexpr Feature kLimitSettings{5};       // CONFIG SET can change the RequestLimits
 inline constexpr Feature kMemoryBudget{5};  // maxmemory is checked when an entry is applied
 inline constexpr Feature kRightsAtExecution{5};  // the log names a request's user, for ACL checks
-inline constexpr Feature kCategoriesInAcl{5};     // replicas accept all of Redis's ACL categories
 // A script's work is counted so that one unit takes about a nanosecond.
 inline constexpr Feature kRealScriptCost{5};
 inline constexpr Feature kRedis8Replies{5};       // adopts reply changes of Redis 8 and Valkey 9
@@ -61,13 +58,10 @@ inline constexpr Feature kSubscriberCounts{5};
 inline constexpr Feature kImport{5};              // the cluster can replicate from a Redis server
 inline constexpr Feature kFeeds{5};
 inline constexpr Feature kCaches{5};              // caches, whose keys the leader evicts
-inline constexpr Feature kPeerReports{5};         // nodes tell each other their health and blocked clients
 
 inline constexpr Feature kRenumbering{6};         // a restored cluster reuses no revision or id
 inline constexpr Feature kImportHistory{6};       // the cluster remembers the sources of its imports
 inline constexpr Feature kRepeatableOom{6};       // ONCE runs a script again if it failed with OOM
-inline constexpr Feature kEntryTimes{6};          // RAFT ENTRIES answers with the cluster time
-inline constexpr Feature kTaggedReport{6};        // a node sends its whole status report in one message
 inline constexpr Feature kDeclaredSettings{6};    // the state has each node's configured settings
 inline constexpr Feature kRedis74Identity{6};     // scripts see version 7.4, and can call INFO and LASTSAVE
 inline constexpr Feature kCommonReplies{6};       // more replies match Redis 8 and Valkey 9
@@ -76,7 +70,6 @@ inline constexpr Feature kBoundedScanPages{6};    // a page of a scan has a limi
 inline constexpr Feature kWatchOfMissingKeys{6};  // WATCH of a missing key ignores changes of other keys
 inline constexpr Feature kFeedRights{6};          // FEED CREATE needs the right to read the values
 inline constexpr Feature kLongListpackEntries{6}; // DUMP encodes back pointers of long entries as Redis does
-inline constexpr Feature kRequestMemory{6};       // memory-limit also bounds each request's memory
 // Pending feed entries count toward a request's memory, and FEED CREATE has the option MAXBYTES.
 inline constexpr Feature kFeedMemory{6};
 // Writes that add expiry times also remove some expired keys. A read of a key that is due to expire
@@ -91,10 +84,6 @@ inline constexpr Feature kStateMemory{7};         // users, scripts and other no
 inline constexpr Feature kImportTarget{7};  // a continuous import can target one chosen database
 // By default, a restore keeps revisions and ids below 10^14, because Lua prints only 14 digits.
 inline constexpr Feature kShortNumbers{7};
-// A snapshot lists the most recent Raft terms of the log that it replaces.
-inline constexpr Feature kSnapshotTerms{7};
-// An eviction in flight has no effect if the key's cache is removed from the settings first.
-inline constexpr Feature kDeclaredVictims{7};
 
 inline constexpr Feature kForwarding{7};          // nodes forward requests to other shards
 // The log says whether a script was sent to one specific shard or to the whole store.
@@ -129,16 +118,13 @@ inline constexpr Feature kJsonCauses{8};          // errors about JSON and its l
 inline constexpr Feature kManyMatches{8};         // only returned JSONPath matches count toward the reply size
 inline constexpr Feature kPathPatterns{8};        // the operator =~ in JSONPath
 inline constexpr Feature kDangerousDrop{8};       // -@dangerous forbids FT.DROPINDEX with DD
-inline constexpr Feature kReadTransactions{8};    // a read-only transaction can bypass the log
 inline constexpr Feature kLocalReads{8};          // the setting read-mode, and leases of followers
 inline constexpr Feature kBitOffsetLimit{8};      // a bit offset beyond max-value-bytes is reported as too large
 
 inline constexpr Feature kEvenDraws{9};           // random choices in the log are uniform and independent
-inline constexpr Feature kLoggedCommits{9};       // the records of the log on disk carry the commit index
 inline constexpr Feature kScriptAddress{9};       // the log can name a script's client, for the audit log
 inline constexpr Feature kPatternWidth{9};        // =~ in JSONPath counts only the parts that can be active at once
 inline constexpr Feature kTiering{9};             // the setting data-tiering; a string's digest needs only its checksum
-inline constexpr Feature kCompressedFacts{9};     // members compress the health facts in their reports
 
 inline constexpr Feature kClockOffset{10};        // the log has the cluster time's offset from the wall clocks
 inline constexpr Feature kDatedBatches{10};       // a leader drops a batch that was long on its way

@@ -191,8 +191,8 @@ class StateMachine {
   const Testimonies& testimonies() const;
   const Declarations& declarations() const;
   const ShardState& shards() const;
-  std::string catalog(std::uint32_t reader_rules = kRules) const;  // see Catalog::encoded()
-  std::string metadata_of(SlotSpan span) const;                    // see Incoming::metadata
+  std::string catalog() const;                   // see Catalog::encoded()
+  std::string metadata_of(SlotSpan span) const;  // see Incoming::metadata
   const Scripts& kept_scripts() const;
   const ScriptGuard& script_guard() const;
   Throttle& throttle_of_reads() const;  // is no part of the replicated state

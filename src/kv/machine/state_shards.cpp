@@ -55,7 +55,7 @@ std::uint64_t StateMachine::digest_of_settings() const {
   return settings_in(*state_).digest() + index_definitions().digest();
 }
 
-std::string StateMachine::catalog(std::uint32_t reader_rules) const {
+std::string StateMachine::catalog() const {
   const State& state = *state_;
   Catalog catalog{.version = state.shards.catalog_version,
                   .script_flushes = state.shards.script_flushes,
@@ -69,7 +69,7 @@ std::string StateMachine::catalog(std::uint32_t reader_rules) const {
                   .indexes = index_definitions()};
   for (const auto& [name, library] : state.libraries.all())
     catalog.libraries.push_back(library->source);
-  return catalog.encoded(std::min(reader_rules, state.rules));
+  return catalog.encoded(state.rules);
 }
 
 std::string StateMachine::metadata_of(SlotSpan span) const {

@@ -27,9 +27,8 @@ struct Catalog {
   std::vector<std::string_view> libraries = {};  // source code of the function libraries
   std::optional<IndexDefinitions> indexes = {};  // nullopt: the sender has left them out
 
-  // Omits the settings that are newer than `rules`, because an older shard would refuse the
-  // catalog.
-  std::string encoded(std::uint32_t rules = kRules) const;
+  // Omits the settings that are newer than `rules`, because decode() would refuse them.
+  std::string encoded(std::uint32_t rules) const;
   // Returns nullopt if `bytes` are malformed. The result points into `bytes`. If the sender has
   // left out one of the RequestLimits, its value is taken from `present`.
   static std::optional<Catalog> decode(std::string_view bytes, std::uint32_t rules = kRules,

@@ -102,8 +102,7 @@ bool SlotCopier::find_more_keys(const Keyspace& keyspace) {
 void SlotCopier::put_key(const Keyspace& keyspace, const std::string& key, ChunkWriter& chunk) {
   changed_.erase(key);
   const Entry* entry = keyspace.tables().find(key);
-  if (sends_changes_ && entry != nullptr && large_.wants(keyspace, *entry))
-    return large_.send(keyspace, *entry);
+  if (entry != nullptr && large_.wants(keyspace, *entry)) return large_.send(keyspace, *entry);
   large_.forget(keyspace, key);
   if (entry == nullptr) {
     chunk.put({MoveRecord::Kind::kRemoval, {key, {}}});

@@ -20,15 +20,10 @@ namespace holdfast::kv {
 // lost, so the caller must discard() the copier and abort the step.
 class SlotCopier {
  public:
-  // `rules` must be in force at the target. See LargeKeys for `kept_bytes_max`. `shift` translates
-  // the source's cluster time into the target's.
-  SlotCopier(SlotSpan span, std::uint32_t rules, std::uint64_t kept_bytes_max = UINT64_MAX,
-             TimeShift shift = {})
-      : span_(span),
-        shift_(shift),
-        sends_changes_(has(rules, feature::kMovedChanges)),
-        next_slot_(span.first),
-        large_(kept_bytes_max) {}
+  // See LargeKeys for `kept_bytes_max`. `shift` translates the source's cluster time into the
+  // target's.
+  SlotCopier(SlotSpan span, std::uint64_t kept_bytes_max = UINT64_MAX, TimeShift shift = {})
+      : span_(span), shift_(shift), next_slot_(span.first), large_(kept_bytes_max) {}
 
   // Records that `key` has changed, so that the next round sends it again. nullopt means that the
   // database was flushed. To be called by the watcher given to Keyspace::watch().
@@ -72,7 +67,6 @@ class SlotCopier {
 
   SlotSpan span_;
   TimeShift shift_;
-  bool sends_changes_;
   std::uint16_t next_slot_;  // with next_position_, the scan cursor of the first round
   std::uint64_t next_position_ = 0;
   std::deque<std::string> due_;  // keys still to be sent in this round

@@ -102,10 +102,9 @@ void Eviction::index_more(std::uint64_t work) {
   }
 }
 
-Eviction::Victims Eviction::choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen,
-                                   std::uint32_t rules) {
+Eviction::Victims Eviction::choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen) {
   Cache& full = databases_.caches()[cache];
-  const bool is_declared = has(rules, feature::kDeclaredVictims) && !full.rule.is_whole_store();
+  const bool is_declared = !full.rule.is_whole_store();
   Victims victims;
   if (full.keys == 0) return victims;
   bytes = std::min(bytes, kVictimBytesMax);

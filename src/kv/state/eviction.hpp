@@ -44,7 +44,7 @@ class Eviction {
   };
   // Chooses keys to evict from a cache to free `bytes`, or as much as one batch can. With
   // `skips_chosen`, keys chosen by earlier calls are left out, unless they were used since.
-  Victims choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen, std::uint32_t rules);
+  Victims choose(std::size_t cache, std::uint64_t bytes, bool skips_chosen);
 
   // The reads of this node's clients since the last call, encoded for add_reads() at other nodes.
   std::string take_reads();

@@ -39,8 +39,6 @@ class Runaways {
   void note_long_success(const ScriptRun& run);
   void forget_stops() { records_.clear(); }
 
-  const std::vector<Record>& records() const { return records_; }  // some may have expired
-
   // For snapshots and digests. restore() returns false if the bytes are malformed.
   std::string encoded() const;
   bool restore(std::string_view encoded);

@@ -139,16 +139,6 @@ void ScriptGuard::limits_change(const RequestLimits& before, const RequestLimits
   of_reads_.forget_stops();
 }
 
-std::vector<ThrottledCalls> ScriptGuard::throttled_in_log(std::uint64_t now_ms,
-                                                          std::uint64_t estimate_ms) const {
-  std::vector<ThrottledCalls> all = logged_.throttled(now_ms, estimate_ms);
-  for (const Runaways::Record& one : earlier_.records()) {
-    if (one.throttled_until_ms > now_ms)
-      all.push_back({one.script, one.user, one.throttled_until_ms - now_ms});
-  }
-  return all;
-}
-
 std::string ScriptGuard::encoded(std::uint32_t rules) const {
   return has(rules, feature::kMeasuredThrottle) ? logged_.encoded() : earlier_.encoded();
 }

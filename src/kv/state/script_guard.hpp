@@ -50,10 +50,6 @@ class ScriptGuard {
   // The throttle for scripts that this node runs as reads, outside the log. ScriptGuard does not
   // advance this throttle's clock, so the caller must call Throttle::advance().
   Throttle& of_reads() { return of_reads_; }
-  // Lists the calls that are throttled when they go through the log, under old or new rules. If the
-  // last stopped run is not measured yet, `estimate_ms` is used as its duration.
-  std::vector<ThrottledCalls> throttled_in_log(std::uint64_t now_ms,
-                                               std::uint64_t estimate_ms) const;
   const std::vector<Stops>& stops() const { return stops_; }  // the most recently stopped scripts
   // The number of unthrottled runs that were stopped for doing too much work.
   std::uint64_t full_stops() const { return full_stops_; }

@@ -110,7 +110,7 @@ TimeShift Mover::shift_for(ShardId target) const {
 void Mover::begin_copy(Term term, Index id, SlotSpan span, ShardId to) {
   const TimeShift shift = shift_for(to);
   step_.emplace(
-      term, id, kv::SlotCopier(span, node_.rules(), chooser_.step_bytes_max(), shift),
+      term, id, kv::SlotCopier(span, chooser_.step_bytes_max(), shift),
       ChunkStream(node_, links_, calls_, to, id, std::bind_front(&Mover::chunk_staged, this)));
   machine().keyspace(0).watch(
       [this](auto key, auto bytes) { step_->copier.note_change(key, bytes); });

@@ -9,8 +9,8 @@
 
 namespace holdfast::node {
 
-ShardCalls::ShardCalls(Context& node, const ShardLinks& links, Questions& questions)
-    : node_(node), links_(links), questions_(questions), topic_(node.own_writes.add()) {
+ShardCalls::ShardCalls(Context& node, Questions& questions)
+    : node_(node), questions_(questions), topic_(node.own_writes.add()) {
   questions.answer_with(Questions::Kind::kForShard, std::bind_front(&ShardCalls::execute, this));
 }
 
@@ -27,11 +27,7 @@ void ShardCalls::call(NodeId peer, kv::Args words, Duration patience, Done done)
 
 void ShardCalls::execute(NodeId from, kv::Args words, const Questions::Respond& respond) {
   if (!shard_of(from)) return;
-  if (words[0] == kCatalog) {
-    const ShardReport* asker = links_.report_of(from);
-    const std::uint32_t rules = asker == nullptr ? 0 : asker->standing.rules;
-    return respond(kv::Reply::bulk(node_.replica.machine().catalog(rules)));
-  }
+  if (words[0] == kCatalog) return respond(kv::Reply::bulk(node_.replica.machine().catalog()));
   if (words[0] == kScripts && words.size() > 1) return respond(missing_scripts(words));
   if (node_.shard_refusal) return respond(*node_.shard_refusal);
   const kv::Call call = kv::parse_logged_call(words);

@@ -35,7 +35,7 @@ class ShardCalls {
   using Answer = std::function<void(const kv::Reply&)>;
   using Handler = std::function<void(kv::Args words, Answer)>;
 
-  ShardCalls(Context& node, const ShardLinks& links, Questions& questions);
+  ShardCalls(Context& node, Questions& questions);
 
   // Sends the command. `done` is called within the timeout `patience`, but never from this call.
   void call(NodeId peer, kv::Args words, Duration patience, Done done);
@@ -50,7 +50,6 @@ class ShardCalls {
   kv::Reply missing_scripts(kv::Args words) const;
 
   Context& node_;
-  const ShardLinks& links_;
   Questions& questions_;
   OwnWrites::TopicId topic_;
   std::map<std::string, Handler, std::less<>> handlers_;

@@ -121,8 +121,7 @@ std::string Evictor::next_batch(Index index) {
     const kv::Cache& cache = eviction.caches()[last_cache_];
     const std::uint64_t bytes = bytes_to_evict(cache);
     if (bytes == 0) continue;
-    const auto chosen =
-        eviction.choose(last_cache_, bytes, bytes_being_evicted(cache) > 0, machine_.rules());
+    const auto chosen = eviction.choose(last_cache_, bytes, bytes_being_evicted(cache) > 0);
     if (chosen.encoded.empty()) continue;
     victims_.push_back({index, last_cache_, chosen.bytes});
     std::string batch;

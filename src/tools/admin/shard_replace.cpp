@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "base/patience.hpp"
-#include "kv/shards/catalog.hpp"
+#include "kv/shards/shard_recovery.hpp"
 #include "tools/admin/newcomer.hpp"
 #include "tools/admin/visit.hpp"
 
@@ -153,17 +153,6 @@ class Replacing {
     });
   }
 
-  // Sends the catalog to a surviving shard, encoded for that shard's version of the rules. If shard
-  // 1 was lost during an upgrade, the survivor may have older rules than the replacement.
-  resp::Value send_catalog(Cluster& survivor, const std::string& bytes) const {
-    const auto catalog = kv::Catalog::decode(bytes, kv::kRules, {});
-    const Fields status = Fields::of_pairs(shards_.demand(survivor, {"RAFT", "STATUS"}));
-    const auto rules = static_cast<std::uint32_t>(status.number("rules"));
-    const bool is_behind = catalog && kv::are_newer(kv::kRules, rules);
-    return shards_.demand(survivor,
-                          {"SHARD", "FOLLOW", is_behind ? catalog->encoded(rules) : bytes});
-  }
-
   void replace_home() {
     Store all(environment_, store_, before_);
     const Survivors survivors = ask_survivors(all);
@@ -175,7 +164,7 @@ class Replacing {
     const std::string catalog = text_in(added_.demand({"SHARD", "CATALOG"}));
     after_first_change([&] {
       for (const ShardId id : survivors.ids)
-        hand_over([&] { return send_catalog(all.at(id), catalog); });
+        hand_over([&] { return shards_.demand(all.at(id), {"SHARD", "FOLLOW", catalog}); });
       resume_when_connected(survivors.ids);
     });
   }

@@ -137,7 +137,7 @@ TEST(ClockOffsets, SlotMovesToAShardWithAnotherOffset_AllTimesStay) {
     move.source.run({"HSETEX", "{m}small", "PX", "5000", "FIELDS", "1", "f", "v"});
     write(0, 300);
     ASSERT_FALSE(move.start().is_error());
-    move.copier.emplace(move.span, kRules, UINT64_MAX, shift);
+    move.copier.emplace(move.span, UINT64_MAX, shift);
     const BeginMove begin{
         {kHomeShard, move.step, 0}, 1, move.span, kRules, shift(move.source.now_ms)};
     ASSERT_FALSE(move.target.run(move_words(begin)).is_error());

@@ -75,7 +75,7 @@ class Caches : public testing::Test {
   static void index_all(StateMachine& machine) {
     while (machine.eviction().is_indexing()) machine.eviction().index_more();
   }
-  std::string choose() { return state.eviction().choose(0, 1 << 20, false, kRules).encoded; }
+  std::string choose() { return state.eviction().choose(0, 1 << 20, false).encoded; }
   // The keys of the first cache in the order in which they would be evicted.
   Words order() {
     const std::string victims = choose();

@@ -195,8 +195,6 @@ TEST_F(RunawayScripts, HigherLimitOrTheSetting_EndsTheThrottling) {
   EXPECT_EQ(full_runs(endless()), 0);
   limit(machine, kWorkSetting, 3);
   EXPECT_EQ(full_runs(endless()), 3);
-  EXPECT_FALSE(machine.state().catalog(feature::kShards.since).contains(kGuardSetting))
-      << "0.4.0 would refuse it";
   EXPECT_EQ(set_guard("no"), kOk);
   EXPECT_EQ(full_runs(endless()), 12);
   EXPECT_FALSE(state_from(snapshot_of(machine.state())).value().request_limits().guards_scripts);

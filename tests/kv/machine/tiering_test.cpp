@@ -363,7 +363,7 @@ TEST_F(LoadedCopies, KeysAreCooledWhileAMoveAwaitsOthers_ItsChunkDoesNotBlock) {
   for (int key = 1; key < kKeys; ++key) machine.run({"APPEND", std::to_string(key), "y"});
   const std::uint64_t blocking_reads = loaded.counts().blocking_reads;
   const Keyspace& keyspace = machine.state().keyspace(0);
-  SlotCopier copier(SlotSpan(), kRules);
+  SlotCopier copier{SlotSpan()};
   EXPECT_FALSE(copier.fetch_values(keyspace, 1 << 20));
   machine.cool();
   do {

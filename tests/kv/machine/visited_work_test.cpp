@@ -58,7 +58,7 @@ void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
 TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
   expect_work_of_cases(kRules, 60'580'124);
   expect_work_of_cases(feature::kTiering.since, 60'575'232);
-  expect_work_of_cases(feature::kReadTransactions.since, 60'113'341);
+  expect_work_of_cases(feature::kSearchSteps.since, 60'113'341);
 }
 
 class VisitedWork : public testing::Test {

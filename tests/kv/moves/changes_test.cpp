@@ -85,9 +85,8 @@ class BusyKey : public TwoShards {
  public:
   static constexpr const char* kKey = "{m}busy";
 
-  BusyKey(const BusyType& type, std::uint64_t seed, std::uint64_t size, std::uint64_t value_bytes,
-          std::uint32_t rules = kRules)
-      : TwoShards(rules), random(seed), type_(type), size_(size), value_bytes_(value_bytes) {
+  BusyKey(const BusyType& type, std::uint64_t seed, std::uint64_t size, std::uint64_t value_bytes)
+      : random(seed), type_(type), size_(size), value_bytes_(value_bytes) {
     fill();
     EXPECT_FALSE(start().is_error());
     EXPECT_FALSE(target.run(begin()).is_error());
@@ -120,7 +119,6 @@ class BusyKey : public TwoShards {
     for (const char* key : {kKey, "{m}old"})
       EXPECT_TRUE(describe(source, key) == describe(target, key)) << key;
   }
-  std::uint64_t weight() { return weight_of(*keys().find(kKey)); }
 
   Prng random;
 
@@ -231,16 +229,6 @@ TEST_P(MovedChanges, WritesThatOutrunTheCopy_LetTheRoundEnd) {
   }
   EXPECT_LT(chunks, 2000);
   ASSERT_EQ(move.copy(), kOk);
-  move.expect_equal_keys();
-}
-
-TEST_P(MovedChanges, UnderTheRulesOfRelease4_KeyIsSentWhole) {
-  if (GetParam().add.contains('.')) GTEST_SKIP() << "these rules lack the type";
-  BusyKey move(GetParam(), 3, 1200, 20, feature::kShards.since);
-  ASSERT_EQ(move.copy(1000), kOk);
-  for (int i = 0; i < 10; ++i) move.edit();
-  EXPECT_EQ(move.copier->backlog(move.keys()).bytes, move.weight());
-  ASSERT_EQ(move.copy(1000), kOk);
   move.expect_equal_keys();
 }
 

@@ -37,7 +37,7 @@ class TwoShards {
     if (reply.is_error()) return reply;
     step = source.state().applied_index();
     chunks_ = 0;
-    copier.emplace(span, source.state().rules());
+    copier.emplace(span);
     keys().watch([this](auto key, auto bytes) { copier->note_change(key, bytes); });
     return reply;
   }
