@@ -73,7 +73,7 @@ holdfast_use_jemalloc(node_tests)
 # Raft's scripts show messages as the explorer does. Its whole library may need the simulator.
 target_sources(raft_tests PRIVATE ${CMAKE_SOURCE_DIR}/lab/explore/message_text.cpp)
 target_include_directories(raft_tests PRIVATE ${CMAKE_SOURCE_DIR}/lab)
-target_include_directories(kv_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
+target_include_directories(kv_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench ${CMAKE_SOURCE_DIR}/lab)
 target_include_directories(programs_tests PRIVATE ${CMAKE_SOURCE_DIR}/bench)
 
 # The tests in Python. scripts/test does not use these entries, but runs all suites side by side.

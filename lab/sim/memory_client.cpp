@@ -6,6 +6,7 @@
 
 #include "kv/state/eviction.hpp"
 #include "sim/recorder.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::sim {
 
@@ -146,7 +147,7 @@ void check_accounts(World& world) {
   for (const ShardId shard : world.shards()) {
     for (const NodeId id : world.cluster(shard).nodes()) {
       const kv::StateMachine* machine = world.cluster(shard).state_of(id);
-      if (machine == nullptr || machine->has_right_account()) continue;
+      if (machine == nullptr || has_right_account(*machine)) continue;
       throw Monitor::Violation("the account of memory is wrong at node " +
                                std::to_string(id.value()));
     }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "resp/errors.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::sim {
 
@@ -29,7 +30,7 @@ std::optional<std::string> RefusalCheck::apply(Index index, std::string_view pay
 }
 
 void RefusalCheck::executing() {
-  data_before_ = state_.digest_of_data();
+  data_before_ = digest_of_data(state_);
   has_notices_ = false;
 }
 
@@ -38,7 +39,7 @@ void RefusalCheck::applied(NodeId /*source*/, Index /*epoch*/, std::uint64_t /*s
   const auto* error = std::get_if<kv::Reply::Error>(&reply.value);
   if (error == nullptr || !is_refusal(error->text)) return;
   counters_.add_line("refused in the log: " + error->text.substr(0, error->text.find('.')));
-  if (state_.digest_of_data() != data_before_) {
+  if (digest_of_data(state_) != data_before_) {
     violation_ = "a refused request has changed the data: " + error->text;
   } else if (has_notices_) {
     violation_ = "clients were told of a refused request: " + error->text;

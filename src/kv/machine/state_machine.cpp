@@ -487,23 +487,6 @@ std::uint64_t StateMachine::digest() {
   return state_->digest_with(state_->databases.digest(rules()));
 }
 
-std::uint64_t StateMachine::digest_of_data() {
-  std::string bytes = state_->users.encoded();
-  Writer out(bytes);
-  out.put(state_->databases.digest(rules()));
-  if (has(rules(), feature::kWatchOfMissingKeys))
-    out.put(state_->databases.digest_of_removed_keys());
-  out.put(state_->libraries.digest());
-  out.put_bytes(state_->feeds.encoded());
-  if (!index_definitions().empty()) out.put(index_definitions().digest());
-  out.put_raw(holds().encoded());
-  out.put(footprint());
-  out.put(next_expiry_ms().value_or(0));
-  out.put(key_events().bits());
-  for (const LimitSetting& setting : limit_settings()) out.put(request_limits().*setting.field);
-  return checksum(bytes);
-}
-
 std::optional<std::uint64_t> StateMachine::digest_to_compare() const {
   if (state_->pause || !state_->is_checkpoint()) return std::nullopt;
   return state_->history;

@@ -165,6 +165,9 @@ class StateMachine {
   const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
   // For tools only: a change outside the log would make a replica differ from the others.
   Keyspace& keyspace_to_change(std::uint32_t database);
+  // For the checks of the simulator and the tests.
+  State& contents() { return *state_; }
+  const State& contents() const { return *state_; }
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp
   // An estimate of the memory of the keys, holds, indexes, scripts and recorded replies. It is
   // closer than the footprint, but differs between replicas. A cold value counts only with its
@@ -183,8 +186,6 @@ class StateMachine {
   void sweep(std::uint64_t members);
   // Drops compiled copies of scripts and functions as this node's setting demands, from now on.
   void limit_compiled_code(std::uint64_t maxmemory);
-  // Whether the sums of memory equal those of the single keys. For tests; it visits all keys.
-  bool has_right_account() const;
   const Users& users() const;
   const Subscribers& subscribers() const;
   const Holds& holds() const;
@@ -203,9 +204,6 @@ class StateMachine {
   // depends on the number of sessions and on the keys of the slots that have changed since the last
   // call.
   std::uint64_t digest();
-  // The same for the part of the state that a refused request must leave as it is: keys, revisions,
-  // functions, users and settings. It may be called between two requests of an entry, too.
-  std::uint64_t digest_of_data();
   // A cheap digest with which replicas notice that their states differ: a checksum of all entries
   // so far, and of another part of the state each time. It exists at a checkpoint only, which is
   // the same entry on every replica. nullopt after all other entries.

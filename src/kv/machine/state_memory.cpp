@@ -64,26 +64,4 @@ bool StateMachine::compact(collection::Compaction& compaction) {
   return true;
 }
 
-bool StateMachine::has_right_account() const {
-  const Databases& databases = state_->databases;
-  std::uint64_t memory = 0, footprint = 0, size = 0, cached = 0, unswept = 0;
-  ColdTotals cold;
-  for (const Keyspace& keyspace : databases) {
-    footprint += keyspace.footprint();
-    keyspace.for_each([&](const Entry& entry) {
-      const bool is_indexed = keyspace.cache_index().member_of(entry) != nullptr;
-      memory += is_indexed ? cached_bytes_of(entry) : memory_of(entry);
-      cached += is_indexed ? cached_bytes_of(entry) : 0;
-      ++size;
-      cold.add(cold_totals_of(entry, keyspace.tables().cold_rule()), 1);
-      const auto* set = entry.resident<collection::SortedSet>();
-      if (set != nullptr && set->is_worth_sweeping()) ++unswept;
-    });
-  }
-  for (const Cache& cache : databases.caches()) cached -= cache.bytes;
-  return memory == databases.memory() && footprint == databases.footprint() &&
-         size == databases.size() && cached == 0 && unswept == databases.unswept() &&
-         cold == databases.cold();
-}
-
 }  // namespace holdfast::kv

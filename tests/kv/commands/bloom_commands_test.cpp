@@ -4,6 +4,7 @@
 
 #include "kv/listener.hpp"
 #include "kv/steps.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -29,9 +30,9 @@ class BloomCommands : public testing::Test {
     return std::get<Reply::Array>(run(text, items).value);
   }
   std::string refusal_of(const Words& words) {
-    const std::uint64_t before = machine_.state().digest_of_data();
+    const std::uint64_t before = sim::digest_of_data(machine_.state());
     const Reply reply = machine_.run(words);
-    EXPECT_EQ(machine_.state().digest_of_data(), before);
+    EXPECT_EQ(sim::digest_of_data(machine_.state()), before);
     return error_of(reply);
   }
   // Adds 0 to 49 to the filter. Returns the numbers below 150 for which BF.MEXISTS answers wrongly.

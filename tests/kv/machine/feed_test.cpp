@@ -5,6 +5,7 @@
 
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
+#include "sim/state_checks.hpp"
 
 // Tests change feeds (docs/messages.md). tests/clients/feed_test.py has the cases that need a
 // cluster.
@@ -152,7 +153,7 @@ TEST_F(FeedTest, StreamIsDeletedTrimmedOrSwapped_NumbersGoOn) {
 
 TEST_F(FeedTest, CommandWouldSpoilTheStream_IsRefused) {
   machine.run_all({{"SET", "p", "1"}, {"|db", "1", "SET", "feed", "1"}});
-  const std::uint64_t before = machine.state().digest_of_data();
+  const std::uint64_t before = sim::digest_of_data(machine.state());
   for (const Words& request :
        std::vector<Words>{{"XADD", "feed", "*", "f", "v"},
                           {"XSETID", "feed", "9"},
@@ -163,7 +164,7 @@ TEST_F(FeedTest, CommandWouldSpoilTheStream_IsRefused) {
                           {"EVAL", "redis.call('del', 'p') redis.pcall('set', 'feed', 1)", "0"},
                           transaction_of({{"DEL", "feed"}, {"LPUSH", "feed", "1"}})}) {
     EXPECT_THAT(error_of(machine.run(request)), testing::HasSubstr("is the stream of a feed"));
-    EXPECT_EQ(machine.state().digest_of_data(), before) << request[0];
+    EXPECT_EQ(sim::digest_of_data(machine.state()), before) << request[0];
   }
 }
 

@@ -6,6 +6,7 @@
 
 #include "kv/machine.hpp"
 #include "kv/steps.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -95,7 +96,7 @@ TEST_F(FullStore, ProducersWrite_AllIsRefused) {
                                     {"SET", "large", job_, "NX", "EX", "9"},
                                     {"COPY", "pending", "copy"},
                                     {"SUNIONSTORE", "copy", "pending"}};
-  const std::uint64_t before = machine_.state().digest_of_data();
+  const std::uint64_t before = sim::digest_of_data(machine_.state());
   for (const Words& words : commands) {
     EXPECT_THAT(error_of(machine_.run(words)), HasSubstr("OOM")) << words[0];
     EXPECT_THAT(error_of(machine_.run(transaction_of({words}))), HasSubstr("OOM")) << words[0];
@@ -105,7 +106,7 @@ TEST_F(FullStore, ProducersWrite_AllIsRefused) {
                                       {"EXPIRE", "job", "9"},
                                       {"RPUSH", "queue", "job"}});
   EXPECT_THAT(error_of(machine_.run(of_rq)), HasSubstr("OOM"));
-  EXPECT_EQ(machine_.state().digest_of_data(), before);
+  EXPECT_EQ(sim::digest_of_data(machine_.state()), before);
 }
 
 TEST_F(FullStore, SessionsAndDelayedJobsFloodIt_WorkersStillWrite) {

@@ -4,6 +4,7 @@
 
 #include "kv/listener.hpp"
 #include "kv/snapshots.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -190,12 +191,12 @@ TEST_F(HoldsTest, DeleteIsUndone_TheElementStillReturns) {
   machine.run(kThreeInList);
   machine.run(as_pop(1, {"LPOP", "q"}));
   machine.run({"|configure", "max-work-ms", "10"});
-  const std::uint64_t digest = machine.state().digest_of_data();
+  const std::uint64_t digest = sim::digest_of_data(machine.state());
   constexpr const char* kScript =
       "redis.call('pexpire', 'q', 1) redis.call('swapdb', 0, 1) redis.call('flushall') "
       "while true do end";
   EXPECT_TRUE(machine.run({"EVAL", kScript, "0"}).is_error());
-  EXPECT_EQ(machine.state().digest_of_data(), digest);
+  EXPECT_EQ(sim::digest_of_data(machine.state()), digest);
   machine.now_ms += 100;
   machine.run(returning());
   EXPECT_EQ(contents(), "a b c");

@@ -7,6 +7,7 @@
 #include "kv/machine.hpp"
 #include "kv/machine/state_builder.hpp"
 #include "resp/errors.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -135,10 +136,10 @@ TEST_F(IndexerTest, UndoneFlush_KeepsDefinitionsAndDocuments) {
   create("i");
   fill(5);
   settle();
-  const std::uint64_t before = machine.state().digest_of_data();
+  const std::uint64_t before = sim::digest_of_data(machine.state());
   const char* script = "redis.call('flushall') redis.call('setrange', 'k', 2e6, 'x')";
   EXPECT_TRUE(machine.run({"EVAL", script, "0"}).is_error());
-  EXPECT_EQ(machine.state().digest_of_data(), before);
+  EXPECT_EQ(sim::digest_of_data(machine.state()), before);
   settle();
   EXPECT_EQ(count_ones(), counted(5));
 }

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "kv/machine.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -52,7 +53,7 @@ TEST_F(Memory, Compaction_MovesAllTypesInStepsAndChangesNothing) {
   EXPECT_GT(compact_all(), 50);
   EXPECT_EQ(machine_.state().digest(), digest);
   EXPECT_EQ(machine_.state().memory(), memory);
-  EXPECT_TRUE(machine_.state().has_right_account());
+  EXPECT_TRUE(sim::has_right_account(machine_.state()));
   EXPECT_EQ(machine_.run_all(reads), replies);
   machine_.now_ms += 200'000;
   EXPECT_EQ(machine_.run({"EXISTS", "{s}100", "{s}101", "h"}), n(1));
@@ -63,15 +64,15 @@ TEST_F(Memory, ManyDatabases_AreSummedUndoneAndExpiredAlike) {
   ASSERT_EQ(eval(in_all + "redis.call('set', 'k', 'v', 'px', 1000 - db) end"), kNull);
   EXPECT_EQ(machine_.state().key_count(), 40U);
   EXPECT_EQ(machine_.state().next_expiry_ms(), machine_.now_ms + 961);
-  const std::uint64_t digest = machine_.state().digest_of_data();
+  const std::uint64_t digest = sim::digest_of_data(machine_.state());
   limit_requests(0);
   EXPECT_THAT(error_of(eval(in_all + "redis.call('set', 'k', ('v'):rep(999)) end")),
               HasSubstr("OOM"));
-  EXPECT_EQ(machine_.state().digest_of_data(), digest);
+  EXPECT_EQ(sim::digest_of_data(machine_.state()), digest);
   machine_.now_ms += 970;
   machine_.run({"GET", "k"});
   EXPECT_EQ(machine_.state().key_count(), 30U);
-  EXPECT_TRUE(machine_.state().has_right_account());
+  EXPECT_TRUE(sim::has_right_account(machine_.state()));
 }
 
 TEST_F(Memory, LimitOfARequest_BoundsLuaRepliesAndUndoButNoDeletion) {

@@ -6,6 +6,7 @@
 #include "kv/machine.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
+#include "sim/state_checks.hpp"
 
 // Tests the limits on requests: their settings, maxmemory, ACLs, and pauses within a log entry.
 
@@ -108,9 +109,9 @@ class Maxmemory : public testing::Test {
     machine.memory = MemoryBudget::of(kMaxmemory, kMaxmemory - bytes, machine.state().footprint());
   }
   void expect_refused(const Words& words) {
-    const std::uint64_t before = machine.state().digest_of_data();
+    const std::uint64_t before = sim::digest_of_data(machine.state());
     EXPECT_THAT(error_of(machine.run(words)), HasSubstr("OOM command not allowed"));
-    EXPECT_EQ(machine.state().digest_of_data(), before);
+    EXPECT_EQ(sim::digest_of_data(machine.state()), before);
   }
 
   Machine machine;

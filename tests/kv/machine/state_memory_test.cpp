@@ -8,6 +8,7 @@
 #include "kv/machine.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/state/scripts.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -175,13 +176,13 @@ TEST_F(StateMemory, CommandsThatMaxmemoryLetsPass_EndWithTheReserves) {
   const Words read{"XREADGROUP", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "s", ">"};
   EXPECT_FALSE(machine_.run(read).is_error());
   EXPECT_EQ(accepted(renaming), 53);
-  const std::uint64_t digest = machine_.state().digest_of_data();
+  const std::uint64_t digest = sim::digest_of_data(machine_.state());
   for (const Words& words :
        {read, Words{"RPOPLPUSH", "l", "other"},
         Words{"EVAL", "#!lua flags=allow-oom\nreturn redis.call('incr', 'n')", "0"}}) {
     EXPECT_EQ(first_word(error_of(machine_.run(words))), "OOM") << words[0];
   }
-  EXPECT_EQ(machine_.state().digest_of_data(), digest);
+  EXPECT_EQ(sim::digest_of_data(machine_.state()), digest);
   EXPECT_EQ(machine_.run({"XACK", "s", "g", "1"}), n(1));
   EXPECT_EQ(machine_.run({"DEL", padded("0")}), n(1));
   EXPECT_FALSE(machine_.run(read).is_error());
@@ -207,7 +208,7 @@ TEST_F(StateMemory, TrimmedSortedSet_IsSweptWhereverItGoesAndDuringASnapshot) {
   state.begin_snapshot();
   while (state.needs_sweep()) {
     state.sweep(1000);
-    ASSERT_TRUE(state.has_right_account());
+    ASSERT_TRUE(sim::has_right_account(state));
   }
   EXPECT_LT(state.memory(), memory / 2);
   EXPECT_EQ(digest_of(remaining_chunks(state, 1000)), digest);

@@ -12,6 +12,7 @@
 #include "kv/steps.hpp"
 #include "kv/store/moving_keys.hpp"
 #include "kv/store/snapshot_chunk.hpp"
+#include "sim/state_checks.hpp"
 
 // Compares a state machine whose values are cold with one that has them in memory.
 
@@ -230,7 +231,7 @@ TEST(Tiering, StreamOfAFeed_CountsAsMemoryAndIsNeverCold) {
   machine.cool();
   EXPECT_FALSE(machine.state().keyspace(0).find("feed")->is_cold());
   machine.run({"FEED", "DROP", "feed"});
-  EXPECT_TRUE(machine.state().has_right_account());
+  EXPECT_TRUE(sim::has_right_account(machine.state()));
 }
 
 TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
@@ -240,10 +241,10 @@ TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
     if (machine == &cold) machine->cool();
     machine->memory = MemoryBudget::of(1 << 30, 0, 0);
     machine->memory->request_bytes_max = 100'000;
-    const std::uint64_t before = machine->state().digest_of_data();
+    const std::uint64_t before = sim::digest_of_data(machine->state());
     const Words all = as_script({{"APPEND", "a", "y"}, {"APPEND", "b", "y"}, {"BITCOUNT", "c"}});
     EXPECT_THAT(error_of(machine->run(all)), HasSubstr("data-tiering"));
-    EXPECT_EQ(machine->state().digest_of_data(), before);
+    EXPECT_EQ(sim::digest_of_data(machine->state()), before);
     EXPECT_EQ(machine->run({"APPEND", "a", "y"}), n(40'001));
   }
 }

@@ -6,6 +6,7 @@
 #include "kv/random_changes.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
+#include "sim/state_checks.hpp"
 
 // Tests that a transaction or script which hits a limit is rolled back; see kv/state/journal.hpp.
 
@@ -33,11 +34,11 @@ TEST(Undo, OfRandomChanges_IsAsIfTheyWereNeverSent) {
       undone.push_back({"PUBLISH", "channel", std::string(200'000, 'x')});
       ASSERT_THAT(error_of(with.run(transaction_of(undone))), StartsWith("EXECABORT "));
       without.run({"DBSIZE"});
-      ASSERT_EQ(with.state().digest_of_data(), without.state().digest_of_data()) << round;
+      ASSERT_EQ(sim::digest_of_data(with.state()), sim::digest_of_data(without.state())) << round;
 
       const std::vector<Words> executed = random.next(8);
       ASSERT_EQ(with.run(transaction_of(executed)), Reply::array(without.run_all(executed)));
-      ASSERT_EQ(with.state().digest_of_data(), without.state().digest_of_data()) << round;
+      ASSERT_EQ(sim::digest_of_data(with.state()), sim::digest_of_data(without.state())) << round;
       ASSERT_EQ(with.state().removals(), without.state().removals());
       static_cast<void>(with.state().take_dropped());
 
@@ -71,7 +72,7 @@ TEST(Undo, EachLimit_LeavesNothingAndNamesItsSetting) {
       {"while true do pcall(redis.call, 'incr', 'n') end", kWorkSetting},
       {"pcall(function() local text = ('x'):rep(2e6) end)", kScriptMemorySetting},
       {"for i = 1, 100 do redis.pcall('publish', 'c', ('x'):rep(1000)) end", kReplySetting}};
-  const std::uint64_t before = machine.state().digest_of_data();
+  const std::uint64_t before = sim::digest_of_data(machine.state());
   for (const auto& [end, setting] : ends) {
     const auto names_setting =
         HasSubstr("Nothing of it was executed. CONFIG SET " + std::string(setting));
@@ -79,7 +80,7 @@ TEST(Undo, EachLimit_LeavesNothingAndNamesItsSetting) {
                 AllOf(StartsWith("ERR "), names_setting));
     EXPECT_THAT(error_of(machine.run(transaction_of({{"DEL", "payer"}, {"EVAL", end, "0"}}))),
                 AllOf(StartsWith("EXECABORT "), names_setting));
-    EXPECT_EQ(machine.state().digest_of_data(), before) << end;
+    EXPECT_EQ(sim::digest_of_data(machine.state()), before) << end;
   }
   EXPECT_THAT(error_of(machine.read({"EVAL_RO", "while true do end", "0"})),
               HasSubstr(kWorkSetting));

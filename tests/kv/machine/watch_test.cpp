@@ -6,6 +6,7 @@
 #include "kv/request/transaction.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/store/removed_keys.hpp"
+#include "sim/state_checks.hpp"
 
 namespace holdfast::kv {
 namespace {
@@ -70,12 +71,12 @@ TEST_F(WatchOfMissingKey, MoreRemovalsThanAreKept_Fails) {
 
 TEST_F(WatchOfMissingKey, UndoneRequest_LeavesNoTrace) {
   machine.run({"DEL", "{t}old"});
-  const std::uint64_t before = machine.state().digest_of_data();
+  const std::uint64_t before = sim::digest_of_data(machine.state());
   const std::string too_long = "redis.call('setrange', 'long', 2^21, 'x')";
   const std::string create = "redis.call('set', '{t}key', 1) redis.call('flushall') ";
   EXPECT_TRUE(
       machine.run({"EVAL", create + churn(2 * RemovedKeys::kKept) + too_long, "0"}).is_error());
-  EXPECT_EQ(machine.state().digest_of_data(), before);
+  EXPECT_EQ(sim::digest_of_data(machine.state()), before);
   EXPECT_TRUE(is_executed());
 }
 
