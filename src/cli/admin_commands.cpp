@@ -42,11 +42,9 @@ using ShardsTool = std::function<int(Environment&, const std::vector<Cluster*>&,
 void add_shards_tool(CLI::App& command, int& exit_code, const TimeoutOption& timeout_option,
                      tools::ShardChoice choice, ShardsTool tool) {
   const auto shard = std::make_shared<std::uint64_t>(0);
-  as_number(command.add_option("--shard", *shard,
-                               "Act on this shard of the store, instead of the one\n"
-                               "to which --endpoints leads"),
-            1, kShardsMax)
-      ->type_name("N");
+  as_shard(command.add_option("--shard", *shard,
+                              "Act on this shard of the store, instead of the one\n"
+                              "to which --endpoints leads"));
   add_cluster_tool(
       command, exit_code, timeout_option,
       [=, tool = std::move(tool)](Environment& environment, Cluster& entry, Duration timeout) {

@@ -74,51 +74,46 @@ CLI::Option* add_repeated(CLI::App& command, const char* name, const char* type,
 }
 
 void add_archive_options(CLI::App& command, tools::ArchiveOptions& archive) {
+  const auto add = [&](const char* name, const char* type, const char* help, const auto& read) {
+    add_value(command, name, help, read)->type_name(type)->needs("--follow");
+  };
   const auto set_keep = [&archive](const std::string& text, Remarks& remarks) {
     archive.keep = read_time(text, BareTime::kRefused, remarks);
     if (archive.keep < std::chrono::seconds(1)) throw BadValue("it must be at least 1s");
   };
-  add_value(command, "--keep",
-            "With --follow: how far back the archive reaches.\n"
-            "The default is its last setting, at first 7d",
-            set_keep)
-      ->type_name("TIME")
-      ->needs("--follow");
+  add("--keep", "TIME",
+      "With --follow: how far back the archive reaches.\n"
+      "The default is its last setting, at first 7d",
+      set_keep);
   const auto set_limit = [&archive](const std::string& text, Remarks& remarks) {
     const std::uint64_t bytes = read_size(text, remarks);
     if (bytes != 0 && bytes < 1 << 20) throw BadValue("it must be at least 1mb, or 0 for no limit");
     archive.bytes_max = bytes;
   };
-  add_value(command, "--max-size",
-            "With --follow: remove the oldest moments if the\n"
-            "archive would grow beyond this size. The default is\n"
-            "its last setting, at first 0 for no limit",
-            set_limit)
-      ->type_name("SIZE")
-      ->needs("--follow");
+  add("--max-size", "SIZE",
+      "With --follow: remove the oldest moments if the\n"
+      "archive would grow beyond this size. The default is\n"
+      "its last setting, at first 0 for no limit",
+      set_limit);
   const auto set_stall = [&archive](const std::string& text, Remarks& remarks) {
     archive.stall_max = read_time(text, BareTime::kRefused, remarks);
     if (archive.stall_max < std::chrono::seconds(2)) throw BadValue("it must be at least 2s");
   };
-  add_value(command, "--max-stall",
-            "With --follow: exit with code 1 if the newest\n"
-            "moment that can be restored is overdue for this\n"
-            "long. The default is to keep trying",
-            set_stall)
-      ->type_name("TIME")
-      ->needs("--follow");
+  add("--max-stall", "TIME",
+      "With --follow: exit with code 1 if the newest\n"
+      "moment that can be restored is overdue for this\n"
+      "long. The default is to keep trying",
+      set_stall);
   const auto set_interval = [&archive](const std::string& text, Remarks& remarks) {
     const Duration interval = read_time(text, BareTime::kRefused, remarks);
     if (interval < std::chrono::milliseconds(100) || interval > std::chrono::hours(1))
       throw BadValue("it must be between 100ms and 1h");
     archive.sync_interval = interval;
   };
-  add_value(command, "--sync-interval",
-            "With --follow: how often new writes are saved. The\n"
-            "default is 100ms for a folder, and 1s for a bucket",
-            set_interval)
-      ->type_name("TIME")
-      ->needs("--follow");
+  add("--sync-interval", "TIME",
+      "With --follow: how often new writes are saved. The\n"
+      "default is 100ms for a folder, and 1s for a bucket",
+      set_interval);
   archive.when_working = [] { server::notify_service_manager("READY=1"); };
 }
 
@@ -226,11 +221,9 @@ void add_restore_options(CLI::App& command, tools::RestoreOptions& settings,
                                                        "The id of the node in the new cluster"),
             1, node::kNodeIdMax)
       ->type_name("N");
-  as_number(command.add_option("--shard", options.shard,
-                               "Give the folder only this shard of the backup.\nWithout it, all "
-                               "shards become one cluster"),
-            1, kShardsMax)
-      ->type_name("N");
+  as_shard(command.add_option("--shard", options.shard,
+                              "Give the folder only this shard of the backup.\nWithout it, all "
+                              "shards become one cluster"));
   command.add_flag("--long-numbers", settings.long_numbers,
                    "Give new revisions 15 digits or more, so that they\n"
                    "are above those of any earlier restore. Use it for\nall nodes or for none");
@@ -449,10 +442,8 @@ void add_log_command(CLI::App& app, int& exit_code) {
   command->add_option("--until", settings->until, "Leave out this entry and all later ones")
       ->type_name("INDEX|TIME");
   const auto set_shard = [settings](std::uint64_t shard) { settings->shard = ShardId(shard); };
-  as_number(command->add_option_function<std::uint64_t>("--shard", set_shard,
-                                                        "Search only this shard of an archive"),
-            1, kShardsMax)
-      ->type_name("N");
+  as_shard(command->add_option_function<std::uint64_t>("--shard", set_shard,
+                                                       "Search only this shard of an archive"));
   as_number(command->add_option("--limit", settings->limit, "Print at most this many entries"), 0,
             INT64_MAX)
       ->type_name("N");

@@ -152,6 +152,10 @@ void read_endpoints(ClientSettings& client, Endpoints& endpoints) {
 
 }  // namespace
 
+CLI::Option* as_shard(CLI::Option* option) {
+  return as_number(option, 1, kShardsMax)->type_name("N");
+}
+
 std::shared_ptr<Endpoints> add_endpoints(CLI::App& command, std::function<bool()> is_needed) {
   auto endpoints = std::make_shared<Endpoints>();
   const auto client = std::make_shared<ClientSettings>(ClientSettings{Settings(command)});
@@ -176,11 +180,9 @@ std::shared_ptr<Endpoints> add_endpoints(CLI::App& command, std::function<bool()
                              "HOLDFAST_CONFIG, or " +
                                  std::string(kFileOfPackage)))
       ->type_name("FILE");
-  as_number(command.add_option("--instance", client->instance,
-                               "Connect to the node that runs with that file and\n"
-                               "`server --instance N`"),
-            1, kShardsMax)
-      ->type_name("N");
+  as_shard(command.add_option("--instance", client->instance,
+                              "Connect to the node that runs with that file and\n"
+                              "`server --instance N`"));
   command.parse_complete_callback([client, endpoints, is_needed = std::move(is_needed)] {
     if (!is_needed || is_needed()) read_endpoints(*client, *endpoints);
   });

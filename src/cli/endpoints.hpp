@@ -8,6 +8,7 @@
 
 namespace CLI {
 class App;
+class Option;
 }  // namespace CLI
 
 namespace holdfast::cli {
@@ -17,6 +18,9 @@ using client::Endpoints;
 // Adds --endpoints, and the options for the user, the password, TLS, --config and --instance, to a
 // command. They are not read if `is_needed` returns false.
 std::shared_ptr<Endpoints> add_endpoints(CLI::App& command, std::function<bool()> is_needed = {});
+
+// Makes `option` parse a shard's number or a number of shards, shown as N. Returns `option`.
+CLI::Option* as_shard(CLI::Option* option);
 
 // Makes the command run a tool.
 void set_tool(CLI::App& command, int& exit_code, std::function<int(tools::Environment&)> tool,

@@ -15,6 +15,7 @@
 #include "base/version.hpp"
 #include "cli/cli.hpp"
 #include "cli/commands.hpp"
+#include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/instance.hpp"
 #include "cli/settings/rows.hpp"
@@ -136,12 +137,10 @@ void add_cluster_option(CLI::App& command, node::Options& options, const std::st
 }
 
 ServerSettings::ServerSettings(CLI::App& command) : settings_(command) {
-  as_number(command.add_option(
-                "--instance", instance_,
-                "Run shard N with the settings of shard 1: all ports\nare 10 higher for each "
-                "shard, and the names of the\ndata folder and the Unix socket end with -N"),
-            1, kShardsMax)
-      ->type_name("N");
+  as_shard(command.add_option(
+      "--instance", instance_,
+      "Run shard N with the settings of shard 1: all ports\nare 10 higher for each "
+      "shard, and the names of the\ndata folder and the Unix socket end with -N"));
   add_rows(settings_, options_, members_);
 }
 

@@ -17,6 +17,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/demo/child_servers.hpp"
+#include "cli/endpoints.hpp"
 #include "cli/settings/arguments.hpp"
 #include "cli/settings/settings.hpp"
 #include "client/access.hpp"
@@ -335,12 +336,10 @@ void add_local_command(CLI::App& app, int& exit_code) {
             0, 65'536 - kLocalNodes - ChildServers::kHttpPortDistance)
       ->type_name("PORT")
       ->capture_default_str();
-  as_number(command->add_option("--shards", local->shards,
-                                "Number of shards, with three nodes each. Their shard\n"
-                                "ports are 500 above those for clients. By default,\n"
-                                "as many as the folder has, or one"),
-            1, kShardsMax)
-      ->type_name("N");
+  as_shard(command->add_option("--shards", local->shards,
+                               "Number of shards, with three nodes each. Their shard\n"
+                               "ports are 500 above those for clients. By default,\n"
+                               "as many as the folder has, or one"));
   local->settings.add_secret("password", SecretKind::kPassword, "Password that clients must send",
                              "File that contains the password", local->password);
   command
