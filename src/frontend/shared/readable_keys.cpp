@@ -5,10 +5,13 @@
 
 namespace holdfast::frontend {
 
+ReadableKeys::ReadableKeys(const kv::User& user) : selectors_(user.selectors()) {
+  has_all_ = has_all_with_prefix("");
+}
+
 ReadableKeys::ReadableKeys(const kv::Users& users, std::string_view name) {
   if (const kv::User* user = users.find(name)) {
-    selectors_ = user->selectors();
-    has_all_ = has_all_with_prefix("");
+    *this = ReadableKeys(*user);
   } else {
     has_all_ = name == kv::kDefaultUser;
   }

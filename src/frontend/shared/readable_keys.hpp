@@ -15,6 +15,7 @@ namespace holdfast::frontend {
 // REQUIRES: the user neither changes nor is destroyed while this object is in use.
 class ReadableKeys {
  public:
+  explicit ReadableKeys(const kv::User& user);
   // A user that was deleted may read no key.
   ReadableKeys(const kv::Users& users, std::string_view name);
 

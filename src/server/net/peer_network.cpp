@@ -20,7 +20,6 @@ bool is_bulk(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::Forward>(message)) return true;
   if (std::holds_alternative<wire::SnapshotChunk>(message)) return true;
   if (const auto* report = std::get_if<wire::Report>(&message)) return report->waiters.has_value();
-  if (std::holds_alternative<wire::Answer>(message)) return true;
   if (std::holds_alternative<wire::ChannelFrame>(message)) return true;
   const auto* raft = std::get_if<raft::Message>(&message);
   const auto* append = raft != nullptr ? std::get_if<raft::AppendRequest>(raft) : nullptr;

@@ -10,7 +10,6 @@
 
 #include "frontend/commands/acl_rules.hpp"
 #include "kv/acl/users.hpp"
-#include "kv/core/rules.hpp"
 #include "kv/core/text.hpp"
 #include "tools/common/terminal.hpp"
 
@@ -52,7 +51,7 @@ std::expected<Words, std::string> listed_rules_of(const Words& line) {
     return std::unexpected("it does not have the form `user NAME RULE …`");
   const std::vector<std::string_view> given(line.begin() + 2, line.end());
   kv::User user;
-  const auto rules = frontend::rules_for_log(given, user, kv::kRules);
+  const auto rules = frontend::rules_for_log(given, user);
   if (!rules)
     return std::unexpected(without_secrets(std::get<kv::Reply::Error>(rules.error().value).text));
   for (const std::string& rule : *rules) {
