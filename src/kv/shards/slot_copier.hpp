@@ -22,7 +22,8 @@ class SlotCopier {
  public:
   // See LargeKeys for `kept_bytes_max`. `shift` translates the source's cluster time into the
   // target's.
-  SlotCopier(SlotSpan span, std::uint64_t kept_bytes_max = UINT64_MAX, TimeShift shift = {})
+  explicit SlotCopier(SlotSpan span, std::uint64_t kept_bytes_max = UINT64_MAX,
+                      TimeShift shift = {})
       : span_(span), shift_(shift), next_slot_(span.first), large_(kept_bytes_max) {}
 
   // Records that `key` has changed, so that the next round sends it again. nullopt means that the
