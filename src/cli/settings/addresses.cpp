@@ -1,7 +1,7 @@
 #include "cli/settings/addresses.hpp"
 
 #include <algorithm>
-#include <boost/url/parse.hpp>
+#include <boost/url/pct_string_view.hpp>
 #include <optional>
 
 #include "base/integer.hpp"
@@ -15,7 +15,6 @@ namespace {
 
 constexpr auto kNowhere = std::string_view::npos;
 constexpr std::string_view kSchemeEnd = "://";
-constexpr std::uint16_t kUsualPort = 6379;
 
 // Splits at commas, except those in the password of a URL. Empty items are left out.
 std::vector<std::string_view> list_items(std::string_view text) {
@@ -64,34 +63,35 @@ std::string percent_decoded(std::string_view text) {
 
 // Parses a URL such as redis://USER:PASSWORD@HOST:PORT. Error messages never quote the URL, because
 // any part of a malformed URL may belong to the password.
-ServerList read_url(std::string text) {
+//
+// The parser of Boost.URL 1.81 does not serve here: it ends the host 10.0.0.1.nip.io after the
+// fourth number, and reads the port 99999 as 34463.
+ServerList read_url(std::string_view text) {
+  const std::string scheme = kv::lower_case(text.substr(0, text.find(kSchemeEnd)));
   ServerList url;
-  // The login is taken out first, because people don't escape the characters of their passwords.
-  const std::size_t begin = text.find(kSchemeEnd) + kSchemeEnd.size();
-  if (const std::size_t at = text.rfind('@'); at != kNowhere && at >= begin) {
-    const std::string login = text.substr(begin, at - begin);
-    const std::size_t colon = login.find(':');
-    (colon == kNowhere ? url.name : url.user) = percent_decoded(login.substr(0, colon));
-    if (colon != kNowhere) url.password = percent_decoded(login.substr(colon + 1));
-    text.erase(begin, at + 1 - begin);
-  }
-  const auto parsed = boost::urls::parse_absolute_uri(text);
-  if (!parsed || (parsed->has_port() && parsed->port_number() == 0)) {
-    throw BadValue("a URL must have the form redis://USER:PASSWORD@HOST:PORT");
-  }
-  const std::string scheme = kv::lower_case(parsed->scheme());
   url.uses_tls = scheme == "rediss" || scheme == "valkeys";
   if (!url.uses_tls && scheme != "redis" && scheme != "valkey") {
     throw BadValue("a URL must begin with redis:// or, for TLS, with rediss://");
   }
-  if (parsed->has_query())
-    throw BadValue("a URL can't have options after a '?'; use flags instead");
-  if (const std::string path = parsed->path(); !path.empty() && path != "/" && path != "/0") {
+  text.remove_prefix(scheme.size() + kSchemeEnd.size());
+  if (const std::size_t at = text.rfind('@'); at != kNowhere) {
+    const std::string_view login = text.substr(0, at);
+    const std::size_t colon = login.find(':');
+    (colon == kNowhere ? url.name : url.user) = percent_decoded(login.substr(0, colon));
+    if (colon != kNowhere) url.password = percent_decoded(login.substr(colon + 1));
+    text.remove_prefix(at + 1);
+  }
+  if (text.contains('?')) throw BadValue("a URL can't have options after a '?'; use flags instead");
+  const std::size_t slash = std::min(text.find('/'), text.size());
+  if (const auto path = text.substr(slash); !path.empty() && path != "/" && path != "/0") {
     throw BadValue("a URL can't choose a database here; end it with the port or with /0");
   }
-  const Address address{parsed->encoded_host().empty() ? "127.0.0.1" : parsed->host_address(),
-                        parsed->has_port() ? parsed->port_number() : kUsualPort};
-  url.addresses.push_back(read_address(address.to_string()));
+  std::string place(text.substr(0, slash));
+  if (place.empty() || place.starts_with(':')) place.insert(0, "127.0.0.1");
+  if (!place.contains(':') || place.ends_with(']')) place += ":6379";
+  const auto address = plain_address(place);
+  if (!address) throw BadValue("a URL must have the form redis://USER:PASSWORD@HOST:PORT");
+  url.addresses.push_back(*address);
   return url;
 }
 
@@ -141,7 +141,7 @@ ServerList read_servers(std::string_view text) {
       list.addresses.push_back(port ? Address{"127.0.0.1", *port} : read_address(item));
       continue;
     }
-    const ServerList url = read_url(std::string(item));
+    const ServerList url = read_url(item);
     if (uses_tls.value_or(url.uses_tls) != url.uses_tls) {
       throw BadValue("redis:// and rediss:// can't be mixed");
     }

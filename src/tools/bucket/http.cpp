@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
-#include <boost/url/parse.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 #include <tuple>
 #include <utility>
 
@@ -19,15 +19,13 @@ namespace {
 
 namespace http = boost::beast::http;
 
+constexpr std::uint16_t kHttpPort = 80;
+constexpr std::uint16_t kHttpsPort = 443;
 constexpr auto kHttpConnectTime = std::chrono::seconds(5);
 constexpr auto kHttpLookInterval = std::chrono::milliseconds(200);
 constexpr std::size_t kQueuedAtOnce = 256 << 10;
 constexpr std::uint32_t kResponseHeadBytesMax = 64 << 10;
 constexpr std::uint64_t kResponseBodyBytesMax = std::uint64_t{4} << 30;
-
-std::uint16_t usual_port(bool has_tls) {
-  return has_tls ? 443 : 80;
-}
 
 std::string head_of(const Request& request) {
   const std::string query = request.query_text();
@@ -95,25 +93,36 @@ class ResponseReader {
 
 }  // namespace
 
-// Error messages don't quote the URL, because it may contain a password.
+// Error messages don't quote the URL, because it may contain a password. The parser of
+// Boost.URL 1.81 would misread a host such as 10.0.0.1.nip.io.
 Endpoint Endpoint::of(std::string_view url) {
-  const std::string text = (url.contains("://") ? "" : "https://") + std::string(url);
-  const auto parsed = boost::urls::parse_absolute_uri(text);
-  const bool has_tls = parsed && parsed->scheme_id() == boost::urls::scheme::https;
-  if (!parsed || (!has_tls && parsed->scheme_id() != boost::urls::scheme::http) ||
-      parsed->encoded_host().empty() || (parsed->has_port() && parsed->port_number() == 0) ||
-      parsed->has_userinfo() || parsed->has_query() || text.contains('%')) {
+  Endpoint endpoint;
+  const std::size_t scheme_end = url.find("://");
+  const std::string scheme = scheme_end == std::string_view::npos
+                                 ? "https"
+                                 : absl::AsciiStrToLower(std::string(url.substr(0, scheme_end)));
+  if (scheme_end != std::string_view::npos) url.remove_prefix(scheme_end + 3);
+  while (url.ends_with('/')) url.remove_suffix(1);
+  endpoint.has_tls = scheme == "https";
+  const std::string server(url.substr(0, url.find('/')));
+  const bool has_port = server.contains(':') && !server.ends_with(']');
+  const auto parsed = Address::parse(
+      has_port ? server : fmt::format("{}:{}", server, endpoint.has_tls ? kHttpsPort : kHttpPort));
+  const bool has_other_characters =
+      !std::ranges::all_of(url, boost::urls::unreserved_chars + ":/[]");
+  if (!parsed || parsed->host.empty() || parsed->port == 0 ||
+      (!endpoint.has_tls && scheme != "http") || has_other_characters) {
     throw BadValue("write the endpoint as https://HOST:PORT or http://HOST:PORT, without a login");
   }
-  const std::uint16_t port = parsed->has_port() ? parsed->port_number() : usual_port(has_tls);
-  std::string path = path_encoded(parsed->path());
-  while (path.ends_with('/')) path.pop_back();
-  return {{parsed->host_address(), port}, has_tls, path};
+  endpoint.address = *parsed;
+  endpoint.path = url.substr(server.size());
+  return endpoint;
 }
 
 std::string Endpoint::host_header() const {
   const std::string text = address.to_string();
-  return address.port == usual_port(has_tls) ? text.substr(0, text.rfind(':')) : text;
+  return address.port == (has_tls ? kHttpsPort : kHttpPort) ? text.substr(0, text.rfind(':'))
+                                                            : text;
 }
 
 std::string Request::query_text() const {

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/url/parse.hpp>
 #include <optional>
 #include <utility>
 
@@ -78,13 +77,15 @@ bool is_safe_for_credentials(const Endpoint& server) {
 // Splits a URL into its server and the request's target. `variable` is its name for errors.
 std::pair<Endpoint, std::string> split_agent_url(const std::string& variable,
                                                  const std::string& url) try {
-  const auto parsed = boost::urls::parse_uri(url);
-  if (!parsed || !parsed->has_authority()) throw BadValue("it is not a valid URL");
-  const Endpoint server = Endpoint::of(parsed->encoded_origin());
+  if (!url.contains("://") || !std::ranges::all_of(url, absl::ascii_isgraph))
+    throw BadValue("it is not a valid URL");
+  const std::size_t server_end =
+      std::min(url.find_first_of("/?#", url.find("://") + 3), url.size());
+  const Endpoint server = Endpoint::of(url.substr(0, server_end));
   if (!is_safe_for_credentials(server))
     throw BadValue(
         "it needs https://, unless it names a loopback address or the agent of ECS or EKS");
-  const std::string target(parsed->encoded_target());
+  const std::string target = url.substr(server_end, url.find('#') - server_end);
   return {server, target.starts_with('/') ? target : "/" + target};
 } catch (const BadValue& error) {
   throw BadValue(variable + ": " + error.what());

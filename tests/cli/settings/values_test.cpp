@@ -138,6 +138,11 @@ TEST(ReadServers, PasswordWithUnescapedCharacters_IsReadAsTyped) {
   }
 }
 
+TEST(ReadServers, HostBeginsLikeAnAddress_IsReadWhole) {
+  EXPECT_EQ(read_servers("redis://10.0.0.1.nip.io:7001").addresses.at(0),
+            (Address{"10.0.0.1.nip.io", 7001}));
+}
+
 TEST(ReadServers, BadUrls_AreRefusedWithoutTheirPassword) {
   for (const char* text :
        {"http://:hunter2@a", "redis://:hunter2@a/3", "redis://:hunter2@a?x=1", "redis://u:hunter2",

@@ -40,6 +40,8 @@ TEST(BucketSettings, Region_NamesTheEndpointOfS3) {
 TEST(BucketSettings, OwnEndpoint_ComesBeforeTheRegion) {
   Variables variables{{"AWS_REGION", "eu-west-1"}, {"AWS_ENDPOINT_URL", "http://[::1]:9000/"}};
   EXPECT_EQ(url_of_bucket(variables), "http://[::1]:9000/saved");
+  variables["AWS_ENDPOINT_URL"] = "http://10.0.0.1.nip.io:9000";
+  EXPECT_EQ(url_of_bucket(variables), "http://10.0.0.1.nip.io:9000/saved");
   variables["AWS_ENDPOINT_URL_S3"] = "store.test:443/s3\n";
   EXPECT_EQ(url_of_bucket(variables), "https://store.test/s3/saved");
   variables["HOLDFAST_S3_ADDRESSING"] = "virtual";
