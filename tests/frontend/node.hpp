@@ -134,6 +134,7 @@ class FakeNode final : LocalReplica, Cluster, Process, ConnectedClients, AuditLo
     return script;
   }
   // Makes a set "huge", which takes more than kv::kWorkAtOnce to read.
+  void lose_peers() { states = {{NodeId(2), {}}, {NodeId(3), {}}}; }
   void add_huge_set() {
     for (const char letter : {'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'}) {
       machine.run({"SADD", "huge", std::string(kv::kWorkAtOnce / 8, letter)});

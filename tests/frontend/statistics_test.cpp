@@ -300,11 +300,12 @@ TEST(Monitor, ClosedConnection_IsNoLongerCounted) {
   EXPECT_EQ(client.node.shared.statistics.monitors.size(), 0u);
 }
 
+// The node decides by itself below kv::kRealMaxmemoryMin. Above it, the replicas do.
 TEST(MaxMemory, Exceeded_WritesThatMayNeedMoreAreRefused) {
   Client client;
-  EXPECT_EQ(client.call({"CONFIG", "SET", "maxmemory", "1mb"}), "+OK\r\n");
+  EXPECT_EQ(client.call({"CONFIG", "SET", "maxmemory", "1m"}), "+OK\r\n");
   EXPECT_EQ(client.call({"CONFIG", "GET", "maxmemory"}),
-            "*2\r\n$9\r\nmaxmemory\r\n$7\r\n1048576\r\n");
+            "*2\r\n$9\r\nmaxmemory\r\n$7\r\n1000000\r\n");
   for (const char* write : {"SET a 1\r\n", "APPEND a 1\r\n", "ONCE 1 1 SET a 1\r\n"}) {
     EXPECT_EQ(client.send(write), "-OOM command not allowed when used memory > 'maxmemory'.\r\n");
   }
@@ -320,7 +321,7 @@ TEST(MaxMemory, Exceeded_WritesThatMayNeedMoreAreRefused) {
 
 TEST(MaxMemory, ExceededDuringATransaction_ExecFails) {
   Client client;
-  client.call({"CONFIG", "SET", "maxmemory", "1mb"});
+  client.call({"CONFIG", "SET", "maxmemory", "1m"});
   EXPECT_THAT(client.send("MULTI\r\nSET a 1\r\n"), HasSubstr("-OOM command not allowed"));
   client.node.memory = 1'000'000;
   EXPECT_EQ(client.send("EXEC\r\n"),

@@ -10,6 +10,7 @@ namespace {
 // it, which is how the tests observe a match.
 std::string kill_myself(const std::string& filter) {
   frontend::Client client;
+  client.node.lose_peers();
   client.connection->set_local_address("node:1");
   client.send(
       "CLIENT SETNAME me\r\nCLIENT SETINFO lib-name lib\r\nCLIENT SETINFO lib-ver 1\r\n"

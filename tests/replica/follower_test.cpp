@@ -20,13 +20,14 @@ class Follower : public testing::Test {
  protected:
   Follower() { start(); }
 
-  // Starts the node, again if need be, with the leader's no-op entry on its disk and applied.
+  // Starts the node, again if need be, with the first entry on its disk and applied.
   void start() {
     Config config;
     config.raft.id = kThisNode;
     config.raft.voters = {kItsLeader, kThisNode, NodeId(3)};
-    const raft::Restored disk{.hard_state = {kItsTerm, NodeId()},
-                              .entries = {{kItsTerm, raft::EntryKind::kNoop, Payload()}}};
+    const raft::Restored disk{
+        .hard_state = {kItsTerm, NodeId()},
+        .entries = {{kItsTerm, raft::EntryKind::kCommand, Payload(first_entry())}}};
     node.emplace(config, disk, ++nonce, now);
     receive(raft::AppendRequest{
         .term = kItsTerm, .prev_index = Index(1), .prev_term = kItsTerm, .commit = Index(1)});

@@ -28,10 +28,14 @@ class Leader : public testing::Test {
   void finish_disk(const Output& output) {
     for (const raft::Persist& batch : output.persist) node->persisted(now, batch.ticket);
   }
-  // Opens the node's epoch, so that the next entries are writes. Returns the last index.
+  // Raises the rules and opens the node's epoch, so that the next entries are writes. Returns the
+  // last index.
   Index lead() {
-    finish_disk(node->take_output(now));
-    receive(2, raft::AppendResponse{.term = Term(1), .accepted = true, .match = Index(2)});
+    for (const Index last : {Index(2), Index(3)}) {
+      finish_disk(node->take_output(now));
+      finish_disk(node->take_output(now));
+      receive(2, raft::AppendResponse{.term = Term(1), .accepted = true, .match = last});
+    }
     node->take_output(now);
     return node->status().last_index;
   }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/version.hpp"
 #include "replica/replica.hpp"
 
 namespace holdfast::replica {
@@ -23,12 +24,25 @@ class IgnoredEvents final : public kv::ApplyEvents {
   void opened(NodeId, std::uint64_t, Index) override {}
 };
 
-// A received snapshot of the state after these entries; the first one has index 1.
+// The payload of a cluster's first entry, after which its nodes serve.
+inline std::string first_entry() {
+  std::string payload;
+  Writer writer(payload);
+  kv::put_entry_header({}, writer);
+  kv::put_batch(kv::RaiseRules{kOldestServedRules}, writer);
+  return payload;
+}
+
+// A received snapshot of the state after these entries. The first one has index 1, and stands for
+// first_entry().
 inline result::LoadedSnapshot snapshot_of(const std::vector<std::string>& batches, Term term) {
   IgnoredEvents events;
   kv::StateMachine state;
   Index index;
-  for (const std::string& batch : batches) state.apply(++index, batch, events);
+  for (const std::string& batch : batches) {
+    const std::string payload = index ? batch : first_entry();
+    state.apply(++index, payload, events);
+  }
   const raft::Position last{index, term};
   return {.id = {.last = last, .number = 7, .bytes = 100},
           .meta = {.last = last, .membership = {}},

@@ -49,8 +49,9 @@ class SnapshotArrives : public testing::Test {
     Config config;
     config.raft.id = kSelf;
     config.raft.voters = {kLeader, kSelf, kOther};
-    const raft::Restored disk{.hard_state = {kTerm, NodeId()},
-                              .entries = {{kTerm, raft::EntryKind::kNoop, Payload()}}};
+    const raft::Restored disk{
+        .hard_state = {kTerm, NodeId()},
+        .entries = {{kTerm, raft::EntryKind::kCommand, Payload(first_entry())}}};
     node.emplace(config, disk, kNonce, now);
     append_entry(Index(2), opening(kNonce));
     write();

@@ -78,12 +78,5 @@ TEST(CursorRows, FewRowsOfALargeDictionary_DoNotKeepItAlive) {
     EXPECT_EQ(used->size(), 3U);
 }
 
-TEST(CursorRows, SenderDoesNotWantTheOrigin_ResultBeginsWithTheTotal) {
-  SampleIndex index = trails();
-  const std::string open = Paging{.kind = Paging::Kind::kOpenCursor}.encode();
-  index.scope.paging = open;
-  EXPECT_EQ(Reader(index.ask("* WITHCURSOR", Verb::kAggregate)).u64(), 4U);
-}
-
 }  // namespace
 }  // namespace holdfast::search

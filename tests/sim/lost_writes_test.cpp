@@ -48,7 +48,9 @@ TEST_P(LostWrites, NodeThatStoppedOrCrashed_SetsThemAside) {
   if (has_bit(0)) std::swap(witness, others[0]);
   const auto earlier = cluster.process(others[0]).disk().clone();
   stop(others[1]);
-  for (int n = 0; n < 5; ++n) must(witness, {"INCR", "lost"});
+  // The next leader may reuse a term, and writes either fewer or more entries than these. With
+  // equally many, the logs would look alike; see docs/internals/put-back.md.
+  for (int n = 0; n < 10; ++n) must(witness, {"INCR", "lost"});
   if (has_bit(1)) must(witness, {"RAFT", "SNAPSHOT"});
   if (has_bit(4)) {
     cluster.crash(witness, true);

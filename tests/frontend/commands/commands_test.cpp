@@ -205,6 +205,7 @@ TEST(ClientMaintNotifications, InvalidOptions_AreRefused) {
 
 TEST(ClientKill, OwnConnection_ClosesAfterTheReply) {
   Client client;
+  client.node.lose_peers();
   EXPECT_EQ(client.call({"CLIENT", "KILL", "ID", "5"}), ":0\r\n") << "SKIPME is the default";
   EXPECT_EQ(client.call({"CLIENT", "KILL", "ID", "7"}), ":1\r\n");
   EXPECT_EQ(client.node.kills, 1u);
@@ -352,13 +353,18 @@ TEST(Config, OptionWithoutEffect_AcceptsAndShowsEveryValidValue) {
 }
 
 // The operator would count on the other value.
+TEST(Config, NoEvictionInATransaction_NeedsNoLogIfItChangesNothing) {
+  Client client;
+  EXPECT_EQ(client.send("MULTI\r\nCONFIG SET maxmemory-policy noeviction\r\nEXEC\r\n"),
+            "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
+  EXPECT_THAT(client.send("MULTI\r\nCONFIG SET maxmemory-policy allkeys-lru\r\nEXEC\r\n"),
+              HasSubstr("not allowed inside a transaction"));
+}
+
 TEST(Config, FixedOption_AcceptsOnlyItsCurrentValue) {
   Client client;
   EXPECT_EQ(client.call({"CONFIG", "GET", "append*"}),
             "*4\r\n$11\r\nappendfsync\r\n$6\r\nalways\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
-  EXPECT_EQ(client.call({"CONFIG", "SET", "maxmemory-policy", "noeviction"}), "+OK\r\n");
-  EXPECT_THAT(client.call({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"}),
-              StartsWith("-ERR CONFIG SET failed"));
   EXPECT_THAT(client.call({"CONFIG", "SET", "min-replicas-to-write", "2"}),
               StartsWith("-ERR CONFIG SET failed"));
   EXPECT_THAT(client.call({"CONFIG", "SET", "nonsense", "1"}), StartsWith("-ERR Unknown option"));
