@@ -147,10 +147,10 @@ TEST_F(Leader, Commit_IsSentAtOnceOnlyToWaitingFollowers) {
 // Kills: the resend timer also runs for writes in the leader's own log, and the event loop spins
 // while the disks of a majority are slow.
 TEST_F(Leader, WriteThatIsNotCommittedForLong_WaitsWithoutADeadlineInThePast) {
-  lead();
+  const Index before = lead();
   write();
   finish_disk(node->take_output(now));
-  ASSERT_EQ(node->status().last_index, Index(3));
+  ASSERT_EQ(node->status().last_index, before.next());
   for (int i = 0; i < 10; ++i) {
     now += milliseconds(200);
     receive(2, raft::HeartbeatResponse{.term = Term(1)});

@@ -123,6 +123,13 @@ class Table:
         entry.start()
         assert "edit the file" in entry.node.ask("CONFIG", "REWRITE")
 
+    def test_PolicyInATransaction_IsAcceptedOnlyIfItChangesNothing(self, shape):
+        def in_transaction(policy):
+            return shape.connect().do_all(["MULTI", f"CONFIG SET maxmemory-policy {policy}", "EXEC"])[-1][0]
+
+        assert in_transaction("noeviction") == "OK"
+        assert "not allowed inside a transaction" in in_transaction("allkeys-lru")
+
     def test_EverySettingOfRedis_IsShownOrListedAsLeftOut(self, shape):
         with Redis(program=os.environ.get("REDIS_SERVER", "redis-server")) as other:
             theirs = set(other.redis().config_get("*"))

@@ -353,14 +353,6 @@ TEST(Config, OptionWithoutEffect_AcceptsAndShowsEveryValidValue) {
 }
 
 // The operator would count on the other value.
-TEST(Config, NoEvictionInATransaction_NeedsNoLogIfItChangesNothing) {
-  Client client;
-  EXPECT_EQ(client.send("MULTI\r\nCONFIG SET maxmemory-policy noeviction\r\nEXEC\r\n"),
-            "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
-  EXPECT_THAT(client.send("MULTI\r\nCONFIG SET maxmemory-policy allkeys-lru\r\nEXEC\r\n"),
-              HasSubstr("not allowed inside a transaction"));
-}
-
 TEST(Config, FixedOption_AcceptsOnlyItsCurrentValue) {
   Client client;
   EXPECT_EQ(client.call({"CONFIG", "GET", "append*"}),
