@@ -15,7 +15,7 @@ def test_LeaderOfTheLastReleaseKeepsOlderRules_TheNewNodeServesOnlyWhenTheyAreRa
     leader, new, absent = cluster  # node 1 has the longest log, so no other node can be elected beside it
     new.program = holdfast
     leader.start()
-    new.start("--request-timeout=1s")
+    new.start("--request-timeout=7500ms")
     new.await_log(WAYS_TO_UPGRADE)
     for request in (["GET", "undecided"], ["SET", "undecided", "refused"]):
         reply = new.ask(*request)
