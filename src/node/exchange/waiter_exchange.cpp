@@ -71,6 +71,7 @@ void WaiterExchange::pass_on_announcements() {
   }
   const wire::Waiters announcement{false, Payload(std::move(bytes))};
   std::vector<replica::Outgoing> messages;
+  messages.reserve(informed_.size());
   for (const NodeId peer : informed_)
     messages.push_back({peer, wire::Report{.waiters = announcement}});
   if (!messages.empty()) node_.environment.send(std::move(messages));

@@ -160,6 +160,7 @@ void PutBackWatch::counts_stored(const std::string& error) {
   if (has_failed_) return;
   stored_ = std::move(written);
   std::vector<replica::Outgoing> messages;
+  messages.reserve(stored_.peers.size());
   for (const auto& [id, peer] : stored_.peers)
     messages.push_back({id, wire::Report{.count = wire::Count{stored_.directory, peer.own}}});
   node_.send_later(std::move(messages));
