@@ -6,6 +6,7 @@
 #include <fstream>
 #include <functional>
 
+#include "base/version.hpp"
 #include "commands/planted_bugs.hpp"
 #include "paths.hpp"
 #include "scenarios/scenario.hpp"
@@ -308,6 +309,7 @@ TEST(PlantedRoutingDropped, BreaksThePromisesOfThreeWorkloads) {
   const auto is_found = [](std::string_view workload, std::string_view complaint) {
     for (std::uint64_t seed = 1; seed <= 800; ++seed) {
       Plan plan = plan_of_seed(seed, workload, 2);
+      plan.replica.rules = kOldestServedRules;  // under newer ones, the leader drops late batches
       plan.begins_old = false;
       plan.faults.clear();
       plan.nodes = 3;
