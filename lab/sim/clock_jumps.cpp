@@ -63,13 +63,17 @@ class ClockJumps {
     for (const NodeId node : nodes) cluster.process(node).set_wall_clock_ahead(ahead);
   }
 
-  // Returns all nodes but a random minority of the voters.
+  // Returns all nodes but a random minority of the voters. A voter that is down tells nobody its
+  // time, so it counts as a part of that minority.
   std::vector<NodeId> majority_of(Cluster& cluster) {
     std::vector<NodeId> nodes = cluster.nodes();
     std::vector<NodeId> voters = nodes;
     std::erase_if(voters, [&](NodeId node) { return !cluster.membership().is_voter(node); });
+    const std::size_t minority = (voters.size() - 1) / 2;
+    const std::size_t down =
+        std::erase_if(voters, [&](NodeId node) { return !cluster.is_up(node); });
     rng_.shuffle(voters);
-    voters.resize(rng_.between(0, (voters.size() - 1) / 2));
+    voters.resize(rng_.between(0, minority - std::min(minority, down)));
     for (const NodeId spared : voters) std::erase(nodes, spared);
     return nodes;
   }
