@@ -4,6 +4,7 @@ import pytest
 
 from harness import Store
 from harness.marks import shapeless
+from releases.stored import serve
 from upgrade import earlier
 from upgrade.versions import WAYS_TO_UPGRADE, await_newest_rules, may_build, program_of, restart, rules
 
@@ -53,7 +54,7 @@ def test_all_at_once_but_one_node_is_missing_so_a_quorum_raises_the_rules(store,
     missing.start()
     assert "too old for its cluster" in missing.finish(code=1)
     missing.program = holdfast
-    missing.start()
+    serve(missing)
     await_newest_rules(store.nodes)
     expect_keys(store, store.nodes)
 
