@@ -50,7 +50,9 @@ struct Host {
   LinkFailures link_failures = {};
   std::optional<Busy> busy = {};
   std::uint64_t machine_id = 0;    // equal for nodes that compete for the same memory
-  std::uint64_t folder_bytes = 0;  // disk space used by the log and the snapshots
+  std::uint64_t folder_bytes = 0;  // disk space used by the log, the snapshots and the cold files
+  // They could use this much if no other program used the disk. It never falls while a node runs.
+  std::uint64_t folder_bytes_max = 0;
 };
 
 }  // namespace holdfast::health

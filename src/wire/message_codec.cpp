@@ -117,6 +117,8 @@ void for_each_tagged(auto& m, const auto& visit) {
   visit(53, m.opponents);
   visit(54, m.state);
   visit(55, m.abstains);
+  visit(56, m.disk_room_bytes);
+  visit(57, m.cold_pressure);
 }
 // In a frame, the fields have only the length and the checksum of each Payload. Its bytes follow
 // them; see Frame.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/store/allowance.hpp"
 #include "kv/store/load_limit.hpp"
 #include "kv/store/loaded_values.hpp"
 #include "resp/errors.hpp"
@@ -46,6 +47,7 @@ void load_each_needed(const Command& command, const Databases& databases, const 
   bool has_trimmed = false;
   for_each_needed(command, keyspace, feeds, args, [&](const Entry& entry, Use use) {
     LoadLimit::count(keyspace, entry, command.is_write());
+    Allowance::note_use(keyspace, entry);
     databases.count_lookup();
     if (!entry.is_cold()) return;
     LoadedValues& values = entry.cold().place.file()->loaded_values();

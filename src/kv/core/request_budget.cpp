@@ -83,7 +83,7 @@ Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
       break;
     case Limit::kDisk:
       cause = kOutOfDiskCause;
-      remedy = kOutOfDiskRemedy;
+      remedy = error_;
       break;
     case Limit::kLoad:
       cause = it + " uses more than " + std::to_string(growth_.budget().request_bytes_max) +

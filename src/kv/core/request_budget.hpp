@@ -74,6 +74,7 @@ class RequestBudget {
     if (!reached_) error_ = error;
     stop(Limit::kOfCommand);
   }
+  void set_disk_remedy(std::string remedy) { error_ = std::move(remedy); }  // for Limit::kDisk
   std::optional<Limit> reached() const { return reached_; }
   Reply refusal(Limit limit, bool is_transaction) const;
 

@@ -136,6 +136,11 @@ inline constexpr Feature kImportInsert{10};       // IMPORT INSERT
 inline constexpr Feature kWorkerReserve{10};      // the writes that workers need may exceed maxmemory
 inline constexpr Feature kPassingValues{10};      // with tiering, a script may read many values one by one
 inline constexpr Feature kHolds{10};              // a popped element is held until its reply is sent
+// Only the voters' disks limit tiered data, and the files of other programs only at a quorum.
+inline constexpr Feature kQuorumRoom{10};
+inline constexpr Feature kEntryAllowance{10};     // with tiering, a batch ends early if its entry rewrites too much
+inline constexpr Feature kRecordBytes{10};        // the room on disk counts the bytes of the values' records
+inline constexpr Feature kIndexedTypes{10};       // an index keeps only its own type of keys in memory
 }  // namespace feature
 // clang-format on
 

@@ -14,6 +14,7 @@
 #include "kv/state/eviction.hpp"
 #include "kv/state/script_guard.hpp"
 #include "kv/state/sessions.hpp"
+#include "kv/store/allowance.hpp"
 #include "kv/store/feed_writer.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 
@@ -105,8 +106,10 @@ struct State {
     std::uint64_t draws = 0;         // see Execution
     std::uint32_t command = 0;       // the next one of the batch
     std::size_t command_offset = 0;  // in CommandBatch::commands
+    bool has_executed = false;       // a request of the batch
   };
   std::optional<Pause> pause;
+  Allowance allowance;  // of the entry
   Halt halt = Halt::kNone;
   bool entry_is_of_first_release = false;  // see kv/compat/first_release.hpp
   Index index_before;                      // of the entry before it

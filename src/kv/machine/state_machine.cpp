@@ -49,6 +49,19 @@ MemoryBudget tiered(MemoryBudget budget) {
   return budget;
 }
 
+// Scripts can hide cold values from their source node only if the data is too large for the memory.
+Allowance::Limits allowance_for(const State& state) {
+  constexpr std::uint64_t kLeastBytes = 64 << 10;
+  const Databases& databases = state.databases;
+  if (!databases.tiering().is_on || !has(state.rules, feature::kEntryAllowance)) return {};
+  const std::uint64_t memory = databases.tiering().memory_bytes_min();
+  if (memory == 0) return {};
+  const std::uint64_t disk =
+      databases.disk_bytes_max() == 0 ? UINT64_MAX : databases.disk_bytes_max();
+  return {.written_bytes = std::max(std::min(memory / 8, disk / 32), kLeastBytes),
+          .counts_hidden = databases.footprint() > memory / 2};
+}
+
 }  // namespace
 
 Reply State::execute(const CommandBatch& batch, const Call& call, Execution& execution) {
@@ -174,6 +187,8 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .testimonies = &testimonies,
                       .pop_counts = &pop_counts};
   events.batch_begins(batch.source);
+  const Allowance::Scope counted(allowance);
+  bool has_executed = from.has_executed;
   Reader in(batch.commands.substr(from.command_offset));
   for (std::uint32_t i = from.command; i < batch.count; ++i) {
     if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
@@ -182,15 +197,21 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
     get_command(in, args);
     CHECK(in.ok());
     if (batch.first_seq + i < source.next_seq) continue;
+    if (has_executed && allowance.is_used_up())
+      return events.cut_short(batch.source, batch.epoch, source.next_seq);
     const std::uint64_t revision = databases.revision();
     const std::uint64_t expiries = databases.expiries();
     const Call call = parse_logged_call(args);
     const bool may_go_on = work_done < work_end && !events.wants_pause_before(call);
     if (may_go_on) events.executing();
     if (!may_go_on || !try_execute(batch, call, execution, source.next_seq)) {
-      pause = {.draws = execution.draws, .command = i, .command_offset = offset};
+      pause = {.draws = execution.draws,
+               .command = i,
+               .command_offset = offset,
+               .has_executed = has_executed};
       return;
     }
+    has_executed = true;
     ++source.next_seq;
     if (databases.revision() != revision) {
       ++changes;
@@ -208,6 +229,7 @@ void State::apply(std::string_view payload, ApplyEvents& events, std::uint64_t w
     CHECK_MSG(header.has_value(), "malformed entry header");
     entry_is_of_first_release = is_of_first_release(payload);
     advance(*header);
+    allowance.begin_entry(allowance_for(*this));
   }
   while (!in.at_end()) {
     const std::size_t offset = payload.size() - in.remaining();
@@ -280,6 +302,8 @@ void State::apply(const RaiseRules& batch, ApplyEvents&) {
       has(batch.version, feature::kWatchOfMissingKeys)) {
     for (Keyspace& keyspace : databases.activate_all()) keyspace.numbering().forget_removed_keys();
   }
+  if (!has(rules, feature::kQuorumRoom) && has(batch.version, feature::kQuorumRoom))
+    keep_room_of_old_rules(databases, rules, batch.version);
   rules = std::max(rules, batch.version);
   scripts.set_rules(rules);
   libraries.set_rules(rules);
@@ -297,7 +321,7 @@ void State::apply(const Renumber& batch, ApplyEvents&) {
   if (std::exchange(renumbered_cluster, batch.cluster) == batch.cluster) return;
   declarations.begin_restored_cluster(rules);
   shards.forget_nodes();
-  databases.set_tiering({.is_on = databases.tiering().is_on});
+  set_tiering_without_rooms(databases, databases.tiering().is_on, rules);
   std::uint64_t floor = std::max(floor_at(batch.cluster_ms), databases.revision_floor());
   std::uint64_t session_floor = floor;
   if (has(rules, feature::kShortNumbers) && batch.cluster % kShortNumbersIdFactor == 0) {
@@ -412,6 +436,9 @@ bool StateMachine::is_inside_entry() const {
 }
 std::size_t StateMachine::position_in_entry() const {
   return state_->pause ? state_->pause->batch_offset + state_->pause->command_offset : 0;
+}
+std::uint64_t StateMachine::hidden_work_in_entry() const {
+  return state_->allowance.hidden_work();
 }
 Halt StateMachine::halt() const {
   return state_->halt;

@@ -22,6 +22,7 @@
 #include "kv/store/apply_events.hpp"
 #include "kv/store/key_tables.hpp"
 #include "kv/store/keyspace_snapshot.hpp"
+#include "kv/store/rooms.hpp"
 #include "kv/store/session.hpp"
 
 namespace holdfast::kv {
@@ -96,7 +97,8 @@ class StateMachine {
                            absl::FunctionRef<void(const Entry&)> visit) const;
   // Loads these values. Returns false if one can't be read.
   bool can_read_values_of(const Call& call, std::uint64_t bytes_max) const;
-  std::uint64_t take_value_lookups();  // see Databases::count_lookup()
+  std::uint64_t hidden_work_in_entry() const;  // see Allowance
+  std::uint64_t take_value_lookups();          // see Databases::count_lookup()
 
   // Answers a command that does not write. Returns an error reply if the command is unknown or has
   // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in
@@ -175,8 +177,9 @@ class StateMachine {
   std::uint64_t memory() const;
   const Tiering& tiering() const;
   ColdTotals cold_totals() const;
-  // The footprint of the keys with all their values. Tiering::disk_bytes_max() limits it.
+  // The bytes that all data takes on a disk, and their limit; see Tiering::disk_bytes_max().
   std::uint64_t footprint_on_disk() const;
+  std::uint64_t disk_bytes_max() const;
   Cooler& cooler();  // valid as long as eviction()
   // Does a step of a walk through all keys, and returns true at its end. During a snapshot it does
   // nothing.

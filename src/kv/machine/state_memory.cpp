@@ -24,12 +24,16 @@ const Tiering& StateMachine::tiering() const {
   return state_->databases.tiering();
 }
 
+std::uint64_t StateMachine::disk_bytes_max() const {
+  return state_->databases.disk_bytes_max();
+}
+
 ColdTotals StateMachine::cold_totals() const {
   return state_->databases.cold();
 }
 
 std::uint64_t StateMachine::footprint_on_disk() const {
-  return state_->databases.footprint();
+  return state_->databases.disk_bytes(state_->rules);
 }
 
 Cooler& StateMachine::cooler() {

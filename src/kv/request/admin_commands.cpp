@@ -110,21 +110,33 @@ Reply do_set_members(Execution& execution, Args args) {
   });
 }
 
-// |room NODE MEMORY DISK LEADS MEMBERS records a node's MemberRoom. MEMBERS are the ids that the
-// node knows. That list may be outdated, so members that it lacks are removed only if the node is
-// the leader (LEADS is 1).
+// |room NODE MEMORY DISK LEADS MEMBERS [SHARED-DISK VOTERS] records a node's MemberRoom. MEMBERS and
+// VOTERS are the ids that the node knows. Those lists may be outdated, so they replace earlier ones
+// only if the node is the leader (LEADS is 1). The last two arguments need feature::kQuorumRoom.
 Reply do_set_room(Execution& execution, Args args) {
+  const bool has_voters = args.size() == 8 && has(execution.rules, feature::kQuorumRoom);
   const auto node = parse_unsigned<std::uint64_t>(args[1]);
   const auto memory = parse_unsigned<std::uint64_t>(args[2]);
   const auto disk = parse_unsigned<std::uint64_t>(args[3]);
+  const auto shared_disk = parse_unsigned<std::uint64_t>(has_voters ? args[6] : "0");
+  const bool leads = args[4] == "1";
   const std::set<NodeId> members = parse_member_ids(args[5]);
-  if (!node || !memory || !disk || members.empty()) return syntax_error();
+  std::set<NodeId> voters = parse_member_ids(args[has_voters ? 7 : 5]);
+  if (!node || !memory || !disk || !shared_disk || voters.empty() ||
+      !std::ranges::includes(members, voters) || (args.size() > 6 && !has_voters))
+    return syntax_error();
   Tiering tiering = execution.databases.tiering();
   if (!tiering.is_on) return Reply::ok();
-  tiering.members[NodeId(*node)] = MemberRoom{*memory, *disk};
+  const std::uint64_t data_bytes = execution.databases.disk_bytes(execution.rules);
+  if (has_voters && (leads || tiering.voters.empty()))
+    tiering.set_voters(std::move(voters), data_bytes);
+  tiering.members[NodeId(*node)] = MemberRoom{*memory, *disk, *shared_disk};
   for (const NodeId id : members) tiering.members.try_emplace(id);
-  if (args[4] == "1")
+  if (leads) {
     std::erase_if(tiering.members, [&](const auto& one) { return !members.contains(one.first); });
+    std::erase_if(tiering.voters, [&](NodeId id) { return !members.contains(id); });
+  }
+  tiering.disk_floor = tiering.settled_floor(data_bytes);
   execution.databases.set_tiering(std::move(tiering));
   return Reply::ok();
 }
@@ -253,7 +265,7 @@ constexpr Command kAdminCommands[] = {
      .run = do_set_subscribers, .feature = feature::kSubscriberCounts},
     {.name = kSetRunDuration, .arity = 3, .flags = flag::kAlone | kFrees,
      .run = do_set_run_duration, .feature = feature::kMeasuredThrottle},
-    {.name = kSetRoom, .arity = 6, .flags = flag::kAlone | kFrees, .run = do_set_room,
+    {.name = kSetRoom, .arity = -6, .flags = flag::kAlone | kFrees, .run = do_set_room,
      .feature = feature::kTiering},
 };
 // clang-format on

@@ -16,6 +16,7 @@
 #include "kv/request/executor.hpp"
 #include "kv/request/script_replies.hpp"
 #include "kv/request/write_effect.hpp"
+#include "kv/store/allowance.hpp"
 #include "kv/store/feed_writer.hpp"
 #include "kv/store/load_limit.hpp"
 #include "resp/errors.hpp"
@@ -50,6 +51,7 @@ Reply call_handler(const Command& command, Execution& execution, Args args) {
                         },
                         [&](WriteHandler handler) { return handler(execution, args); },
                         [&](ScriptHandler handler) {
+                          const Allowance::Script running(command, args);
                           return handler(reading_of(execution, next_context(command, execution)),
                                          &execution, args);
                         },
@@ -67,6 +69,15 @@ Reply too_much_work(const Command& command) {
 
 bool is_disk_fuller(const Execution& execution) {
   return fill_of(execution) > footprint_of(execution);
+}
+
+std::string disk_remedy(const Execution& execution) {
+  if (!has(execution.rules, feature::kQuorumRoom)) return std::string(kOutOfDiskRemedy);
+  const DiskLimit limit = execution.databases.tiering().limit_of_disks();
+  const std::string disk = "the disk of node " + std::to_string(limit.node.value());
+  return (limit.is_shared ? "Delete keys, or delete the other files on "
+                          : "Delete keys, or enlarge ") +
+         disk + "; see tiered_data_bytes_max in INFO";
 }
 
 MemoryGrowth growth_from_now(const Execution& execution) {
@@ -173,7 +184,10 @@ Reply execute_with_budget(const Command& command, Execution& execution, Args arg
   if (auto limit = budget.reached()) {
     if (limit == Limit::kUnreadable) throw UnreadableValue();
     execution.is_refused_for_memory = limit == Limit::kMemory;
-    if (execution.is_refused_for_memory && is_disk_fuller(execution)) limit = Limit::kDisk;
+    if (execution.is_refused_for_memory && is_disk_fuller(execution)) {
+      limit = Limit::kDisk;
+      budget.set_disk_remedy(disk_remedy(execution));
+    }
     execution.journal.undo();
     execution.audited_calls.note_undo();
     return budget.refusal(*limit, !is_script(command));
@@ -343,16 +357,17 @@ std::uint64_t fill_of(const Execution& execution) {
   const std::uint64_t footprint = footprint_of(execution);
   if (!execution.memory.is_tiered) return footprint;
   const Databases& databases = execution.databases;
-  const std::uint64_t disk_bytes_max = databases.tiering().disk_bytes_max();
+  const std::uint64_t disk_bytes_max = databases.disk_bytes_max();
   if (disk_bytes_max == 0) return footprint;
-  const std::uint64_t shifted = execution.memory.footprint_max + databases.footprint();
+  const std::uint64_t shifted =
+      execution.memory.footprint_max + databases.disk_bytes(execution.rules);
   return std::max(footprint, shifted - std::min(shifted, disk_bytes_max));
 }
 
 Reply out_of_room(const Execution& execution) {
   if (!is_disk_fuller(execution)) return out_of_memory();
   return Reply::error(resp::ErrorCode::kOutOfMemory,
-                      {std::string(kOutOfDiskCause) + " " + std::string(kOutOfDiskRemedy)});
+                      {std::string(kOutOfDiskCause) + " " + disk_remedy(execution)});
 }
 
 Reply execute(const Command& command, Execution& execution, Args args) {

@@ -66,7 +66,25 @@ std::optional<std::string> why_tiering_must_stay(const Execution& execution) {
 void follow_tiering_setting(Execution& execution) {
   const bool is_wanted = execution.request_limits.tiers_data;
   if (is_wanted || !why_tiering_must_stay(execution))
-    execution.databases.set_tiering({.is_on = is_wanted});
+    set_tiering_without_rooms(execution.databases, is_wanted, execution.rules);
+}
+
+void set_tiering_without_rooms(Databases& databases, bool is_on, std::uint32_t rules) {
+  databases.set_tiering({.is_on = is_on});
+  if (!is_on || !has(rules, feature::kQuorumRoom)) return;
+  Tiering tiering = databases.tiering();
+  tiering.disk_floor = tiering.disk_bytes_needed(databases.disk_bytes(rules));
+  databases.set_tiering(std::move(tiering));
+}
+
+void keep_room_of_old_rules(Databases& databases, std::uint32_t old_rules, std::uint32_t rules) {
+  Tiering tiering = databases.tiering();
+  const std::uint64_t old_bytes = databases.disk_bytes(old_rules);
+  if (!tiering.is_on || old_bytes == 0) return;
+  __extension__ using Wide = unsigned __int128;
+  const Wide scaled = Wide{tiering.disk_bytes_needed(old_bytes)} * databases.disk_bytes(rules);
+  tiering.disk_floor = static_cast<std::uint64_t>(scaled / old_bytes) + 1;
+  databases.set_tiering(std::move(tiering));
 }
 
 std::size_t compiler_bytes_max(const Execution* execution) {

@@ -26,6 +26,10 @@ std::optional<std::string> why_tiering_must_stay(const Execution& execution);
 // Puts the setting data-tiering into effect. A shard that has copied `no` from the home shard keeps
 // tiering until its own data fits.
 void follow_tiering_setting(Execution& execution);
+// Forgets the members' rooms. The data that is there keeps its room; see Tiering::disk_floor.
+void set_tiering_without_rooms(Databases& databases, bool is_on, std::uint32_t rules);
+// Newer rules count the data differently. This keeps the share of the room that the data takes.
+void keep_room_of_old_rules(Databases& databases, std::uint32_t old_rules, std::uint32_t rules);
 
 // The limit for the memory of Lua while it compiles a script or loads a library.
 std::size_t compiler_bytes_max(const Execution* execution);  // `execution` is null for a read

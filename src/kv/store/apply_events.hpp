@@ -35,6 +35,8 @@ class ApplyEvents {
   // A batch was not applied because earlier commands are missing. `expected` is the sequence number
   // that must come next from this source node.
   virtual void gap(NodeId source, Index epoch, std::uint64_t expected) = 0;
+  // The entry's Allowance has ended a batch before the command with this sequence number.
+  virtual void cut_short(NodeId /*source*/, Index /*epoch*/, std::uint64_t /*next_seq*/) {}
   // `nonce` is that of the OpenEpoch batch.
   virtual void opened(NodeId source, std::uint64_t nonce, Index epoch) = 0;
 

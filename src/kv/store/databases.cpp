@@ -161,6 +161,7 @@ void Databases::set_indexes(IndexDefinitions indexes) {
 
 void Databases::set_tiering(Tiering tiering) {
   const bool was_on = std::exchange(tiering_, std::move(tiering)).is_on;
+  disk_bytes_max_ = tiering_.disk_bytes_max();
   if (was_on != tiering_.is_on) follow_cold_rules();
 }
 

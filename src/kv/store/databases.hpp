@@ -14,6 +14,7 @@
 #include "kv/core/call.hpp"
 #include "kv/store/index_definitions.hpp"
 #include "kv/store/keyspace.hpp"
+#include "kv/store/rooms.hpp"
 
 namespace holdfast::kv {
 
@@ -71,6 +72,7 @@ class Databases {
   Holds& holds() { return *holds_; }
   const Holds& holds() const { return *holds_; }
   const Tiering& tiering() const { return tiering_; }
+  std::uint64_t disk_bytes_max() const { return disk_bytes_max_; }  // that of tiering()
   // Visits all keys if that turns tiering on or off. With tiering, set_indexes() and swap() also
   // visit those of a database whose indexed prefixes change.
   void set_tiering(Tiering tiering);
@@ -99,6 +101,8 @@ class Databases {
   std::size_t bytes() const { return sum_of(&Sums::bytes, &Keyspace::bytes); }
   std::uint64_t footprint() const { return sum_of(&Sums::footprint, &Keyspace::footprint); }
   std::uint64_t memory() const { return sum_of(&Sums::memory, &Keyspace::memory); }
+  // The bytes that all keys and values take in cold files and snapshots, equal on all replicas.
+  std::uint64_t disk_bytes(std::uint32_t /*rules*/) const { return footprint(); }
   // The part of the footprint that must stay in memory.
   std::uint64_t pinned_footprint() const {
     return footprint() - (tiering_.is_on ? cold().covered_weight : 0);
@@ -178,6 +182,7 @@ class Databases {
   IndexDefinitions indexes_;
   std::optional<IndexDefinitions> indexes_before_;  // their first change in the current step
   Tiering tiering_;
+  std::uint64_t disk_bytes_max_ = 0;
   std::shared_ptr<const ColdRule::Names> feed_streams_ = std::make_shared<ColdRule::Names>();
   mutable std::uint64_t lookups_ = 0;
   bool is_in_step_ = false;

@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/work_meter.hpp"
+#include "kv/store/allowance.hpp"
 #include "kv/store/key_scan.hpp"
 
 namespace holdfast::kv {
@@ -106,6 +107,7 @@ const EntryHandle& Keyspace::insert(const Location& location, EntryHandle entry)
   report(EventClass::kNew, "new", entry->key());
   journal_.before_insert(entry->key());
   entry->set_revision(revisions_.next());
+  Allowance::note_write(*this, *entry);
   return stored_.attach(location, std::move(entry));
 }
 
@@ -122,6 +124,7 @@ void Keyspace::set(std::string_view key, std::string_view value, std::uint64_t e
     entry.discard_large(garbage());
     entry.assign(value, expires_ms);
   });
+  Allowance::note_write(*this, *entry);
 }
 
 void Keyspace::put(EntryHandle entry) {
@@ -137,6 +140,7 @@ void Keyspace::put(EntryHandle entry) {
     entry->done_snapshot = old->done_snapshot;
     old.swap(entry);
   });
+  Allowance::note_write(*this, *old);
   entry.discard_large(garbage());
 }
 
@@ -153,6 +157,7 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
   const EntryHandle& entry = **location.entry;
   CHECK(entry->type() == type);
   stored_.warm(entry);
+  Allowance::note_write(*this, *entry);
   const bool has_inverse = static_cast<bool>(inverse);
   const bool was_reported = journal_.has_changed(*entry);
   const bool has_changed = stored_.modify(location.slot, entry, [&] {
@@ -166,6 +171,7 @@ void Keyspace::edit(std::string_view key, Type type, absl::FunctionRef<bool(Cont
     return true;
   });
   if (!has_changed) return;
+  Allowance::note_write(*this, *entry);
   if (!was_reported && journal_.is_open()) {
     count_first_change(*this, *entry);
     const std::uint64_t leaf_bytes = row_of(type).leaf_bytes;
@@ -187,6 +193,7 @@ std::size_t Keyspace::append(std::string_view key, std::string_view bytes) {
   change(
       location.slot, entry, [&] { entry.append(bytes, journal_.before_patch(*entry, 0, 0)); },
       kNoBytesOverwritten);
+  Allowance::note_write(*this, *entry);
   return entry->view().size();
 }
 
@@ -202,6 +209,7 @@ std::span<char> Keyspace::edit(std::string_view key, std::size_t size, std::size
       location.slot, entry,
       [&] { bytes = entry.edit(size, journal_.before_patch(*entry, offset, length)); },
       parts.empty() ? std::span(&whole, 1) : parts);
+  Allowance::note_write(*this, *entry);
   return bytes;
 }
 

@@ -84,7 +84,9 @@ using Sources = std::map<NodeId, SourceProgress>;
 //               The last four fields are left out as long as they are empty or zero, from the end:
 //               bytes ShardState
 //               bytes Tiering: u32 number of members, and for each: u64 node,
-//                 u8 whether it has told its room, u64 room in memory, u64 room on disk
+//                 u8 whether it has told its room, u64 room in memory, u64 room on disk.
+//                 Unless they are empty, u64 floor of the limit follows, and for each member:
+//                 u8 whether it votes, u64 room on disk beside other programs' files
 //               u64 offset of the cluster time from Unix time
 //               bytes pops: u32 number of Testimonies, and for each: u64 process, u64 serial,
 //                 u32 number of runs of unsent pops, and for each run: u64 first, u64 last.

@@ -3,12 +3,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 
-#include "base/ids.hpp"
 #include "kv/store/entry.hpp"
 
 namespace holdfast::kv {
@@ -53,32 +50,6 @@ struct ColdRule {
            (hash == nullptr || hash->expiring() == 0);
   }
   bool is_indexed(const Entry& entry) const;
-};
-
-// The footprint that fits into a member's memory, and the weight that fits on its disk. Zero means
-// that there is no limit.
-struct MemberRoom {
-  std::uint64_t memory_bytes = 0;
-  std::uint64_t disk_bytes = 0;
-
-  bool operator==(const MemberRoom&) const = default;
-};
-
-// The replicated state of data tiering. The members write their room to the log, so that the limits
-// also hold for a member that is down.
-struct Tiering {
-  // Returns the smallest limit of a member's disk, or zero if there is none.
-  std::uint64_t disk_bytes_max() const;
-  // Returns a member whose memory is too small for this footprint, or has not told its room yet.
-  std::optional<NodeId> find_member_without(std::uint64_t footprint) const;
-
-  // For snapshots and digests. The bytes are empty while tiering is off.
-  std::string encoded() const;
-  bool restore(std::string_view encoded);  // returns false if the bytes are malformed
-
-  // Follows the setting data-tiering, but stays true until all data fits into memory.
-  bool is_on = false;
-  std::map<NodeId, std::optional<MemberRoom>> members = {};  // empty until one has told its room
 };
 
 }  // namespace holdfast::kv

@@ -198,6 +198,10 @@ struct TieringStatus {
   std::uint64_t damaged_keys = 0;    // the keys that wait for a copy from another node
   std::uint64_t repaired_keys = 0;   // since this node was started
   Index halted_at = {};              // the entry that needs a damaged value; zero if none does
+  std::string cooling_failure = {};  // why values can't be moved to the disk; empty if they can
+  bool is_stalled = false;           // that has filled the memory, so no entry is applied
+  // This node's room as of now, also while tiering is off. The log may have an older one.
+  kv::MemberRoom room = {};
   std::uint64_t data_bytes = 0;      // see kv::StateMachine::footprint_on_disk()
   std::uint64_t data_bytes_max = 0;  // the limit for it; zero if there is none
 };

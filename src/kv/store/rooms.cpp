@@ -1,0 +1,128 @@
+#include "kv/store/rooms.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <ranges>
+#include <utility>
+#include <vector>
+
+#include "base/codec.hpp"
+
+namespace holdfast::kv {
+namespace {
+
+// The inverse of Tiering::eviction_begins_at().
+std::uint64_t limit_that_keeps(std::uint64_t data_bytes) {
+  return data_bytes + data_bytes / 7 + 1;
+}
+
+}  // namespace
+
+DiskLimit Tiering::limit_of_disks() const {
+  DiskLimit limit;
+  std::vector<std::pair<std::uint64_t, NodeId>> shared;
+  for (const auto& [id, room] : members) {
+    if (!votes(id)) continue;
+    const auto [memory_bytes, bytes, shared_bytes] = room.value_or(MemberRoom());
+    if (bytes != 0 && (limit.bytes == 0 || bytes < limit.bytes)) limit = {bytes, id};
+    shared.emplace_back(shared_bytes == 0 ? UINT64_MAX : shared_bytes, id);
+  }
+  if (shared.empty()) return limit;
+  std::ranges::sort(shared, std::greater());
+  const auto [bytes, id] = shared[shared.size() / 2];
+  if (bytes >= limit.bytes) return limit;
+  // A file system needs a little of its disk for itself.
+  return {bytes, id, bytes < members.at(id).value_or(MemberRoom()).disk_bytes / 8 * 7};
+}
+
+std::uint64_t Tiering::disk_bytes_max() const {
+  const std::uint64_t bytes = limit_of_disks().bytes;
+  return bytes == 0 ? 0 : std::max(bytes, disk_floor);
+}
+
+std::uint64_t Tiering::disk_bytes_needed(std::uint64_t data_bytes) const {
+  const std::uint64_t limit = disk_bytes_max();
+  return std::min(limit_that_keeps(data_bytes), limit == 0 ? UINT64_MAX : limit);
+}
+
+std::optional<NodeId> Tiering::find_member_without(std::uint64_t footprint) const {
+  for (const auto& [id, room] : members) {
+    if (!room || (room->memory_bytes != 0 && room->memory_bytes < footprint)) return id;
+  }
+  return std::nullopt;
+}
+
+std::uint64_t Tiering::memory_bytes_min() const {
+  std::uint64_t smallest = 0;
+  for (const auto& [id, room] : members) {
+    if (!votes(id) || !room || room->memory_bytes == 0) continue;
+    if (smallest == 0 || room->memory_bytes < smallest) smallest = room->memory_bytes;
+  }
+  return smallest;
+}
+
+// A voter becomes a learner when it has lost its disk, so it must tell its room again.
+void Tiering::set_voters(std::set<NodeId> ids, std::uint64_t data_bytes) {
+  if (ids == voters) return;
+  disk_floor = std::max(disk_floor, disk_bytes_needed(data_bytes));
+  for (auto& [id, room] : members) {
+    if (voters.contains(id) && !ids.contains(id)) room.reset();
+  }
+  voters = std::move(ids);
+}
+
+// A full cache evicts a little more than it must, which must not lower the floor step by step.
+std::uint64_t Tiering::settled_floor(std::uint64_t data_bytes) const {
+  const bool have_all_told = !voters.empty() && std::ranges::all_of(voters, [&](NodeId id) {
+    const auto found = members.find(id);
+    if (found == members.end()) return false;
+    const std::optional<MemberRoom>& room = found->second;
+    return room && (room->disk_bytes == 0 || room->shared_disk_bytes != 0);
+  });
+  const std::uint64_t needed = limit_that_keeps(data_bytes);
+  const std::uint64_t floor = needed < disk_floor - disk_floor / 16 ? needed : disk_floor;
+  const std::uint64_t limit = limit_of_disks().bytes;
+  return have_all_told && (limit == 0 || limit >= floor) ? 0 : floor;
+}
+
+// The format is described in snapshot_chunk.hpp.
+std::string Tiering::encoded() const {
+  std::string bytes;
+  if (!is_on) return bytes;
+  Writer out(bytes);
+  out.put(static_cast<std::uint32_t>(members.size()));
+  for (const auto& [id, room] : members) {
+    out.put(id);
+    out.put(static_cast<std::uint8_t>(room.has_value()));
+    out.put(room.value_or(MemberRoom()).memory_bytes);
+    out.put(room.value_or(MemberRoom()).disk_bytes);
+  }
+  if (voters.empty() && disk_floor == 0) return bytes;
+  out.put(disk_floor);
+  for (const auto& [id, room] : members) {
+    out.put(static_cast<std::uint8_t>(voters.contains(id)));
+    out.put(room.value_or(MemberRoom()).shared_disk_bytes);
+  }
+  return bytes;
+}
+
+bool Tiering::restore(std::string_view encoded) {
+  *this = {.is_on = !encoded.empty()};
+  Reader in(encoded);
+  for (std::uint32_t left = is_on ? in.u32() : 0; left > 0 && in.ok(); --left) {
+    std::optional<MemberRoom>& member = members[in.id<NodeId>()];
+    const bool is_known = in.u8() != 0;
+    const MemberRoom room{in.u64(), in.u64()};
+    if (is_known) member = room;
+  }
+  if (!in.ok() || in.at_end()) return in.finished();
+  disk_floor = in.u64();
+  for (auto& [id, room] : members) {
+    if (in.u8() != 0) voters.insert(id);
+    const std::uint64_t shared_bytes = in.u64();
+    if (room) room->shared_disk_bytes = shared_bytes;
+  }
+  return in.finished();
+}
+
+}  // namespace holdfast::kv
