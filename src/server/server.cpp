@@ -101,10 +101,11 @@ void allow_bursts(const node::Options& options, std::optional<Security>& clients
 // The parts that stay while the node reads its data, and when it starts again to join its cluster.
 struct Monitoring {
   explicit Monitoring(const node::Options& options)
-      : sensors(options.data, usable_memory(), cgroup_memory_limit().has_value()) {}
+      : sensors(disk, options.data, usable_memory(), cgroup_memory_limit().has_value()) {}
 
   EntryMonitor entries{[](const std::string& line) { spdlog::info("{}", line); }};
   const health::AskBusy busy = [this] { return entries.busy(); };
+  storage::PosixDisk disk;
   Sensors sensors;
   std::unique_ptr<AuditThread> audit;  // null without --audit-log
   Mailbox mailbox;
@@ -183,6 +184,7 @@ Exit serve(node::Options& options, node::Recovered recovered, Monitoring& monito
   const auto clients_port = clients->local_endpoint().port();
   const auto peers_port = peers->local_endpoint().port();
   Sensors& sensors = monitoring.sensors;
+  sensors.set_reserve_bytes(node::largest_reserve_bytes(monitoring.disk, options));
   sensors.measure();  // the data folder may be new
   if (auto& security = *client_security) {
     sensors.set_certificate(security->context);
@@ -238,14 +240,13 @@ std::expected<node::Recovered, node::StartError> recover(storage::Disk& disk,
 
 Exit recover_and_serve(node::Options& options, bool joins_again, Monitoring& monitoring,
                        Rejoin& rejoin) {
-  storage::PosixDisk disk;
   monitoring.sensors.measure();
   if (const std::string folder = monitoring.sensors.read().disk.lost_writes; !folder.empty()) {
     const health::Problem problem = health::lost_writes_at(options.id, folder);
     spdlog::error("{} {}", problem.text, problem.advice);
   }
   make_room_for_clients(options.max_clients);  // the recovery opens all cold files
-  auto recovered = recover(disk, options, joins_again);
+  auto recovered = recover(monitoring.disk, options, joins_again);
   if (!recovered) {
     spdlog::critical("{}", recovered.error().message);
     return recovered.error().code;
@@ -325,8 +326,7 @@ Exit run_server(node::Options options, const ReloadSettings& reload) {
       }
     }
     if (!rejoin->sets_data_aside) continue;
-    storage::PosixDisk disk;
-    if (const auto moved = storage::DataFolder::set_aside(disk, options.data); !moved) {
+    if (const auto moved = storage::DataFolder::set_aside(monitoring.disk, options.data); !moved) {
       spdlog::critical("can't set the data aside: {}", moved.error().message);
       return code;
     }

@@ -110,9 +110,10 @@ Reply do_set_members(Execution& execution, Args args) {
   });
 }
 
-// |room NODE MEMORY DISK LEADS MEMBERS [SHARED-DISK VOTERS] records a node's MemberRoom. MEMBERS and
-// VOTERS are the ids that the node knows. Those lists may be outdated, so they replace earlier ones
-// only if the node is the leader (LEADS is 1). The last two arguments need feature::kQuorumRoom.
+// |room NODE MEMORY DISK LEADS MEMBERS [SHARED-DISK VOTERS] records a node's MemberRoom. MEMBERS
+// and VOTERS are the ids that the node knows. Those lists may be outdated, so they replace earlier
+// ones only if the node is the leader (LEADS is 1). The last two arguments need
+// feature::kQuorumRoom.
 Reply do_set_room(Execution& execution, Args args) {
   const bool has_voters = args.size() == 8 && has(execution.rules, feature::kQuorumRoom);
   const auto node = parse_unsigned<std::uint64_t>(args[1]);

@@ -39,13 +39,18 @@ void note_possible_loss(replica::PersistentState& stored) {
 // On a full disk, a node with cold values frees space by copying a file's values and then making a
 // snapshot. So its reserve must also hold one cold file, and a snapshot of up to `maxmemory` bytes.
 // The default limit does not count, because it would take many gigabytes for a small store.
+std::uint64_t reserve_bytes_with_tiering(storage::Disk& disk, const Options& options) {
+  if (options.disk_reserve_bytes == 0) return 0;
+  const replica::TieringConfig& tiering = options.replica.tiering;
+  return options.disk_reserve_bytes +
+         replica::ColdFolder::file_bytes_on(disk, options.data, tiering.file_bytes) +
+         std::min<std::uint64_t>(options.chosen_maxmemory(), tiering.reserve_bytes_max);
+}
+
 std::uint64_t reserve_bytes_of(storage::Disk& disk, const Options& options) {
   const bool is_tiered =
       options.data_tiering == "yes" || disk.list(storage::cold_dir(options.data)).has_value();
-  if (!is_tiered || options.disk_reserve_bytes == 0) return options.disk_reserve_bytes;
-  const replica::TieringConfig& tiering = options.replica.tiering;
-  return options.disk_reserve_bytes + tiering.file_bytes +
-         std::min<std::uint64_t>(options.chosen_maxmemory(), tiering.reserve_bytes_max);
+  return is_tiered ? reserve_bytes_with_tiering(disk, options) : options.disk_reserve_bytes;
 }
 
 Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t new_directory,
@@ -144,6 +149,10 @@ Result join(const Options& options, Recovered recovered, ClusterToJoin& cluster)
 }
 
 }  // namespace
+
+std::uint64_t largest_reserve_bytes(storage::Disk& disk, const Options& options) {
+  return storage::full_reserve_size(disk, options.data, reserve_bytes_with_tiering(disk, options));
+}
 
 std::optional<std::string> why_cluster_is_unknown(const Options& options) {
   if (!options.join.empty() || !options.cluster.empty() || !options.id_is_given)

@@ -60,4 +60,8 @@ std::optional<std::string> why_cluster_is_unknown(const Options& options);
                                                     const storage::DataFolder& folder,
                                                     const raft::Core& core, Exit exit);
 
+// Returns the size of the whole reserve of a node that starts with tiering. A node's room always
+// allows for it, so that the room does not shrink at the first restart after tiering was turned on.
+std::uint64_t largest_reserve_bytes(storage::Disk& disk, const Options& options);
+
 }  // namespace holdfast::node

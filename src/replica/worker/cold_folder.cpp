@@ -1,11 +1,13 @@
 #include "replica/worker/cold_folder.hpp"
 
+#include <algorithm>
 #include <ranges>
 #include <tuple>
 #include <utility>
 
 #include "storage/cold/cold_format.hpp"
 #include "storage/disk/disk_reserve.hpp"
+#include "storage/disk/spare_files.hpp"
 
 namespace holdfast::replica {
 namespace {
@@ -50,12 +52,23 @@ void OpenColdFile::set_handle(std::unique_ptr<storage::File> file) {
   file_ = std::move(file);
 }
 
+// Compaction frees space only a file at a time, and needs room for the copy first. So a disk must
+// hold many files.
+std::uint64_t ColdFolder::file_bytes_on(storage::Disk& disk, const std::string& dir,
+                                        std::uint64_t bytes_max) {
+  constexpr std::uint64_t kFilesMin = 64;
+  constexpr std::uint64_t kFileBytesMin = 1 << 20;
+  return std::min(bytes_max, std::max(disk.space(dir).size / kFilesMin, kFileBytesMin));
+}
+
 ColdFolder::ColdFolder(storage::Disk& disk, const std::string& dir, const Options& options)
     : disk_(&disk),
       data_dir_(dir),
       dir_(storage::cold_dir(dir)),
       options_(options),
-      prng_(options.seed) {}
+      prng_(options.seed) {
+  options_.file_bytes = file_bytes_on(disk, dir, options.file_bytes);
+}
 
 storage::IoResult<void> ColdFolder::load() {
   const auto names = disk_->list(dir_);
@@ -94,6 +107,11 @@ kv::ColdFileRef ColdFolder::file(std::uint64_t id) {
   return file;
 }
 
+std::uint64_t ColdFolder::freeing_bytes() const {
+  return disk_->space(data_dir_).freeing +
+         storage::bytes_of_spare_files(*disk_, data_dir_ + "/log");
+}
+
 std::uint64_t ColdFolder::reserve_bytes() const {
   return storage::reserve_size(*disk_, data_dir_);
 }
@@ -120,7 +138,9 @@ storage::IoResult<void> ColdFolder::begin_file() {
 
 storage::IoResult<void> ColdFolder::write(storage::File& file, std::uint64_t offset,
                                           std::string_view bytes) {
-  auto loan = may_use_reserve_ ? storage::ReserveLoan(*disk_, data_dir_) : storage::ReserveLoan();
+  using enum storage::ReserveLoan::Source;
+  storage::ReserveLoan loan(*disk_, data_dir_,
+                            may_use_reserve_ ? kSpareFilesAndReserve : kSpareFiles);
   auto written = loan.run(bytes.size(), [&] { return file.write_at(offset, bytes); });
   if (written) written = file.sync();
   if (!written) std::ignore = file.shrink(offset);  // only frees space

@@ -50,10 +50,15 @@ class ColdFolder final : public kv::ColdStorage {
  public:
   using Files = std::map<std::uint64_t, boost::intrusive_ptr<OpenColdFile>>;
   struct Options {
-    std::uint64_t file_bytes = 64 << 20;  // a file of this size gets no further records
-    std::uint64_t directory = 0;          // the id of the data folder
-    std::uint64_t seed = 0;               // must be new at each start
+    // A file of this size gets no further records. A small disk lowers it; see file_bytes_on().
+    std::uint64_t file_bytes = 64 << 20;
+    std::uint64_t directory = 0;  // the id of the data folder
+    std::uint64_t seed = 0;       // must be new at each start
   };
+
+  // Returns the size of the files on the disk of `dir`, which is at most `bytes_max`.
+  static std::uint64_t file_bytes_on(storage::Disk& disk, const std::string& dir,
+                                     std::uint64_t bytes_max);
 
   ColdFolder(storage::Disk& disk, const std::string& dir, const Options& options);
   // Opens the files that are there, and removes incomplete ones.
@@ -88,6 +93,9 @@ class ColdFolder final : public kv::ColdStorage {
   std::string path_of(std::uint64_t id) const;
   const Options& options() const { return options_; }
   std::uint64_t free_bytes() const { return disk_->space(data_dir_).free; }
+  // The space that is not free, but that a write gets if it needs it: that of removed files which
+  // are still being freed, and of the log's spare files.
+  std::uint64_t freeing_bytes() const;
   std::uint64_t reserve_bytes() const;
   const std::shared_ptr<kv::LoadedValues>& loaded_values() const { return loaded_; }
 

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,7 +15,6 @@
 
 #include "server/net/asio.hpp"
 #include "storage/commit_file.hpp"
-#include "storage/disk/posix_disk.hpp"
 #include "tls/examination.hpp"
 
 namespace holdfast::server {
@@ -48,18 +46,19 @@ struct FolderSpace {
   std::uint64_t temporary = 0;  // bytes in spare log files and an unfinished snapshot
 };
 
-// Adds the sizes of the folder's files to `space`. Errors are ignored, because files may be deleted
-// during the scan.
-void add_files_in(const std::string& folder, FolderSpace& space) {
-  std::error_code error;
-  for (std::filesystem::directory_iterator file(folder, error);
-       !error && file != std::filesystem::directory_iterator(); file.increment(error)) {
+// Adds the sizes of the folder's files to `space`. Files that vanish during the scan are skipped.
+// Returns false if the folder exists and can't be listed.
+bool add_files_in(storage::Disk& disk, const std::string& folder, FolderSpace& space) {
+  const auto names = disk.list(folder);
+  if (!names) return names.error().kind == storage::IoError::Kind::kNotFound;
+  for (const std::string& name : *names) {
     struct stat status {};
-    if (::stat(file->path().c_str(), &status) != 0) continue;
-    const bool is_temporary = file->path().native().ends_with(storage::kTemporarySuffix);
+    if (::stat((std::filesystem::path(folder) / name).c_str(), &status) != 0) continue;
+    const bool is_temporary = name.ends_with(storage::kTemporarySuffix);
     std::uint64_t& bytes = is_temporary ? space.temporary : space.lasting;
     bytes += static_cast<std::uint64_t>(status.st_blocks) * S_BLKSIZE;
   }
+  return true;
 }
 
 }  // namespace
@@ -98,8 +97,9 @@ void SyncTimes::describe(Instant now, health::Host& host) const {
   host.disk.sync_us = static_cast<std::uint64_t>(times[(times.size() - 1) / 2].count());
 }
 
-Sensors::Sensors(std::string data_folder, std::uint64_t memory_bytes, bool has_limit)
-    : data_folder_(std::move(data_folder)) {
+Sensors::Sensors(storage::Disk& disk, std::string data_folder, std::uint64_t memory_bytes,
+                 bool has_limit)
+    : disk_(disk), data_folder_(std::move(data_folder)) {
   host_.memory_bytes = memory_bytes;
   host_.machine_id = machine_id(has_limit);
   host_.started_unix_seconds = static_cast<std::uint64_t>(std::time(nullptr));
@@ -118,31 +118,47 @@ health::Host Sensors::read() const {
 }
 
 void Sensors::measure() {
-  struct statvfs status {};
-  const bool has_status = ::statvfs(data_folder_.c_str(), &status) == 0;
-  const storage::Disk::Space space =
-      has_status ? storage::space_of(status) : storage::Disk::Space();
-  const bool is_known = space.size != UINT64_MAX;
+  const storage::Disk::Space before = disk_.space(data_folder_);
   FolderSpace files;
-  add_files_in(data_folder_ + "/log", files);
-  add_files_in(data_folder_ + "/snapshot", files);
-  add_files_in(data_folder_ + "/cold", files);
+  const bool has_files = add_files_in(disk_, data_folder_ + "/log", files) &&
+                         add_files_in(disk_, data_folder_ + "/snapshot", files) &&
+                         add_files_in(disk_, data_folder_ + "/cold", files);
+  const storage::Disk::Space space = disk_.space(data_folder_);
+  const bool is_known = space.size != UINT64_MAX && before.size != UINT64_MAX;
+  // The scan may miss a file that is removed meanwhile, or bytes that are appended. The larger of
+  // the two measurements has counted either as free.
+  const std::uint64_t available = std::max(before.available(), space.available());
   const std::uint64_t resident = resident_bytes();
   static_assert(CLOCKS_PER_SEC == 1'000'000);
   const auto processor_us = static_cast<std::uint64_t>(std::clock());
-  storage::PosixDisk disk;
   std::error_code ignored;
   std::string lost_writes =
-      storage::find_lost_writes(disk, std::filesystem::absolute(data_folder_, ignored));
+      storage::find_lost_writes(disk_, std::filesystem::absolute(data_folder_, ignored));
   const std::lock_guard lock(mutex_);
   host_.disk.lost_writes = std::move(lost_writes);
   host_.disk.size_bytes = is_known ? space.size : 0;
   // Count temporary files as free space. The health check asks whether a snapshot fits into
   // `free_bytes`, and a half-written snapshot would otherwise cause a false warning.
-  host_.disk.free_bytes = is_known ? std::min(space.size, space.free + files.temporary) : 0;
-  host_.folder_bytes = files.lasting;
+  host_.disk.free_bytes = is_known ? std::min(space.size, available + files.temporary) : 0;
+  if (has_files) host_.folder_bytes = files.lasting;
+  if (is_known) update_folder_bytes_max(space);
   host_.resident_bytes = resident;
   host_.processor_us = std::max(host_.processor_us, processor_us);
+}
+
+// Keeps the largest value, because ZFS reports a size that shrinks when other volumes grow, and
+// btrfs withholds more as it fills.
+void Sensors::update_folder_bytes_max(const storage::Disk::Space& space) {
+  if (!reserve_bytes_) return;
+  // On a full disk, root may have taken some of the withheld space, which then seems to be less.
+  if (space.free == 0 && host_.folder_bytes_max != 0) return;
+  const std::uint64_t unusable = std::min(space.size, space.withheld + *reserve_bytes_);
+  host_.folder_bytes_max = std::max(host_.folder_bytes_max, space.size - unusable);
+}
+
+void Sensors::set_reserve_bytes(std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  reserve_bytes_ = bytes;
 }
 
 void Sensors::keep_backup_record(const std::string& line) {

@@ -7,6 +7,7 @@
 
 #include "health/host.hpp"
 #include "server/net/periodic_thread.hpp"
+#include "storage/disk/disk.hpp"
 #include "tls/context.hpp"
 
 namespace holdfast::server {
@@ -40,12 +41,14 @@ class SyncTimes {
 class Sensors {
  public:
   // `memory_bytes` is the memory that the process may use. `has_limit` says that its cgroup has a
-  // memory limit.
-  Sensors(std::string data_folder, std::uint64_t memory_bytes, bool has_limit);
+  // memory limit. `disk` is the one that the node writes through, and must outlive this object.
+  Sensors(storage::Disk& disk, std::string data_folder, std::uint64_t memory_bytes, bool has_limit);
 
   health::Host read() const;
   // Asks the operating system now. The thread first does so a second after the construction.
   void measure();
+  // Sets the size of the whole reserve. Host::folder_bytes_max is unknown before this call.
+  void set_reserve_bytes(std::uint64_t bytes);
   void sync_begins();
   void sync_ends();
   // Records the certificate that new connections use.
@@ -57,10 +60,13 @@ class Sensors {
 
  private:
   void write_backup_record();
+  void update_folder_bytes_max(const storage::Disk::Space& space);
 
+  storage::Disk& disk_;
   const std::string data_folder_;
   mutable std::mutex mutex_;
   health::Host host_;
+  std::optional<std::uint64_t> reserve_bytes_;
   SyncTimes syncs_;
   std::string backup_record_;
   bool is_record_written_ = true;

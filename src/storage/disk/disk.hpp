@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <expected>
 #include <memory>
@@ -108,6 +109,12 @@ class Disk {
   struct Space {
     std::uint64_t size = UINT64_MAX;
     std::uint64_t free = UINT64_MAX;
+    // The space of removed files that is not free yet. A write that needs it waits for it.
+    std::uint64_t freeing = 0;
+    // The unused space that only root or the file system itself may take.
+    std::uint64_t withheld = 0;
+
+    std::uint64_t available() const { return free + std::min(freeing, UINT64_MAX - free); }
   };
   virtual Space space(const std::string&) { return {}; }
   // Whether writes to the used blocks of this file need no space, and change no other file.

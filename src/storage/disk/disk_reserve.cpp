@@ -29,7 +29,8 @@ IoResult<std::uint64_t> grow_reserve(Disk& disk, const std::string& dir, std::ui
   auto size = file ? (*file)->size() : std::unexpected(file.error());
   if (!size || *size >= bytes) return size;
   // The file system needs some of the free space for itself, so the first attempt may fail.
-  for (std::uint64_t more = std::min(bytes - *size, disk.space(dir).free); more > 0; more /= 2) {
+  for (std::uint64_t more = std::min(bytes - *size, disk.space(dir).available()); more > 0;
+       more /= 2) {
     const auto allocated = (*file)->allocate(*size + more);
     if (allocated) return *size + more;
     if (allocated.error().kind != IoError::Kind::kNoSpace)
@@ -46,8 +47,12 @@ std::uint64_t reserve_size(Disk& disk, const std::string& dir, std::uint64_t unk
   return (*file)->size().value_or(unknown);
 }
 
+std::uint64_t full_reserve_size(Disk& disk, const std::string& dir, std::uint64_t bytes_max) {
+  return std::min(bytes_max, disk.space(dir).size / 16);
+}
+
 DiskReserve::DiskReserve(Disk& disk, const std::string& dir, std::uint64_t bytes_max)
-    : disk_(&disk), dir_(dir), bytes_(std::min(bytes_max, disk.space(dir).size / 16)) {}
+    : disk_(&disk), dir_(dir), bytes_(full_reserve_size(disk, dir, bytes_max)) {}
 
 IoResult<void> DiskReserve::make() {
   if (state_ == State::kWhole || bytes_ == 0) return {};
@@ -58,7 +63,7 @@ IoResult<void> DiskReserve::make() {
     bytes_ = 0;
     return {};
   }
-  const std::uint64_t free = disk_->space(dir_).free;
+  const std::uint64_t free = disk_->space(dir_).available();
   const bool has_room = is_inherited || (size.value_or(0) >= bytes_ && free >= bytes_);
   state_ = has_room ? State::kWhole : State::kDiskFull;
   if (has_room) return {};
@@ -68,7 +73,7 @@ IoResult<void> DiskReserve::make() {
 
 void DiskReserve::check() {
   if (state_ != State::kWhole) return;
-  if (disk_->space(dir_).free < bytes_ / 2 || reserve_size(*disk_, dir_, bytes_) < bytes_)
+  if (disk_->space(dir_).available() < bytes_ / 2 || reserve_size(*disk_, dir_, bytes_) < bytes_)
     state_ = State::kDiskFull;
 }
 
@@ -84,6 +89,7 @@ std::uint64_t DiskReserve::segment_bytes() const {
 bool ReserveLoan::borrow(std::uint64_t bytes) {
   if (disk_ == nullptr) return false;
   if (remove_a_spare_file(*disk_, dir_ + "/log")) return true;
+  if (source_ == Source::kSpareFiles) return false;
   if (bytes_before_ == 0) bytes_before_ = reserve_size(*disk_, dir_);
   return shrink_reserve(*disk_, dir_, bytes, bytes_before_ / 8);
 }

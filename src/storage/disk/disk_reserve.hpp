@@ -19,6 +19,8 @@ enum class DiskRoom : std::uint8_t {
 // The current size of the reserve in the data folder `dir`. Returns zero if the file is missing,
 // and `unknown` after any other error.
 std::uint64_t reserve_size(Disk& disk, const std::string& dir, std::uint64_t unknown = 0);
+// The size of a whole reserve: `bytes_max`, or a sixteenth of a small disk.
+std::uint64_t full_reserve_size(Disk& disk, const std::string& dir, std::uint64_t bytes_max);
 
 // Disk space that a node keeps for a full disk, so that the log can still store commands that
 // remove data, and a smaller snapshot can replace it. The space belongs to the file DIR/reserve.
@@ -28,8 +30,7 @@ std::uint64_t reserve_size(Disk& disk, const std::string& dir, std::uint64_t unk
 // the snapshots' thread both change it. They need no lock, because only its size matters.
 class DiskReserve {
  public:
-  // `bytes_max` is the size of the reserve. On a small disk it is a sixteenth of that disk. Zero:
-  // there is no reserve, and make() does nothing.
+  // `bytes_max` is as for full_reserve_size(). Zero: there is no reserve, and make() does nothing.
   DiskReserve(Disk& disk, const std::string& dir, std::uint64_t bytes_max);
 
   // Makes the reserve, or as much of it as fits. On a disk that was full, fails with kNoSpace until
@@ -57,8 +58,11 @@ class DiskReserve {
 // needs for further deletes. The log's spare files go first.
 class ReserveLoan {
  public:
+  enum class Source : bool { kSpareFiles, kSpareFilesAndReserve };
+
   ReserveLoan() = default;  // lends nothing
-  ReserveLoan(Disk& disk, std::string dir) : disk_(&disk), dir_(std::move(dir)) {}
+  ReserveLoan(Disk& disk, std::string dir, Source source = Source::kSpareFilesAndReserve)
+      : disk_(&disk), dir_(std::move(dir)), source_(source) {}
 
   // Calls `write`, which needs about `bytes` of space, and repeats it with space from the reserve
   // while it fails with kNoSpace.
@@ -77,6 +81,7 @@ class ReserveLoan {
 
   Disk* disk_ = nullptr;
   std::string dir_;
+  Source source_ = Source::kSpareFiles;
   std::uint64_t bytes_before_ = 0;  // of the reserve; zero until something is borrowed
 };
 

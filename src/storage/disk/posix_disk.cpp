@@ -20,8 +20,6 @@
 namespace holdfast::storage {
 namespace {
 
-// remove_durably() frees the space of larger files in steps.
-constexpr std::uint64_t kFreedAtOnceMax = 4 << 20;
 constexpr std::size_t kShortReadBytesMax = 64 << 10;
 
 IoError::Kind kind_of(int error) {
@@ -49,9 +47,19 @@ std::unexpected<IoError> failed(int error, const std::string& path, const char* 
       IoError{kind_of(error), path, operation, std::generic_category().message(error)});
 }
 
+// Calls `operation`. If it finds the disk full, calls it again when all removed files are freed.
+template <class Operation>
+auto with_freed_space(Reclaimer& reclaimer, const Operation& operation) {
+  auto done = operation();
+  if (done || done.error().kind != IoError::Kind::kNoSpace) return done;
+  reclaimer.finish();
+  return operation();
+}
+
 class PosixFile final : public File {
  public:
-  PosixFile(Descriptor fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
+  PosixFile(Descriptor fd, std::string path, Reclaimer& reclaimer)
+      : fd_(std::move(fd)), path_(std::move(path)), reclaimer_(reclaimer) {}
 
   bool allows_threads() const override { return true; }
 
@@ -89,16 +97,7 @@ class PosixFile final : public File {
   }
 
   IoResult<void> write_at(std::uint64_t offset, std::string_view bytes) override {
-    while (!bytes.empty()) {
-      const auto n = ::pwrite(fd_.get(), bytes.data(), bytes.size(), as_off(offset));
-      if (n >= 0) {
-        bytes.remove_prefix(static_cast<std::size_t>(n));
-        offset += static_cast<std::uint64_t>(n);
-      } else if (errno != EINTR) {
-        return failed(errno, path_, "write");
-      }
-    }
-    return {};
+    return with_freed_space(reclaimer_, [&] { return write_once(offset, bytes); });
   }
 
   IoResult<void> write_parts_at(std::uint64_t offset,
@@ -109,8 +108,9 @@ class PosixFile final : public File {
     }
     const auto n =
         ::pwritev(fd_.get(), places.data(), static_cast<int>(places.size()), as_off(offset));
-    if (n < 0 && errno != EINTR) return failed(errno, path_, "write");
-    // The rest of a short write.
+    if (n < 0 && errno != EINTR && kind_of(errno) != IoError::Kind::kNoSpace)
+      return failed(errno, path_, "write");
+    // The rest of a short write, or of one that has found the disk full.
     auto written = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
     for (const std::string_view part : parts) {
       const std::size_t skipped = std::min(written, part.size());
@@ -128,12 +128,14 @@ class PosixFile final : public File {
   }
 
   IoResult<void> allocate(std::uint64_t size) override {
-    int error = 0;
-    do {
-      error = ::posix_fallocate(fd_.get(), 0, as_off(size));
-    } while (error == EINTR);
-    if (error != 0) return failed(error, path_, "allocate");
-    return {};
+    return with_freed_space(reclaimer_, [&]() -> IoResult<void> {
+      int error = 0;
+      do {
+        error = ::posix_fallocate(fd_.get(), 0, as_off(size));
+      } while (error == EINTR);
+      if (error != 0) return failed(error, path_, "allocate");
+      return {};
+    });
   }
 
   IoResult<void> shrink(std::uint64_t size) override {
@@ -157,8 +159,22 @@ class PosixFile final : public File {
  private:
   static off_t as_off(std::uint64_t offset) { return static_cast<off_t>(offset); }
 
+  IoResult<void> write_once(std::uint64_t offset, std::string_view bytes) {
+    while (!bytes.empty()) {
+      const auto n = ::pwrite(fd_.get(), bytes.data(), bytes.size(), as_off(offset));
+      if (n >= 0) {
+        bytes.remove_prefix(static_cast<std::size_t>(n));
+        offset += static_cast<std::uint64_t>(n);
+      } else if (errno != EINTR) {
+        return failed(errno, path_, "write");
+      }
+    }
+    return {};
+  }
+
   Descriptor fd_;
   std::string path_;
+  Reclaimer& reclaimer_;
 };
 
 class PosixLock final : public Lock {
@@ -207,9 +223,11 @@ IoResult<std::unique_ptr<File>> PosixDisk::open(const std::string& path, OpenMod
       flags |= O_RDWR | O_CREAT | O_EXCL;
       break;
   }
-  Descriptor fd(::open(path.c_str(), flags, 0600));
-  if (!fd.ok()) return failed(errno, path, "open");
-  return std::make_unique<PosixFile>(std::move(fd), path);
+  return with_freed_space(reclaimer_, [&]() -> IoResult<std::unique_ptr<File>> {
+    Descriptor fd(::open(path.c_str(), flags, 0600));
+    if (!fd.ok()) return failed(errno, path, "open");
+    return std::make_unique<PosixFile>(std::move(fd), path, reclaimer_);
+  });
 }
 
 IoResult<void> PosixDisk::rename(const std::string& from, const std::string& to) {
@@ -227,14 +245,19 @@ IoResult<void> PosixDisk::remove_durably(const std::string& path) {
   // must not begin before the removal is durable: on a file system without a journal, a power loss
   // could bring back a shortened file. A file that can't be opened is removed as usual.
   Descriptor file(::open(path.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-  if (auto done = Disk::remove_durably(path); !done) return done;
   struct stat status {};
-  if (!file.ok() || ::fstat(file.get(), &status) != 0) return {};
-  // A file that has another name (hard link) is still in use.
-  const bool is_gone = S_ISREG(status.st_mode) && status.st_nlink == 0;
+  if (!file.ok() || ::fstat(file.get(), &status) != 0 || !S_ISREG(status.st_mode))
+    return Disk::remove_durably(path);
   const auto bytes = static_cast<std::uint64_t>(status.st_size);
-  if (is_gone && bytes > kFreedAtOnceMax) reclaimer_.free_space(std::move(file), bytes);
-  return {};
+  reclaimer_.announce(bytes);
+  auto done = Disk::remove_durably(path);
+  // A file that has another name (hard link) is still in use.
+  if (done && ::fstat(file.get(), &status) == 0 && status.st_nlink == 0) {
+    reclaimer_.free_space(std::move(file), bytes);
+  } else {
+    reclaimer_.withdraw(bytes);
+  }
+  return done;
 }
 
 IoResult<std::vector<std::string>> PosixDisk::list(const std::string& dir) {
@@ -277,9 +300,13 @@ IoResult<std::unique_ptr<Lock>> PosixDisk::lock(const std::string& path) {
 }
 
 Disk::Space PosixDisk::space(const std::string& dir) {
+  // In this order, bytes that become free meanwhile are counted twice, and are never missed.
+  const std::uint64_t freeing = reclaimer_.bytes();
   struct statvfs status {};
   if (::statvfs(dir.c_str(), &status) != 0) return {};
-  return space_of(status);
+  Space space = space_of(status);
+  space.freeing = freeing;
+  return space;
 }
 
 bool PosixDisk::overwrites_in_place(const std::string& path) {
@@ -302,7 +329,9 @@ Disk::Space space_of(const struct statvfs& status) {
   const auto bytes = [&](std::uint64_t blocks) {
     return blocks > UINT64_MAX / block ? UINT64_MAX : blocks * block;
   };
-  return {bytes(status.f_blocks), bytes(status.f_bavail)};
+  return {.size = bytes(status.f_blocks),
+          .free = bytes(status.f_bavail),
+          .withheld = bytes(status.f_bfree - std::min(status.f_bfree, status.f_bavail))};
 }
 
 }  // namespace holdfast::storage

@@ -8,6 +8,7 @@
 namespace holdfast::storage {
 
 // The file system of the operating system. Only the owner may access new files and directories.
+// REQUIRES: a file is not written after its PosixDisk was destroyed.
 class PosixDisk final : public Disk {
  public:
   IoResult<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override;

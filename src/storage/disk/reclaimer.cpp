@@ -1,9 +1,12 @@
 #include "storage/disk/reclaimer.hpp"
 
+#include <sys/statvfs.h>
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 namespace holdfast::storage {
@@ -13,19 +16,56 @@ namespace {
 // the steps are larger, so that space is not used faster than it is freed.
 constexpr std::uint64_t kStepBytes = 2 << 20;
 constexpr std::uint64_t kBytesOfSmallSteps = 512 << 20;
+constexpr std::uint64_t kFreedAtOnceMax = 4 << 20;  // only larger files are freed in steps
 constexpr auto kPause = std::chrono::milliseconds(10);
 constexpr std::size_t kFilesMax = 64;  // the space of further files is freed at once
 
+// Whether the `waiting` bytes are a considerable part of the space that writers could have.
+bool is_short_of_space(const Descriptor& file, std::uint64_t waiting) {
+  struct statvfs status {};
+  if (::fstatvfs(file.get(), &status) != 0 || status.f_frsize == 0) return false;
+  return status.f_blocks != 0 && status.f_bavail / 4 < waiting / status.f_frsize;
+}
+
 }  // namespace
 
+void Reclaimer::announce(std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  bytes_ += bytes;
+}
+
+void Reclaimer::withdraw(std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  bytes_ -= bytes;
+  changed_.notify_all();
+}
+
 void Reclaimer::free_space(Descriptor file, std::uint64_t bytes) {
-  {
+  Removed removed{std::move(file), bytes};
+  if (bytes > kFreedAtOnceMax) {
     const std::lock_guard lock(mutex_);
-    if (waiting_.size() >= kFilesMax || !has_thread()) return;
-    waiting_.push_back({std::move(file), bytes});
-    bytes_ += bytes;
+    if (waiting_.size() < kFilesMax && has_thread()) {
+      waiting_.push_back(std::move(removed));
+      changed_.notify_all();
+      return;
+    }
   }
-  changed_.notify_one();
+  // A close is not enough: XFS then frees the space later, and others may have the file open.
+  std::ignore = ::ftruncate(removed.file.get(), 0);
+  withdraw(bytes);
+}
+
+std::uint64_t Reclaimer::bytes() const {
+  const std::lock_guard lock(mutex_);
+  return bytes_;
+}
+
+void Reclaimer::finish() {
+  std::unique_lock lock(mutex_);
+  ++finishers_;
+  changed_.notify_all();
+  changed_.wait(lock, [this] { return bytes_ == 0; });
+  --finishers_;
 }
 
 bool Reclaimer::has_thread() {
@@ -46,13 +86,17 @@ void Reclaimer::run(const std::stop_token& stop) {
     waiting_.pop_front();
     while (!stop.stop_requested() && removed) {
       const auto before = removed->bytes;
-      const auto step = kStepBytes * std::max<std::uint64_t>(1, bytes_ / kBytesOfSmallSteps);
+      const std::uint64_t waiting = bytes_;
+      const bool is_awaited = finishers_ > 0;
       lock.unlock();
-      const bool goes_on = shrink(*removed, step);
+      const bool is_urgent = is_awaited || is_short_of_space(removed->file, waiting);
+      const auto step = kStepBytes * std::max<std::uint64_t>(1, waiting / kBytesOfSmallSteps);
+      const bool goes_on = shrink(*removed, is_urgent ? before : step);
       if (!goes_on) removed.reset();
       lock.lock();
       bytes_ -= before - (goes_on ? removed->bytes : 0);
-      changed_.wait_for(lock, stop, kPause, [] { return false; });
+      changed_.notify_all();
+      if (!is_urgent) changed_.wait_for(lock, stop, kPause, [this] { return finishers_ > 0; });
     }
   }
 }

@@ -14,11 +14,21 @@ namespace holdfast::storage {
 //
 // A file system that is mounted with `discard` tells the disk to discard all space of a removed
 // file. For a whole segment of the log, this may block the disk for tens of milliseconds, while the
-// log waits for an fdatasync. The destructor frees the remaining space at once.
+// log waits for an fdatasync. If the disk is short of space, files are freed at once all the same.
+// The destructor frees the remaining space at once. Any thread may call the functions.
 class Reclaimer {
  public:
-  // Frees the space of a removed file of size `bytes`. May be called by any thread.
+  // Announces a file before it is removed, so that its bytes are counted at every moment. Either
+  // free_space() or withdraw() must follow, with the same `bytes`.
+  void announce(std::uint64_t bytes);
+  void withdraw(std::uint64_t bytes);
+  // Frees the space of a removed file of size `bytes`.
   void free_space(Descriptor file, std::uint64_t bytes);
+
+  // Returns the bytes that were announced and are not free yet.
+  std::uint64_t bytes() const;
+  // Frees all those bytes without pauses, and waits for that.
+  void finish();
 
  private:
   struct Removed {
@@ -30,11 +40,12 @@ class Reclaimer {
   // Shortens the file by `step` bytes. Returns false if it is empty or can't be shortened.
   static bool shrink(Removed& removed, std::uint64_t step);
 
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::condition_variable_any changed_;
   std::deque<Removed> waiting_;
-  std::uint64_t bytes_ = 0;  // of all waiting files and the one that is being shortened
-  std::jthread thread_;      // starts with the first file; comes last, because it uses the others
+  std::uint64_t bytes_ = 0;
+  int finishers_ = 0;    // the threads that wait in finish()
+  std::jthread thread_;  // starts with the first file; comes last, because it uses the others
 };
 
 }  // namespace holdfast::storage

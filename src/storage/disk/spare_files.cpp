@@ -56,7 +56,8 @@ IoResult<void> SpareFiles::retire(const std::string& path) {
 
 bool SpareFiles::can_keep(const std::string& path) const {
   if (file_bytes_ == 0 || idle_checks_ >= checks_until_idle_) return false;
-  if (disk_->space(dir_).free < free_bytes_min_ + (paths_.size() + 1) * file_bytes_) return false;
+  if (disk_->space(dir_).available() < free_bytes_min_ + (paths_.size() + 1) * file_bytes_)
+    return false;
   if (!disk_->overwrites_in_place(path)) return false;
   const auto file = disk_->open(path, OpenMode::kRead);
   return file && (*file)->size().value_or(0) == file_bytes_;
@@ -92,7 +93,7 @@ void SpareFiles::check_idleness() {
 
 void SpareFiles::check_space() {
   if (paths_.empty()) return;
-  const std::uint64_t free = disk_->space(dir_).free;
+  const std::uint64_t free = disk_->space(dir_).available();
   if (free < free_bytes_min_) {
     clear();
     return;
@@ -120,6 +121,19 @@ std::string SpareFiles::take() {
   paths_.pop_back();
   if (has_surplus()) --surplus_;
   return path;
+}
+
+std::uint64_t bytes_of_spare_files(Disk& disk, const std::string& dir) {
+  std::uint64_t count = 0;
+  std::uint64_t file_bytes = 0;  // all spare files have the same size
+  for (const std::string& name : disk.list(dir).value_or(std::vector<std::string>())) {
+    if (!name.ends_with(kSpareSuffix)) continue;
+    ++count;
+    if (file_bytes != 0) continue;
+    if (const auto file = disk.open(dir + "/" + name, OpenMode::kRead))
+      file_bytes = (*file)->size().value_or(0);
+  }
+  return count * file_bytes;
 }
 
 bool remove_a_spare_file(Disk& disk, const std::string& dir) {

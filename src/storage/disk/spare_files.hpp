@@ -65,6 +65,8 @@ class SpareFiles {
   std::uint64_t growth_bytes_ = 0;  // the growth of the log since idle_checks_ was reset
 };
 
+// Returns the total size of the spare files in `dir`. Any thread may call this.
+std::uint64_t bytes_of_spare_files(Disk& disk, const std::string& dir);
 // Removes one spare file in `dir`, and returns false if there is none. Any thread may call this.
 bool remove_a_spare_file(Disk& disk, const std::string& dir);
 

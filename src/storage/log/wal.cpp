@@ -153,8 +153,7 @@ Wal::Wal(Disk& disk, const std::string& dir, WalOptions options, std::unique_ptr
       written_(end.state.summary()),
       reserve_(disk, dir, options_.reserve_bytes),
       spares_(disk, dir_, options_.reuses_segments ? page_end(options_.segment_bytes) : 0,
-              2 * std::min(options_.reserve_bytes, disk.space(dir).size / 16),
-              options_.identity.node) {}
+              2 * full_reserve_size(disk, dir, options_.reserve_bytes), options_.identity.node) {}
 
 IoResult<void> Wal::append(raft::Persist batch) {
   if (failure_) return std::unexpected(*failure_);
@@ -431,8 +430,9 @@ IoResult<Wal::Draft> Wal::draft_segment(std::uint64_t bytes_min) {
     if (*reused) return Draft{std::move(**reused), header.file_bytes, true};
   }
   // On a nearly full disk, a large segment would take the space that a snapshot needs.
-  const auto bytes_max = std::min(options_.segment_bytes,
-                                  std::max(disk_->space(dir_).free / 8, reserve_.segment_bytes()));
+  const auto bytes_max =
+      std::min(options_.segment_bytes,
+               std::max(disk_->space(dir_).available() / 8, reserve_.segment_bytes()));
   header.file_bytes = page_end(std::max(bytes_max, bytes_min));
   std::string path = segment_path(header.sequence) + std::string(kTemporarySuffix);
   const auto created = write_temporary(*disk_, path, encode(header), header.file_bytes);

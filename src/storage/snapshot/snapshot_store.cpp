@@ -235,7 +235,7 @@ IoResult<Snapshot> SnapshotStore::publish(SnapshotDraft& draft, Snapshot snapsho
 void SnapshotStore::prune(std::size_t kept_max, const SnapshotId& spared) {
   if (snapshots_.empty()) return;
   // On a nearly full disk, the log and the next snapshot need the space of an older snapshot.
-  const bool is_full = disk_->space(dir_).free < snapshots_.front().id.bytes;
+  const bool is_full = disk_->space(dir_).available() < snapshots_.front().id.bytes;
   const std::size_t kept = is_full || keeps_only_newest_ ? 1 : kept_max;
   auto excess = snapshots_.size() - std::min(snapshots_.size(), kept);
   const SnapshotId newest = snapshots_.back().id;
