@@ -46,6 +46,8 @@ ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule, const ValueS
   } else if (is_covered) {
     totals.coolable_memory = memory_beyond_stub(entry, memory);
   }
+  if (is_covered && size.weight > kLargeCollectionBytes && entry.type() != Type::kString)
+    totals.large_collection_memory = totals.saved_memory + totals.coolable_memory;
   return totals;
 }
 
@@ -180,6 +182,8 @@ void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_exp
   totals_.memory += factor * memory;
   slot_memory_[slot] += factor * memory;
   totals_.expiring_fields += factor * expiring_fields(entry);
+  if (size.weight >= kColdBytesMin && ColdRule::fits_into_record(entry, size))
+    totals_.tierable_memory += factor * memory_beyond_stub(entry, memory);
   if (entry.is_cold() || (cold_rule_.is_on && size.weight >= kColdBytesMin)) {
     count_cold(slot, entry, cold_totals_of(entry, cold_rule_, size, memory), factor);
   } else if (cold_rule_.is_on && factor == 1) {

@@ -30,6 +30,9 @@ struct ColdTotals {
   std::uint64_t coolable_memory = 0;
   // The cold values that the rule does not allow need this much memory.
   std::uint64_t misplaced_memory = 0;
+  // The part of `saved_memory` and `coolable_memory` that belongs to collections above
+  // kLargeCollectionBytes. It must stay in memory if they grow a little more.
+  std::uint64_t large_collection_memory = 0;
 
   // `factor` is 1, or -1 to subtract.
   void add(const ColdTotals& other, std::uint64_t factor) {
@@ -38,6 +41,7 @@ struct ColdTotals {
     saved_memory += factor * other.saved_memory;
     coolable_memory += factor * other.coolable_memory;
     misplaced_memory += factor * other.misplaced_memory;
+    large_collection_memory += factor * other.large_collection_memory;
   }
   bool operator==(const ColdTotals&) const = default;
 };
@@ -62,6 +66,9 @@ class KeyTables {
     std::uint64_t overhead = 0;
     std::uint64_t memory = 0;
     std::uint64_t expiring_fields = 0;
+    // The memory that tiering could save if no index or feed kept values in memory. It is counted
+    // also while tiering is off.
+    std::uint64_t tierable_memory = 0;
     ColdTotals cold = {};
   };
 

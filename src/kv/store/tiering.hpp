@@ -14,6 +14,8 @@ namespace holdfast::kv {
 inline constexpr std::uint64_t kColdBytesMin = 128;
 // A larger collection stays in memory, because each command would have to read all of it.
 inline constexpr std::uint64_t kColdCollectionBytesMax = 1 << 20;
+// A collection above this size is close to that limit.
+inline constexpr std::uint64_t kLargeCollectionBytes = kColdCollectionBytesMax / 3 * 2;
 
 // Decides which values of one database may be cold. All replicas have the same rule, so they agree
 // on how much data must stay in memory, whatever each of them has really cooled.
@@ -35,6 +37,12 @@ struct ColdRule {
   bool covers(const Entry& entry, const ValueSize& size) const {
     return size.weight >= kColdBytesMin && allows(entry, size);
   }
+  static bool fits_into_record(const Entry& entry, const ValueSize& size) {
+    if (entry.is_cold() || entry.type() == Type::kString) return true;
+    const auto* hash = entry.resident<collection::Hash>();
+    return size.weight <= kColdCollectionBytesMax && size.count <= ValueSummary::kCountMax &&
+           (hash == nullptr || hash->expiring() == 0);
+  }
   bool operator==(const ColdRule&) const = default;
 
   bool is_on = false;
@@ -43,12 +51,6 @@ struct ColdRule {
   std::shared_ptr<const Names> feed_streams = {};  // of all databases; may be null
 
  private:
-  static bool fits_into_record(const Entry& entry, const ValueSize& size) {
-    if (entry.is_cold() || entry.type() == Type::kString) return true;
-    const auto* hash = entry.resident<collection::Hash>();
-    return size.weight <= kColdCollectionBytesMax && size.count <= ValueSummary::kCountMax &&
-           (hash == nullptr || hash->expiring() == 0);
-  }
   bool is_indexed(const Entry& entry) const;
 };
 
