@@ -5,7 +5,7 @@
 #include "frontend/requests/close_order.hpp"
 #include "frontend/requests/gates.hpp"
 #include "frontend/requests/index_requests.hpp"
-#include "frontend/requests/indexed_writes.hpp"
+#include "frontend/requests/paced_writes.hpp"
 #include "frontend/requests/producer.hpp"
 
 namespace holdfast::frontend {
@@ -38,6 +38,7 @@ inline auto make_gates(const GateParts& parts) {
       parts.close_order,
       parts.indexes,
       IndexedWrites(node.machine, node.shared.index_pace, c.client),
+      ColdWrites(node.machine, node.shared.cold_pace, c.client, c.out.replies),
       parts.producer,
   };
 }

@@ -128,7 +128,9 @@ void HealthCollector::end_turn(Instant now) {
     // free their space late.
     const std::uint64_t space = host.disk.free_bytes + host.folder_bytes;
     const std::uint64_t margin = node_.options.disk_reserve_bytes + 4 * node_.options.segment_bytes;
-    node_.replica.set_disk_bytes(space - std::min(margin, space / 2));
+    const auto usable = [&](std::uint64_t bytes) { return bytes - std::min(margin, bytes / 2); };
+    const std::uint64_t most = host.folder_bytes_max == 0 ? space : host.folder_bytes_max;
+    node_.replica.set_disk_bytes({.now = usable(std::min(space, most)), .most = usable(most)});
   }
   const replica::Status status = node_.replica.status();
   if (!status.is_loading) node_.activities.not_loading_at = now;

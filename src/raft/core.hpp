@@ -413,7 +413,8 @@ class Core {
   bool is_held_back_ = false;
   std::optional<Suspicion> suspicion_;
   std::optional<std::string> fault_;
-  std::set<NodeId> peers_behind_;  // see Hints::set_peers_behind()
+  std::set<NodeId> peers_behind_;   // see Hints::set_peers_behind()
+  std::set<NodeId> kept_learners_;  // see Hints::keep_learners()
   Effects effects_;
 };
 

@@ -27,6 +27,8 @@ class Hints {
   // Names the peers that lag in applying their logs. When the core itself picks the target of a
   // leadership transfer, it avoids them.
   void set_peers_behind(std::set<NodeId> peers) { core_.peers_behind_ = std::move(peers); }
+  // These learners are not promoted, even if they have caught up.
+  void keep_learners(std::set<NodeId> ids) { core_.kept_learners_ = std::move(ids); }
   void set_log_memory(std::size_t bytes) { core_.config_.log_memory_bytes = bytes; }
   // While this is set, the core hands out no committed entries, and may drop them from memory. Call
   // this if the state machine has to wait, so that they don't pile up.

@@ -171,6 +171,7 @@ void Core::maybe_promote(Instant now) {
   if (leader.transfer) return;
   for (const Member& member : membership().members) {
     if (!member.joins || member.votes || !answers(now, member.id)) continue;
+    if (kept_learners_.contains(member.id)) continue;
     const Progress& peer = leader.peers.at(member.id);
     const std::uint64_t lag = log_.last_index().value() - peer.match().value();
     if (peer.probing() || lag > config_.append_entries_max) continue;

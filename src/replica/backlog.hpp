@@ -14,8 +14,13 @@ class Backlog {
  public:
   // The arguments must outlive this object.
   Backlog(const raft::Core& core, const kv::StateMachine& machine, const WriteQueue& writes,
-          const ReadQueue& reads, const Proposer& proposer)
-      : core_(core), machine_(machine), writes_(writes), reads_(reads), proposer_(proposer) {}
+          const ReadQueue& reads, const Proposer& proposer, const ColdWindow& cold_window)
+      : core_(core),
+        machine_(machine),
+        writes_(writes),
+        reads_(reads),
+        proposer_(proposer),
+        cold_window_(cold_window) {}
 
   // Whether there are committed entries to apply, which may take a while.
   bool has_entries() const { return core_.commit_index() > machine_.applied_index(); }
@@ -30,6 +35,7 @@ class Backlog {
   bool has_unsent_writes() const { return proposer_.waiting_bytes() > 0; }
   // Whether a write that got UNKNOWN, or one of an earlier process, may still be executed.
   bool has_writes_in_doubt() const { return writes_.awaits_epoch(); }
+  const ColdWindow& cold_window() const { return cold_window_; }
 
  private:
   const raft::Core& core_;
@@ -37,6 +43,7 @@ class Backlog {
   const WriteQueue& writes_;
   const ReadQueue& reads_;
   const Proposer& proposer_;
+  const ColdWindow& cold_window_;
 };
 
 }  // namespace holdfast::replica

@@ -47,6 +47,7 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   State& s = *state_;
   if (s.refuses(key, s.refuse_all()) || s.refuses(key, s.disk.refuse(call))) return;
   if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
+  if (s.refuses(key, s.pressures.refuse(call))) return;
   if (s.is_halted_alone() && s.refuses(key, kv::unreadable_value())) return;
   if (s.refuses(key, s.writes.add(now, key, call))) return;
   if (s.must_check_writes()) s.cold_write_check.add(call);
@@ -63,8 +64,7 @@ void Replica::set_memory(const MemoryLimits& limits,
   s.evictor.limit().set_limits(s.now, limits);
   s.evictor.limit().set_can_cool(s.cooling.can_cool());
   s.cooling.set_memory(limits, heap_bytes);
-  s.snapshots.set_loading_bytes_max(
-      CoolingPlanner::loading_bytes_max(s.config.tiering, limits.maxmemory));
+  s.snapshots.set_loading_memory(CoolingPlanner::loading_memory(s.config.tiering, limits));
   s.load_limits.request_bytes_max = limits.request_bytes_max;
   s.reads.set_memory({limits.maxmemory, UINT64_MAX, limits.request_bytes_max});
   auto error =
@@ -212,14 +212,14 @@ void Replica::set_disk_room(storage::DiskRoom room) {
   state_->snapshots.set_files_lost(state_->disk.are_files_lost());
 }
 
-void Replica::set_disk_bytes(std::uint64_t bytes) {
+void Replica::set_disk_bytes(DiskBytes bytes) {
   state_->disk_bytes = bytes;
 }
 
 TieringRoom Replica::tiering_room() const {
   const State& s = *state_;
   const DataLimit& limit = s.evictor.limit();
-  return {.declared = limit.room(s.disk_bytes, s.config.snapshot_log_bytes),
+  return {.declared = s.own_room(),
           .pinned_bytes = limit.pinned_bytes(),
           .buffer_bytes = s.cooling.buffer_bytes()};
 }
@@ -250,6 +250,8 @@ wire::Report Replica::take_report(Instant now, bool is_complete) {
   if (is_complete && s.core.is_leader()) report.cluster_ms = s.clock.estimate(now);
   s.evictor.add_to(report, now, is_complete);
   s.repair.add_to(report, now, is_complete);
+  s.pressures.add_to(report, is_complete);
+  if (is_complete) LearnerCheck::add_to(report, s.own_room());
   return report;
 }
 

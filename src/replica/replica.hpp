@@ -133,8 +133,7 @@ class Replica {
   // room for the results.
   void hold_results(bool holds);
   void set_disk_room(storage::DiskRoom room);
-  // The log, the snapshots and the cold files may take this many bytes together.
-  void set_disk_bytes(std::uint64_t bytes);
+  void set_disk_bytes(DiskBytes bytes);
   void set_peer_hints(PeerHints hints);
   // All members know this version of the rules for log entries, so the leader may put them in
   // force; see kv::kRules. Zero: the versions of some members are not known. A change of the

@@ -55,12 +55,17 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
   if (initial.has_cooled) snapshots.renew();  // otherwise each start would write the values again
 }
 
-// This node, or one that it waits for, was executing a long command at the time `busy`.
-void Replica::State::extend_deadlines(Instant busy) {
+// The requests were slowed on purpose at the time `busy`, so they must not time out.
+void Replica::State::extend_requests(Instant busy) {
   const DeadlineExtension extension{.until = busy + config.request_timeout / 2,
                                     .most = work_patience(machine)};
   writes.extend(extension);
   reads.extend(extension);
+}
+
+// This node, or one that it waits for, was executing a long command at the time `busy`.
+void Replica::State::extend_deadlines(Instant busy) {
+  extend_requests(busy);
   raft::Hints(core).excuse_delay(busy);
 }
 
@@ -98,12 +103,19 @@ void Replica::State::follow_disks() {
 
 void Replica::State::step_tiering() {
   const bool is_current = core.leader() && writes.has_opened() && !repair.is_halted();
-  cooling.step(now, {.has_keys = snapshots.has_keys(),
-                     .is_disk_full = disk.is_full(),
-                     .are_files_lost = disk.are_files_lost(),
-                     .may_need_snapshot = !is_current || snapshots.is_receiving()});
+  cooling.step(
+      now, {.has_keys = snapshots.has_keys(),
+            .is_disk_full = disk.is_full(),
+            .are_files_lost = disk.are_files_lost(),
+            .may_need_snapshot = !is_current || snapshots.is_receiving(),
+            .is_making_snapshot = snapshots.maker().is_making(),
+            .snapshot_bytes = cooling.is_active() ? snapshots.maker().bytes_to_come(machine) : 0,
+            .disk_bytes = disk_bytes.now});
   if (cooling.take_wish_for_snapshot()) snapshots.renew();
-  snapshots.set_disk_bytes(disk_bytes - std::min(disk_bytes, cooling.file_bytes()));
+  if (cooling.awaits_older_snapshots()) snapshots.drop_older();
+  if (cooling.is_braked() && cooling.holds_entries()) extend_requests(now);
+  snapshots.maker().set_awaited(cooling.is_braked());
+  snapshots.set_disk_bytes(disk_bytes.now - std::min(disk_bytes.now, cooling.claimed_disk_bytes()));
   load_limits.has_cold_values = cooling.has_cold_values();
   load_limits.ahead_bytes = cooling.ahead_bytes();
   if (loaded != nullptr) load_limits.reading_bytes = loaded->reading_bytes();
@@ -115,6 +127,14 @@ void Replica::State::step_tiering() {
 
 void Replica::State::end_turn_of_tiering() {
   if (loaded == nullptr) return;
+  const bool may_lag = cooling.has_cold_values() && writes.has_opened() && snapshots.has_keys() &&
+                       !repair.is_halted() && !holds_results;
+  pressures.step(now, cooling.pressure(), may_lag);
+  const bool is_paced =
+      cooling.has_cold_values() || pressures.holds_writes() || pressures.counts_hot_values();
+  cold_window.work = is_paced ? cooling.window_work() : 0;
+  cold_window.is_closed = pressures.holds_writes();
+  cold_window.counts_hot_values = pressures.counts_hot_values();
   log_prefetcher.end_turn(committed);
   cooling.end_turn();
   if (loaded->has_reads()) output.cold_reads = loaded->take_reads();
@@ -325,6 +345,7 @@ bool Replica::State::apply(const raft::Committed& next) {
   work_in_turn += machine.apply(next.index, is_command ? next.entry.payload.view() : "", results,
                                 config.turn_work_max - work_in_turn);
   pauses_entries = results.wants_pause();
+  if (results.was_cut_short()) extend_requests(now);
   repair.note_halt(now);
   if (machine.halt() == kv::Halt::kInsideRequest) {
     output.read_failure = "a cold value could not be read in the middle of log entry " +
@@ -355,6 +376,8 @@ bool Replica::State::apply(const raft::Committed& next) {
   }
   snapshots.free_dropped();
   if (machine.is_inside_entry()) return false;
+  if (const auto work = is_command ? machine.hidden_work_per_script() : std::nullopt)
+    cold_window.script_work = std::max(*work, cold_window.script_work / 8 * 7);
   snapshots.applied(raft::Log::cost(next.entry));
   return true;
 }
@@ -393,6 +416,9 @@ void Replica::State::note_report(NodeId peer, const wire::Report& report) {
   snapshots.turns().receive(now, peer, report);
   evictor.receive(now, peer, report);
   repair.receive(now, peer, report);
+  pressures.receive(now, peer, report);
+  learners.receive(peer, report);
+  if (report.serving) snapshots.peers().note_applied(peer, report.serving->applied);
 }
 
 void Replica::State::note_alive(NodeId peer, const wire::Alive& alive) {

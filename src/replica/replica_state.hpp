@@ -12,6 +12,8 @@
 #include "replica/cold/log_prefetcher.hpp"
 #include "replica/leases/local_reads.hpp"
 #include "replica/members/disk_space.hpp"
+#include "replica/members/learner_check.hpp"
+#include "replica/members/member_pressures.hpp"
 #include "replica/members/member_queue.hpp"
 #include "replica/members/state_check.hpp"
 #include "replica/reads/read_queue.hpp"
@@ -52,12 +54,16 @@ struct Replica::State {
   // A new member may run an older version, so the known rules must be set again after a change.
   void change_members() {
     const Index before = core.membership_index();
+    members.set_unfit(core, learners.find_unfit());
     members.step(now, core);
     if (core.membership_index() != before) proposer.set_known_rules(0);
   }
   void follow_disks();
   void step_tiering();
   void end_turn_of_tiering();
+  kv::MemberRoom own_room() const {
+    return evictor.limit().room(disk_bytes, config.snapshot_log_bytes);
+  }
   bool must_check_writes() const;
   Instant values_awaited_until() const {
     return std::max(repair.retry_at(), log_prefetcher.resume_at());
@@ -81,6 +87,7 @@ struct Replica::State {
   }
   void note_report(NodeId peer, const wire::Report& report);
   void note_alive(NodeId peer, const wire::Alive& alive);
+  void extend_requests(Instant busy);
   void extend_deadlines(Instant busy);
   void read_entries(RequestKey key, const EntriesRequest& request);
   void snapshot_done(SnapshotResult result);
@@ -115,10 +122,14 @@ struct Replica::State {
   ColdRepair repair;
   LogPrefetcher log_prefetcher{config, core, machine, load_limits};
   ColdWriteCheck cold_write_check{machine, load_limits, writes};
+  MemberPressures pressures{config, core, machine};
+  LearnerCheck learners{core, machine,
+                        [this](NodeId peer) { return evictor.limit().would_evict_for(peer); }};
+  ColdWindow cold_window;
   StateCheck state_check;
   Timekeeper time{core, machine, clock, output};
   Elections elections{core, disk.members()};
-  Backlog backlog{core, machine, writes, reads, proposer};
+  Backlog backlog{core, machine, writes, reads, proposer, cold_window};
   std::vector<wire::StateDigest> digests_to_tell;  // see take_report()
   std::set<std::uint64_t> login_reads;             // clients; see Replica::submit_login_read()
 
@@ -132,10 +143,10 @@ struct Replica::State {
   std::vector<raft::Committed> committed;      // not applied yet
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty
   std::uint64_t work_in_turn = 0;              // of the applied entries; see kv/core/work.hpp
-  std::uint64_t disk_bytes = UINT64_MAX;       // see Replica::set_disk_bytes()
-  bool holds_results = false;                  // see Replica::hold_results()
-  bool pauses_entries = false;                 // in this turn; see OwnResults::wants_pause()
-  kv::Removals removals;                       // since this node was started
+  DiskBytes disk_bytes;
+  bool holds_results = false;   // see Replica::hold_results()
+  bool pauses_entries = false;  // in this turn; see OwnResults::wants_pause()
+  kv::Removals removals;        // since this node was started
 };
 
 }  // namespace holdfast::replica

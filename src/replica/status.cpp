@@ -86,6 +86,7 @@ Status Replica::status() const {
   s.snapshots.describe(status);
   s.cooling.describe(status.tiering);
   s.repair.describe(status.tiering);
+  status.tiering.room = s.own_room();
   status.tiering.pinned_bytes = s.evictor.limit().pinned_bytes();
   status.tiering.pinned_bytes_max = s.evictor.limit().pinned_bytes_max();
   status.is_loading =

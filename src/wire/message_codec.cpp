@@ -119,6 +119,7 @@ void for_each_tagged(auto& m, const auto& visit) {
   visit(55, m.abstains);
   visit(56, m.disk_room_bytes);
   visit(57, m.cold_pressure);
+  visit(58, m.memory_room_bytes);
 }
 // In a frame, the fields have only the length and the checksum of each Payload. Its bytes follow
 // them; see Frame.

@@ -258,11 +258,11 @@ struct Report {
   bool is_reserve_used_up = false;
   bool are_files_lost = false;
   std::vector<NodeId> peers_down = {};  // empty while all disks have room
-  // The next three are for data tiering. See kv::MemberRoom and replica::ColdPressure.
+  // The next three are for data tiering. See replica::LearnerCheck and replica::MemberPressures.
+  std::optional<std::uint64_t> memory_room_bytes = {};
   std::optional<std::uint64_t> disk_room_bytes = {};
   std::optional<std::uint64_t> cold_pressure = {};
-  // The sender can't apply this entry, because it needs a damaged value or can't cool any; see
-  // replica::ColdRepair.
+  // The sender can't apply this entry, because it needs a damaged value; see replica::ColdRepair.
   std::optional<std::uint64_t> halted_at = {};
   std::optional<Count> count = {};  // the sender's count for the receiver, which is on its disk
   bool is_suspect = false;          // valid only if `serving` is set; see raft/suspects.cpp

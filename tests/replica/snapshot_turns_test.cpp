@@ -116,7 +116,7 @@ TEST_F(SnapshotInTurn, PeerNeverEnds_BeginsAtThreeTimesTheLog) {
 
 TEST_F(SnapshotInTurn, SpaceIsShort_Begins) {
   wait_for_peer();
-  node->set_disk_bytes(60'000);
+  node->set_disk_bytes({.now = 60'000});
   turn();
   EXPECT_TRUE(has_begun());
 }
@@ -127,10 +127,10 @@ TEST_F(SnapshotInTurn, PeerLags_ItsEntriesStayUntilTheDiskHasNoRoomForThem) {
   receive_ack(0);
   write(11);
   ASSERT_GT(node->status().snapshot_index, Index(5));
-  node->set_disk_bytes(300'000);
+  node->set_disk_bytes({.now = 300'000});
   turn();
   EXPECT_EQ(node->status().first_index, Index(6));
-  node->set_disk_bytes(80'000);
+  node->set_disk_bytes({.now = 80'000});
   turn();
   EXPECT_LE(node->status().log_bytes, 80'000U);
 }

@@ -18,6 +18,7 @@
 #include "frontend/core/client_state.hpp"
 #include "frontend/core/router.hpp"
 #include "frontend/shared/abandoned_writes.hpp"
+#include "frontend/shared/cold_pace.hpp"
 #include "frontend/shared/cursors.hpp"
 #include "frontend/shared/index_pace.hpp"
 #include "frontend/shared/login_delays.hpp"
@@ -257,6 +258,7 @@ struct SharedState {
   ScriptSources script_sources;
   Cursors cursors;
   IndexPace index_pace;
+  ColdPace cold_pace;
   // The requests that wait for other shards take so many bytes, in all and by shard.
   std::size_t forwarded_bytes = 0;
   std::array<std::size_t, kShardsMax + 1> forwarded_bytes_by_shard = {};

@@ -62,7 +62,7 @@ void IndexPace::charge(const kv::Indexer& indexer, const kv::IndexDemand& demand
   has_new_charges_ = true;
 }
 
-void IndexPace::settle(const kv::Indexer& indexer, const Progress& progress) {
+void IndexPace::settle(const kv::Indexer& indexer, const WriteProgress& progress) {
   is_cut_off_ = progress.is_cut_off;
   has_new_charges_ = false;
   if (progress.finished == progress.submitted) outside_bytes_ = 0;
@@ -72,8 +72,8 @@ void IndexPace::settle(const kv::Indexer& indexer, const Progress& progress) {
   });
 }
 
-void IndexPace::settle(const kv::Indexer& indexer, const Progress& progress, const Place& place,
-                       Lane& lane) {
+void IndexPace::settle(const kv::Indexer& indexer, const WriteProgress& progress,
+                       const Place& place, Lane& lane) {
   for (Charge& charge : lane.charges) {
     if (!charge.last_write) charge.last_write = progress.submitted;
     if (charge.applied_at || *charge.last_write > progress.finished) continue;

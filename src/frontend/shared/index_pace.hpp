@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "frontend/shared/write_progress.hpp"
 #include "kv/machine/index_demand.hpp"
 
 namespace holdfast::kv {
@@ -27,14 +28,6 @@ namespace holdfast::frontend {
 // The writers that must wait take turns, with one request each.
 class IndexPace {
  public:
-  // The node's writes are numbered from 1 in the order of their submission.
-  struct Progress {
-    std::uint64_t submitted = 0;
-    std::uint64_t finished = 0;  // all writes up to this one are applied, or have failed
-    // Nobody waits while this is set, because writes fail anyway when there is no leader.
-    bool is_cut_off = false;
-  };
-
   // Whether the client may submit its request now. If not, it waits until take_next() returns it.
   bool admits(const kv::Indexer& indexer, std::uint64_t client, const kv::IndexDemand& demand);
   // Must be called when the request was submitted.
@@ -42,7 +35,7 @@ class IndexPace {
   bool is_waiting(std::uint64_t client) const { return waiting_.contains(client); }
 
   // Drops the charges that the indexes have read. Must be called in each turn, after their step.
-  void settle(const kv::Indexer& indexer, const Progress& progress);
+  void settle(const kv::Indexer& indexer, const WriteProgress& progress);
   // Returns a waiting client that may go on, if there is one. It must ask admits() at once.
   std::optional<std::uint64_t> take_next(const kv::Indexer& indexer);
   // Whether settle() must be called even if the node has no other event.
@@ -54,7 +47,7 @@ class IndexPace {
     std::uint64_t work = 0;
     std::uint64_t document_work = 0;          // the part of `work` that is for long documents
     std::vector<std::uint64_t> ids;           // its entries in Lane::ids
-    std::optional<std::uint64_t> last_write;  // see Progress; set at the end of the turn
+    std::optional<std::uint64_t> last_write;  // see WriteProgress; set at the end of the turn
     std::optional<std::uint64_t> applied_at;  // the kv::Indexer::turn() when they were finished
   };
   // The writes and the waiting writers of one kv::IndexDemand::Place.
@@ -69,7 +62,8 @@ class IndexPace {
 
   Lane& lane_of(const kv::IndexDemand::Place& place);
   bool has_room(const kv::Indexer& indexer, const Lane& lane) const;
-  void settle(const kv::Indexer& indexer, const Progress& progress, const Place& place, Lane& lane);
+  void settle(const kv::Indexer& indexer, const WriteProgress& progress, const Place& place,
+              Lane& lane);
 
   std::map<Place, Lane, std::less<>> lanes_;
   std::set<std::uint64_t> waiting_;      // the writers of all lanes

@@ -75,11 +75,10 @@ void warm_needed_values(const Command& command, const Databases& databases, Keys
   });
 }
 
-void for_each_needed_cold(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
-                          Args args, ColdEntryVisitor visit) {
-  for_each_needed(command, keyspace, &feeds, args, [&](const Entry& entry, Use /*use*/) {
-    if (entry.is_cold()) visit(entry);
-  });
+void for_each_needed_value(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
+                           Args args, EntryVisitor visit) {
+  for_each_needed(command, keyspace, &feeds, args,
+                  [&](const Entry& entry, Use /*use*/) { visit(entry); });
 }
 
 Reply loads_too_much(std::uint64_t bytes_max) {

@@ -29,11 +29,11 @@ void load_needed_values(const Command& command, const Databases& databases,
 void warm_needed_values(const Command& command, const Databases& databases, Keyspace& keyspace,
                         const Feeds& feeds, Args args);
 
-// Visits the cold entries that those functions would load, without reading the disk. A script is
-// assumed to need all keys that it declares.
-using ColdEntryVisitor = absl::FunctionRef<void(const Entry&)>;
-void for_each_needed_cold(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
-                          Args args, ColdEntryVisitor visit);
+// Visits the entries that those functions would load if they are cold, without reading the disk. A
+// script is assumed to need all keys that it declares.
+using EntryVisitor = absl::FunctionRef<void(const Entry&)>;
+void for_each_needed_value(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
+                           Args args, EntryVisitor visit);
 
 // The reply to a single command that the LoadLimit has stopped.
 Reply loads_too_much(std::uint64_t bytes_max);

@@ -46,16 +46,6 @@ bool may_change_terms(const Call& call, const search::Definition& index) {
   });
 }
 
-bool is_for_other_shard(const StateMachine& machine, const Call& call) {
-  if (!machine.shards().is_sharded()) return false;
-  if (call.database != 0) return machine.shards().own != kHomeShard;
-  const SlotSet& hidden = machine.keyspace(0).moving().hidden;
-  bool is_elsewhere = false;
-  for_each_key(call.row->keys, call.args,
-               [&](std::size_t at) { is_elsewhere |= hidden.contains(key_slot(call.args[at])); });
-  return is_elsewhere;
-}
-
 // Widens the demand's place so that it includes `more`.
 void add_place(IndexDemand& demand, const IndexDemand::Place& more) {
   if (!demand.place) demand.place = more;
@@ -117,6 +107,16 @@ void add_script(IndexDemand& demand, const ScriptCosts& costs, const Call& call,
 }
 
 }  // namespace
+
+bool is_for_other_shard(const StateMachine& machine, const Call& call) {
+  if (!machine.shards().is_sharded()) return false;
+  if (call.database != 0) return machine.shards().own != kHomeShard;
+  const SlotSet& hidden = machine.keyspace(0).moving().hidden;
+  bool is_elsewhere = false;
+  for_each_key(call.row->keys, call.args,
+               [&](std::size_t at) { is_elsewhere |= hidden.contains(key_slot(call.args[at])); });
+  return is_elsewhere;
+}
 
 void IndexDemand::add(const StateMachine& machine, const Call& call) {
   if (!call.is_valid()) return;

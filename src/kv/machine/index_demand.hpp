@@ -11,6 +11,9 @@ namespace holdfast::kv {
 
 class StateMachine;
 
+// Whether this node will forward the command, or refuse it, because another shard has its keys.
+bool is_for_other_shard(const StateMachine& machine, const Call& call);
+
 // Estimates how much indexing a request will cause at this shard, before it is executed. All work
 // is in nanoseconds. A request for another shard has no demand here.
 struct IndexDemand {

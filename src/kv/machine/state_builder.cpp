@@ -125,7 +125,7 @@ bool StateBuilder::load(std::vector<ListedFile> files) {
 // Cools down to 7/8 of the limit, so that the batches are not tiny.
 bool StateBuilder::maybe_cool() {
   Databases& databases = state_->databases;
-  const std::uint64_t bytes_max = cold_.memory_bytes_max;
+  const std::uint64_t bytes_max = cold_.memory.bytes_max;
   if (cold_.storage == nullptr || databases.memory() - databases.cold().saved_memory <= bytes_max)
     return true;
   if (!databases.tiering().is_on) {
@@ -136,8 +136,14 @@ bool StateBuilder::maybe_cool() {
   const std::uint64_t keys_before = databases.cold().keys;
   const auto cooled = state_->cooler.cool_now(*cold_.storage, bytes_max - bytes_max / 8);
   has_cooled_ |= databases.cold().keys > keys_before;
-  if (!cooled) cooling_failure_ = cooled.error();
-  return cooled.has_value();
+  if (cooled) return true;
+  // A node must start on a full disk, so that keys can be deleted.
+  if (bytes_max < cold_.memory.uncooled_bytes_max) {
+    cold_.memory.bytes_max = cold_.memory.uncooled_bytes_max;
+    return maybe_cool();
+  }
+  cooling_failure_ = cooled.error();
+  return false;
 }
 
 std::optional<StateMachine> StateBuilder::finish() {

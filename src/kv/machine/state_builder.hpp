@@ -10,11 +10,16 @@
 
 namespace holdfast::kv {
 
+// The memory that the keys may take while a snapshot is loaded with data tiering.
+struct LoadingMemory {
+  std::uint64_t bytes_max = UINT64_MAX;  // values are cooled above this
+  std::uint64_t uncooled_bytes_max = 0;  // if that fails, the load goes on up to this
+};
+
 // Lets a StateBuilder take stubs, and cool values while it loads.
 struct ColdLoading {
   ColdStorage* storage = nullptr;  // null: all values must be in the chunks, and stay in memory
-  // With data tiering, values are cooled when the keys take more memory than this.
-  std::uint64_t memory_bytes_max = UINT64_MAX;
+  LoadingMemory memory = {};
   // Values are cooled even if data tiering is off in the snapshot.
   bool cools_without_tiering = false;
 };

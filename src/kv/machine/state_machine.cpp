@@ -437,8 +437,8 @@ bool StateMachine::is_inside_entry() const {
 std::size_t StateMachine::position_in_entry() const {
   return state_->pause ? state_->pause->batch_offset + state_->pause->command_offset : 0;
 }
-std::uint64_t StateMachine::hidden_work_in_entry() const {
-  return state_->allowance.hidden_work();
+std::optional<std::uint64_t> StateMachine::hidden_work_per_script() const {
+  return state_->allowance.hidden_work_per_script();
 }
 Halt StateMachine::halt() const {
   return state_->halt;

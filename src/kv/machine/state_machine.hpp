@@ -97,8 +97,8 @@ class StateMachine {
                            absl::FunctionRef<void(const Entry&)> visit) const;
   // Loads these values. Returns false if one can't be read.
   bool can_read_values_of(const Call& call, std::uint64_t bytes_max) const;
-  std::uint64_t hidden_work_in_entry() const;  // see Allowance
-  std::uint64_t take_value_lookups();          // see Databases::count_lookup()
+  std::optional<std::uint64_t> hidden_work_per_script() const;  // in the last entry; see Allowance
+  std::uint64_t take_value_lookups();                           // see Databases::count_lookup()
 
   // Answers a command that does not write. Returns an error reply if the command is unknown or has
   // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in
@@ -167,7 +167,7 @@ class StateMachine {
   const Keyspace& keyspace(std::uint32_t database) const;  // valid until the state changes
   // For tools only: a change outside the log would make a replica differ from the others.
   Keyspace& keyspace_to_change(std::uint32_t database);
-  // For the checks of the simulator and the tests.
+  // For kv/machine, and for the checks of the simulator and the tests.
   State& contents() { return *state_; }
   const State& contents() const { return *state_; }
   std::uint64_t footprint() const;  // see kv/core/memory_budget.hpp

@@ -102,19 +102,19 @@ void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max
   std::uint64_t bytes = 0;
   boost::unordered_flat_set<const Entry*> visited;
   const auto visit_within_limit = [&](const Entry& entry) {
-    if (bytes_max != 0 && bytes > bytes_max) return;
+    if (!entry.is_cold() || (bytes_max != 0 && bytes > bytes_max)) return;
     if (!has_one_key && !visited.insert(&entry).second) return;
     visit(entry);
     bytes += entry.value_weight();
   };
   const auto visit_command = [&](const Call& one) {
     if (!one.is_valid()) return;
-    for_each_needed_cold(*one.row, keyspace(one.database), state_->feeds, one.args,
-                         visit_within_limit);
+    for_each_needed_value(*one.row, keyspace(one.database), state_->feeds, one.args,
+                          visit_within_limit);
   };
   const auto visit_key = [&](std::uint32_t database, std::string_view key) {
     const Entry* entry = keyspace(database).tables().find(key);
-    if (entry != nullptr && entry->is_cold()) visit_within_limit(*entry);
+    if (entry != nullptr) visit_within_limit(*entry);
   };
   if (call.is_valid() && call.row->for_each_staged_key != nullptr)
     call.row->for_each_staged_key(call.args, visit_key);

@@ -122,21 +122,16 @@ Reply do_set_room(Execution& execution, Args args) {
   const auto shared_disk = parse_unsigned<std::uint64_t>(has_voters ? args[6] : "0");
   const bool leads = args[4] == "1";
   const std::set<NodeId> members = parse_member_ids(args[5]);
-  std::set<NodeId> voters = parse_member_ids(args[has_voters ? 7 : 5]);
-  if (!node || !memory || !disk || !shared_disk || voters.empty() ||
-      !std::ranges::includes(members, voters) || (args.size() > 6 && !has_voters))
-    return syntax_error();
+  const std::set<NodeId> voters = parse_member_ids(has_voters ? args[7] : "");
+  const bool has_lists = !members.empty() && std::ranges::includes(members, voters) &&
+                         voters.empty() == (args.size() == 6);
+  if (!node || !memory || !disk || !shared_disk || !has_lists) return syntax_error();
   Tiering tiering = execution.databases.tiering();
   if (!tiering.is_on) return Reply::ok();
   const std::uint64_t data_bytes = execution.databases.disk_bytes(execution.rules);
-  if (has_voters && (leads || tiering.voters.empty()))
-    tiering.set_voters(std::move(voters), data_bytes);
-  tiering.members[NodeId(*node)] = MemberRoom{*memory, *disk, *shared_disk};
-  for (const NodeId id : members) tiering.members.try_emplace(id);
-  if (leads) {
-    std::erase_if(tiering.members, [&](const auto& one) { return !members.contains(one.first); });
-    std::erase_if(tiering.voters, [&](NodeId id) { return !members.contains(id); });
-  }
+  tiering.set_members(members, voters, leads, data_bytes);
+  if (!leads || members.contains(NodeId(*node)))
+    tiering.set_room(NodeId(*node), {*memory, *disk, *shared_disk});
   tiering.disk_floor = tiering.settled_floor(data_bytes);
   execution.databases.set_tiering(std::move(tiering));
   return Reply::ok();

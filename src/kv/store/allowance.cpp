@@ -18,7 +18,7 @@ std::uint64_t cold_work_of(const Entry& entry) {
 void Allowance::begin_entry(const Limits& limits) {
   constexpr std::size_t kKeptKeysMax = 1024;  // a larger table takes long to clear
   limits_ = limits;
-  written_bytes_ = largest_bytes_ = hidden_work_ = 0;
+  written_bytes_ = largest_bytes_ = hidden_work_ = scripts_ = 0;
   if (weights_.bucket_count() > kKeptKeysMax) weights_ = decltype(weights_)();
   if (!weights_.empty()) weights_.clear();
   if (!hidden_keys_.empty()) hidden_keys_ = decltype(hidden_keys_)();

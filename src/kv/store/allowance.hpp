@@ -3,6 +3,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "kv/core/command.hpp"
@@ -44,7 +45,9 @@ class Allowance {
   class Script {
    public:
     Script(const Command& command, Args args) {
-      if (current_ != nullptr) current_->script_ = {&command, args};
+      if (current_ == nullptr) return;
+      current_->script_ = {&command, args};
+      ++current_->scripts_;
     }
     ~Script() {
       if (current_ != nullptr) current_->script_ = {};
@@ -68,7 +71,10 @@ class Allowance {
   bool is_used_up() const {
     return written_bytes_ > limits_.written_bytes + largest_bytes_ || hidden_work_ > kHiddenWorkMax;
   }
-  std::uint64_t hidden_work() const { return hidden_work_; }
+  // Returns nullopt if the entry has run no script.
+  std::optional<std::uint64_t> hidden_work_per_script() const {
+    return scripts_ == 0 ? std::nullopt : std::optional(hidden_work_ / scripts_);
+  }
 
  private:
   void add_written(const Keyspace& keyspace, const Entry& entry);
@@ -79,6 +85,7 @@ class Allowance {
   std::uint64_t written_bytes_ = 0;
   std::uint64_t largest_bytes_ = 0;
   std::uint64_t hidden_work_ = 0;
+  std::uint64_t scripts_ = 0;
   // Keys are known by their hashes. Each counts once, so a request that one replica has undone and
   // tried again counts as it does at the others.
   boost::unordered_flat_map<std::uint64_t, std::uint64_t> weights_;  // the highest of each key

@@ -45,6 +45,12 @@ std::uint64_t Tiering::disk_bytes_needed(std::uint64_t data_bytes) const {
   return std::min(limit_that_keeps(data_bytes), limit == 0 ? UINT64_MAX : limit);
 }
 
+// Disks of the same nominal size differ a little, and so do the rooms in the log.
+bool Tiering::is_too_small(std::uint64_t disk_bytes, std::uint64_t data_bytes) const {
+  const std::uint64_t needed = disk_bytes_needed(data_bytes);
+  return disk_bytes != 0 && disk_bytes < needed - needed / 32;
+}
+
 std::optional<NodeId> Tiering::find_member_without(std::uint64_t footprint) const {
   for (const auto& [id, room] : members) {
     if (!room || (room->memory_bytes != 0 && room->memory_bytes < footprint)) return id;
@@ -61,28 +67,44 @@ std::uint64_t Tiering::memory_bytes_min() const {
   return smallest;
 }
 
-// A voter becomes a learner when it has lost its disk, so it must tell its room again.
-void Tiering::set_voters(std::set<NodeId> ids, std::uint64_t data_bytes) {
-  if (ids == voters) return;
-  disk_floor = std::max(disk_floor, disk_bytes_needed(data_bytes));
-  for (auto& [id, room] : members) {
-    if (voters.contains(id) && !ids.contains(id)) room.reset();
+void Tiering::set_members(const std::set<NodeId>& ids, const std::set<NodeId>& voter_ids,
+                          bool leads, std::uint64_t data_bytes) {
+  const bool takes_voters = !voter_ids.empty() && (leads || voters.empty());
+  if (takes_voters && voter_ids != voters) {
+    disk_floor = std::max(disk_floor, disk_bytes_needed(data_bytes));
+    // A voter that is a learner now gets another disk, so it must tell its room again.
+    for (auto& [id, room] : members) {
+      if (room && voters.contains(id) && !voter_ids.contains(id)) room->shared_disk_bytes = 0;
+    }
+    voters.insert(voter_ids.begin(), voter_ids.end());
   }
-  voters = std::move(ids);
+  for (const NodeId id : ids) members.try_emplace(id);
+  if (!leads) return;
+  std::erase_if(members, [&](const auto& member) { return !ids.contains(member.first); });
+  std::erase_if(voters, [&](NodeId id) { return !ids.contains(id); });
+}
+
+// The floor guards against the change that has set it. A later loss of room lowers it as much.
+void Tiering::set_room(NodeId member, const MemberRoom& room) {
+  const std::uint64_t before = have_all_voters_told() ? limit_of_disks().bytes : 0;
+  members[member] = room;
+  const std::uint64_t after = limit_of_disks().bytes;
+  if (after != 0 && after < before) disk_floor -= std::min(disk_floor, before - after);
+}
+
+bool Tiering::have_all_voters_told() const {
+  return !voters.empty() && std::ranges::all_of(members, [&](const auto& member) {
+    const auto& [id, room] = member;
+    return !votes(id) || (room && (room->disk_bytes == 0 || room->shared_disk_bytes != 0));
+  });
 }
 
 // A full cache evicts a little more than it must, which must not lower the floor step by step.
 std::uint64_t Tiering::settled_floor(std::uint64_t data_bytes) const {
-  const bool have_all_told = !voters.empty() && std::ranges::all_of(voters, [&](NodeId id) {
-    const auto found = members.find(id);
-    if (found == members.end()) return false;
-    const std::optional<MemberRoom>& room = found->second;
-    return room && (room->disk_bytes == 0 || room->shared_disk_bytes != 0);
-  });
   const std::uint64_t needed = limit_that_keeps(data_bytes);
   const std::uint64_t floor = needed < disk_floor - disk_floor / 16 ? needed : disk_floor;
   const std::uint64_t limit = limit_of_disks().bytes;
-  return have_all_told && (limit == 0 || limit >= floor) ? 0 : floor;
+  return have_all_voters_told() && (limit == 0 || limit >= floor) ? 0 : floor;
 }
 
 // The format is described in snapshot_chunk.hpp.

@@ -45,13 +45,18 @@ struct Tiering {
   // Returns the least limit under which `data_bytes` of data lose nothing that they have now: no
   // further key is evicted, and no further write is refused.
   std::uint64_t disk_bytes_needed(std::uint64_t data_bytes) const;
+  // Whether a node with this MemberRoom::disk_bytes must not become a voter.
+  bool is_too_small(std::uint64_t disk_bytes, std::uint64_t data_bytes) const;
   // Returns a member whose memory is too small for this footprint, or has not told its room yet.
   std::optional<NodeId> find_member_without(std::uint64_t footprint) const;
   // Returns the smallest room in memory of any voter, or zero if none has a limit.
   std::uint64_t memory_bytes_min() const;
 
-  // Changes the voters. The limit stays at disk_bytes_needed(), however small their rooms are.
-  void set_voters(std::set<NodeId> ids, std::uint64_t data_bytes);
+  // Takes the members and the voters that a node has named, but removes members only if it leads.
+  // If the voters change, the limit stays at disk_bytes_needed(), however small their rooms are.
+  void set_members(const std::set<NodeId>& ids, const std::set<NodeId>& voter_ids, bool leads,
+                   std::uint64_t data_bytes);
+  void set_room(NodeId member, const MemberRoom& room);
   // Returns what `disk_floor` should be by now: it falls with the data, and ends when the rooms of
   // all voters are above it.
   std::uint64_t settled_floor(std::uint64_t data_bytes) const;
@@ -64,12 +69,14 @@ struct Tiering {
   bool is_on = false;
   std::map<NodeId, std::optional<MemberRoom>> members = {};  // empty until one has told its room
   // The next two are from feature::kQuorumRoom on. Without `voters`, all members count as voters.
+  // A voter that has lost its disk stays one here, so that the data does not outgrow it meanwhile.
   std::set<NodeId> voters = {};
   // The limit is never below this. So a change of the voters, an upgrade, and turning tiering on
   // evict nothing.
   std::uint64_t disk_floor = 0;
 
  private:
+  bool have_all_voters_told() const;
   bool votes(NodeId member) const { return voters.empty() || voters.contains(member); }
 };
 

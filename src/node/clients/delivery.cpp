@@ -110,7 +110,7 @@ void Delivery::serve_waiting_clients() {
     clients_.tell(now, client, &frontend::Connection::wake<frontend::LoginDelayGate>);
   }
   shared_.cursors.close_idle(now);
-  wake_indexed_writers(now);
+  wake_paced_writers(now);
   follow_abandoned_writes(now);
   clients_.let_waiters_try(now);
   for (const std::uint64_t client : shared_.waiters.take_expired(now)) {
@@ -124,20 +124,25 @@ void Delivery::serve_waiting_clients() {
     clients_.end_wait(now, client, reply);
 }
 
-void Delivery::wake_indexed_writers(Instant now) {
+void Delivery::wake_paced_writers(Instant now) {
   const replica::WriteQueue& writes = node_.replica.writes();
-  const kv::Indexer& indexer = node_.replica.machine().indexer();
-  frontend::IndexPace& pace = shared_.index_pace;
-  pace.settle(indexer, {.submitted = writes.last_added(),
-                        .finished = writes.last_finished(),
-                        .is_cut_off = node_.link == frontend::Link::kCutOff});
-  while (const auto client = pace.take_next(indexer)) {
-    if (frontend::is_far_client(*client)) {
-      clients_.far_clients()->resume_writes(*client);
+  const frontend::WriteProgress progress{.submitted = writes.last_added(),
+                                         .finished = writes.last_finished(),
+                                         .is_cut_off = node_.link == frontend::Link::kCutOff};
+  const auto resume = [&](std::uint64_t client, auto wake) {
+    if (frontend::is_far_client(client)) {
+      clients_.far_clients()->resume_writes(client);
     } else {
-      clients_.tell(now, *client, &frontend::Connection::wake<frontend::IndexedWrites>);
+      clients_.tell(now, client, wake);
     }
-  }
+  };
+  const kv::Indexer& indexer = node_.replica.machine().indexer();
+  shared_.index_pace.settle(indexer, progress);
+  shared_.cold_pace.settle(now, node_.replica.backlog().cold_window(), progress);
+  while (const auto client = shared_.index_pace.take_next(indexer))
+    resume(*client, &frontend::Connection::wake<frontend::IndexedWrites>);
+  while (const auto client = shared_.cold_pace.take_next(now))
+    resume(*client, &frontend::Connection::wake<frontend::ColdWrites>);
 }
 
 // A closed connection that goes on may release the next one. They all share this turn's log entry.
@@ -172,7 +177,7 @@ Instant Delivery::next_deadline() const {
   return std::min({shared_.pause ? shared_.pause->until : shared_.waiters.yielding_ends_at(),
                    shared_.waiters.next_deadline(), shared_.login_delays.next_deadline(),
                    shared_.abandoned_writes.next_deadline(), shared_.cursors.next_deadline(),
-                   waiting_ends_at_});
+                   shared_.cold_pace.next_deadline(), waiting_ends_at_});
 }
 
 }  // namespace holdfast::node

@@ -49,7 +49,7 @@ class Delivery {
   bool notify_clients(Instant now, Results& results);
   void close_subscribers();
   void follow_abandoned_writes(Instant now);
-  void wake_indexed_writers(Instant now);
+  void wake_paced_writers(Instant now);
 
   Context& node_;
   frontend::SharedState& shared_;

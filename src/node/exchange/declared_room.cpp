@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 #include <string>
+#include <vector>
 
 #include "kv/request/transaction.hpp"
 
@@ -20,6 +21,11 @@ bool is_about(std::uint64_t declared, std::uint64_t present) {
   return std::max(declared, present) - std::min(declared, present) <= present / 32;
 }
 
+std::string ids_of(std::ranges::range auto&& members) {
+  auto ids = members | std::views::transform([](const auto& one) { return one.id.value(); });
+  return fmt::format("{}", fmt::join(ids, ","));
+}
+
 }  // namespace
 
 DeclaredRoom::DeclaredRoom(Context& node)
@@ -29,13 +35,31 @@ DeclaredRoom::DeclaredRoom(Context& node)
 // ones free their space late. Declaring it would evict keys or refuse writes for no reason.
 kv::MemberRoom DeclaredRoom::steady_room() {
   kv::MemberRoom room = node_.replica.tiering_room().declared;
-  if (room.disk_bytes == 0) return room;
+  if (room.shared_disk_bytes == 0) return room;
   if (node_.now() >= sample_at_) {
     sample_at_ = node_.now() + kDiskSamplePause;
-    disk_bytes_.add(room.disk_bytes);
+    shared_disk_bytes_.add(room.shared_disk_bytes);
   }
-  room.disk_bytes = disk_bytes_.value();
+  const bool has_quorum_room = kv::has(node_.rules(), kv::feature::kQuorumRoom);
+  room.shared_disk_bytes = has_quorum_room ? shared_disk_bytes_.value() : 0;
   return room;
+}
+
+// Whether the log has the members and the voters of this node's membership.
+bool DeclaredRoom::are_members_right() const {
+  const kv::StateMachine& machine = node_.replica.machine();
+  const kv::Tiering& tiering = machine.tiering();
+  const auto& members = node_.raft().membership().members;
+  const bool has_voters = kv::has(node_.rules(), kv::feature::kQuorumRoom);
+  const auto is_listed = [&](const raft::Member& member) {
+    const auto listed = tiering.members.find(member.id);
+    if (listed == tiering.members.end()) return false;
+    if (!has_voters || member.votes == tiering.voters.contains(member.id)) return true;
+    return !member.votes && listed->second.value_or(kv::MemberRoom()).shared_disk_bytes == 0;
+  };
+  return tiering.members.size() == members.size() && std::ranges::all_of(members, is_listed) &&
+         (tiering.disk_floor == 0 ||
+          tiering.disk_floor == tiering.settled_floor(machine.footprint_on_disk()));
 }
 
 void DeclaredRoom::write_missing() {
@@ -43,22 +67,26 @@ void DeclaredRoom::write_missing() {
   if (!tiering.is_on || node_.now() < check_at_) return;
   check_at_ = node_.now() + kRoomCheckPause;
   if (!node_.raft().membership().contains(node_.options.id)) return;
-  const auto& members = node_.raft().membership().members;
-  const auto is_listed = [&](const raft::Member& one) { return tiering.members.contains(one.id); };
   const bool leads = node_.raft().is_leader();
-  const bool are_members_right =
-      tiering.members.size() == members.size() && std::ranges::all_of(members, is_listed);
   const kv::MemberRoom room = steady_room();
   const auto own = tiering.members.find(node_.options.id);
   const bool is_room_right = own != tiering.members.end() && own->second &&
                              is_about(own->second->memory_bytes, room.memory_bytes) &&
-                             is_about(own->second->disk_bytes, room.disk_bytes);
-  if (is_room_right && (are_members_right || !leads)) return;
-  const auto ids = members | std::views::transform([](const auto& one) { return one.id.value(); });
-  node_.own_writes.submit(topic_,
-                          {std::string(kv::kSetRoom), std::to_string(node_.options.id.value()),
-                           std::to_string(room.memory_bytes), std::to_string(room.disk_bytes),
-                           leads ? "1" : "0", fmt::format("{}", fmt::join(ids, ","))});
+                             is_about(own->second->disk_bytes, room.disk_bytes) &&
+                             is_about(own->second->shared_disk_bytes, room.shared_disk_bytes);
+  if (is_room_right && (!leads || are_members_right())) return;
+  const auto& members = node_.raft().membership().members;
+  std::vector<std::string> words{std::string(kv::kSetRoom),
+                                 std::to_string(node_.options.id.value()),
+                                 std::to_string(room.memory_bytes),
+                                 std::to_string(room.disk_bytes),
+                                 leads ? "1" : "0",
+                                 ids_of(members)};
+  if (kv::has(node_.rules(), kv::feature::kQuorumRoom)) {
+    words.push_back(std::to_string(room.shared_disk_bytes));
+    words.push_back(ids_of(members | std::views::filter(&raft::Member::votes)));
+  }
+  node_.own_writes.submit(topic_, words);
 }
 
 }  // namespace holdfast::node

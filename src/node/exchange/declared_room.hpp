@@ -13,13 +13,14 @@ class DeclaredRoom {
 
  private:
   kv::MemberRoom steady_room();
+  bool are_members_right() const;
   void write_missing();
 
   Context& node_;
   const OwnWrites::TopicId topic_;
   Instant check_at_;
   Instant sample_at_;
-  RunningMedian disk_bytes_;
+  RunningMedian shared_disk_bytes_;
 };
 
 }  // namespace holdfast::node

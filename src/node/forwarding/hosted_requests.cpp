@@ -54,14 +54,19 @@ void HostedRequests::receive(replica::RequestKey key, const frontend::FarRequest
 
 // A former leader holds no write. Its peers soon end their streams, and could not tell then whether
 // a held write was executed.
-bool HostedRequests::try_charge_indexing(std::uint64_t id, const kv::Call& call) {
+bool HostedRequests::try_charge(std::uint64_t id, const kv::Call& call) {
   const kv::StateMachine& machine = services_.machine;
-  if (machine.index_definitions().empty() || !node_.raft().is_leader()) return true;
-  kv::IndexDemand demand;
-  demand.add(machine, call);
-  frontend::IndexPace& pace = services_.shared.index_pace;
-  if (!pace.admits(machine.indexer(), id, demand)) return false;
-  pace.charge(machine.indexer(), demand);
+  if (!node_.raft().is_leader()) return true;
+  frontend::IndexPace& index_pace = services_.shared.index_pace;
+  frontend::ColdPace& cold_pace = services_.shared.cold_pace;
+  kv::IndexDemand indexing;
+  kv::ColdDemand cold;
+  if (!machine.index_definitions().empty()) indexing.add(machine, call);
+  if (cold_pace.is_on()) cold.add(machine, call, cold_pace.counts_hot_values());
+  if (!index_pace.admits(machine.indexer(), id, indexing) || !cold_pace.admits(id, cold))
+    return false;
+  index_pace.charge(machine.indexer(), indexing);
+  cold_pace.charge(cold);
   return true;
 }
 
@@ -80,7 +85,7 @@ bool HostedRequests::try_submit(Client& client, replica::RequestKey key,
         !how.may_write && (is_blocked || client.log_work.keeps_out(machine, call));
     if (client.under_way > 0 && (is_long_read || client.has_long_read || client.log_work.is_full()))
       return false;
-    if (how.may_write && !try_charge_indexing(key.client, call)) return false;
+    if (!is_long_read && !try_charge(key.client, call)) return false;
     // Execute a long read outside the log, where it delays no writers. The exception is a read that
     // Forwarders refuses, for example because the client's earlier write was refused. Such a read
     // goes through the log, and gets its refusal when its entry is applied.

@@ -13,8 +13,8 @@ forwarded::Answer answer_of(replica::Completion&& completion);
 
 // Submits requests forwarded from other shards to this node's replica, in order. It also limits the
 // slow requests that one client has in the log (see frontend::LogWork), and holds writes while the
-// search indexes are behind (see frontend::IndexPace). The client's node can do neither, because
-// the cost depends on the data.
+// search indexes or the cold files are behind (see frontend::IndexPace and ColdPace). The client's
+// node can do neither, because the cost depends on the data.
 //
 // A pipeline that reads many large values could exhaust the memory of the client's node, which
 // needs a copy of each value. So once the replies have kSharedPortionBytes of large values, further
@@ -59,7 +59,7 @@ class HostedRequests {
     std::map<std::uint64_t, frontend::FarRequest> special;
   };
 
-  bool try_charge_indexing(std::uint64_t id, const kv::Call& call);
+  bool try_charge(std::uint64_t id, const kv::Call& call);
   bool try_submit(Client& client, replica::RequestKey key, const frontend::FarRequest& how,
                   kv::Call call);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/memory_limit.hpp"
 #include "replica/cold/cooling_planner.hpp"
 #include "storage/cold/cold_format.hpp"
 #include "storage/commit_file.hpp"
@@ -75,8 +76,8 @@ Result open_folder(storage::Disk& disk, const Options& options, std::uint64_t ne
                                 .check_folder = check_folder};
   const replica::ColdOptions cold{.file_bytes = options.replica.tiering.file_bytes,
                                   .seed = new_directory,
-                                  .memory_bytes_max = replica::CoolingPlanner::loading_bytes_max(
-                                      options.replica.tiering, options.maxmemory),
+                                  .memory = replica::CoolingPlanner::loading_memory(
+                                      options.replica.tiering, config::memory_limits(options)),
                                   .cools_without_tiering = options.data_tiering == "yes"};
   auto stored =
       replica::open_persistent_state(disk, options.data, log, options.replica.limits, cold);

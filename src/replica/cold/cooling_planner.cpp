@@ -1,6 +1,7 @@
 #include "replica/cold/cooling_planner.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "kv/core/common_replies.hpp"
@@ -10,8 +11,19 @@ namespace {
 
 constexpr std::size_t kBatchesUnderWayMax = 4;
 constexpr int kHurriedStepsMax = 4;  // in one turn
+constexpr int kHurriedTidies = 20;   // in one TieringConfig::tidy_interval
 constexpr Duration kPauseAfterCoolingPass = std::chrono::milliseconds(10);
 constexpr Duration kPauseAfterMovingStep = std::chrono::milliseconds(1);
+
+// The memory that a node may use while it cools no values.
+std::uint64_t last_bytes_of(const MemoryLimits& limits) {
+  return limits.heap_bytes_max != 0 ? limits.heap_bytes_max : 2 * limits.maxmemory;
+}
+
+// Writers are stopped at maxmemory or below, so the writes under way fit into this much.
+std::uint64_t overfull_bytes_of(const MemoryLimits& limits) {
+  return std::midpoint(limits.maxmemory, last_bytes_of(limits));
+}
 
 }  // namespace
 
@@ -25,10 +37,11 @@ CoolingPlanner::CoolingPlanner(const Config& config, std::uint64_t nonce, kv::St
       loaded_(std::move(loaded)),
       tidied_{.files = files} {}
 
-std::uint64_t CoolingPlanner::loading_bytes_max(const TieringConfig& config,
-                                                std::uint64_t maxmemory) {
-  if (maxmemory == 0) return config.loading_bytes_max;
-  return std::min(config.loading_bytes_max, maxmemory - maxmemory / 4);
+kv::LoadingMemory CoolingPlanner::loading_memory(const TieringConfig& config,
+                                                 const MemoryLimits& limits) {
+  const std::uint64_t maxmemory = limits.maxmemory;
+  if (maxmemory == 0) return {config.loading_bytes_max, UINT64_MAX};
+  return {std::min(config.loading_bytes_max, maxmemory - maxmemory / 4), last_bytes_of(limits)};
 }
 
 bool CoolingPlanner::is_eager() const {
@@ -37,9 +50,8 @@ bool CoolingPlanner::is_eager() const {
 
 void CoolingPlanner::set_memory(const MemoryLimits& limits,
                                 const std::function<std::uint64_t()>& heap_bytes) {
-  maxmemory_ = limits.maxmemory;
-  heap_bytes_max_ = limits.heap_bytes_max;
-  if (maxmemory_ != 0 && is_active())
+  limits_ = limits;
+  if (limits_.maxmemory != 0 && is_active())
     heap_bytes_ = std::max(heap_bytes(), machine_.memory() + buffer_bytes());
 }
 
@@ -51,27 +63,28 @@ std::uint64_t CoolingPlanner::buffer_bytes() const {
 
 std::uint64_t CoolingPlanner::batch_bytes() const {
   constexpr std::uint64_t kBatchBytesMin = 16 << 10;
-  if (maxmemory_ == 0) return config_.tiering.batch_bytes;
-  return std::min(config_.tiering.batch_bytes, std::max(maxmemory_ / 64, kBatchBytesMin));
+  if (limits_.maxmemory == 0) return config_.tiering.batch_bytes;
+  return std::min(config_.tiering.batch_bytes, std::max(limits_.maxmemory / 64, kBatchBytesMin));
 }
 
 std::uint64_t CoolingPlanner::ahead_bytes() const {
   constexpr std::uint64_t kAheadBytesMin = 512 << 10;
-  if (maxmemory_ == 0) return config_.tiering.ahead_bytes;
-  return std::min(config_.tiering.ahead_bytes, std::max(maxmemory_ / 64, kAheadBytesMin));
+  if (limits_.maxmemory == 0) return config_.tiering.ahead_bytes;
+  return std::min(config_.tiering.ahead_bytes, std::max(limits_.maxmemory / 64, kAheadBytesMin));
 }
 
 // A batch under way counts twice, because it frees both its records and their values.
 bool CoolingPlanner::wants_cooling() const {
   const bool is_short =
-      maxmemory_ != 0 && heap_bytes_ > target_bytes() + 2 * cooling_.bytes_under_way;
+      limits_.maxmemory != 0 && heap_bytes_ > target_bytes() + 2 * cooling_.bytes_under_way;
+  if (is_braked_) return false;
   return !cooling_.batch.items.empty() ||
          ((is_short || is_eager()) && machine_.cooler().has_candidates());
 }
 
 bool CoolingPlanner::may_warm() const {
   return has_cold_values_ && machine_.cold_totals().misplaced_memory > 0 &&
-         (maxmemory_ == 0 || heap_bytes_ < maxmemory_);
+         (limits_.maxmemory == 0 || heap_bytes_ < limits_.maxmemory);
 }
 
 // A new pass waits for the batches of the last one, because it would collect their values again.
@@ -80,30 +93,84 @@ bool CoolingPlanner::may_step(const Pass& pass) {
 }
 
 void CoolingPlanner::step(Instant now, const Situation& situation) {
-  holds_entries_ = false;
+  holds_entries_ = is_braked_ = false;
   situation_ = situation;
   const kv::ColdTotals totals = machine_.cold_totals();
   has_cold_values_ = loaded_ != nullptr && totals.keys > 0;
+  // A batch is tried again after one interval if memory is still short, and fails again then.
+  if (cooling_.batches_under_way == 0 && !wants_cooling() &&
+      now > failed_at_ + config_.tiering.tidy_interval)
+    failure_.clear();
   if (!is_active()) return;
   if (!can_cool()) failure_matters_until_ = now + config_.request_timeout;
   limit_loaded_values(totals.coolable_memory);
   counts_at_step_ = loaded_->counts();
-  const bool has_coolable = totals.coolable_memory > maxmemory_ / 32;
+  brake_.set_needs(situation.disk_bytes, situation.snapshot_bytes,
+                   cooling_.bytes_under_way + moving_.bytes_under_way);
+  if (!situation.are_files_lost) {
+    const bool is_last_resort = limits_.maxmemory != 0 && heap_bytes_ > last_bytes_of(limits_);
+    is_braked_ = brake_.is_on() && wants_cooling() && !is_last_resort;
+    tidy(now);
+    if (!situation.has_keys) return;
+    cool(now);
+    move_misplaced(now);
+  }
+  holds_entries_ = must_hold_entries(totals.coolable_memory > limits_.maxmemory / 32);
+}
+
+bool CoolingPlanner::must_hold_entries(bool has_coolable) const {
+  const auto exceeds = [&](std::uint64_t bytes) {
+    return has_coolable && bytes != 0 && heap_bytes_ > bytes;
+  };
   // A node that can't cool goes on as long as its process has memory, because it may reach
   // deletions that help.
-  if (situation.are_files_lost || !can_cool())
-    holds_entries_ = has_coolable && heap_bytes_max_ != 0 && heap_bytes_ > heap_bytes_max_;
-  if (situation.are_files_lost) return;
-  if (now >= tidy_at_) {
-    tidy_at_ = Instant::max();
-    output_.snapshot_jobs.emplace_back(job::TidyColdFiles{
-        config_.tiering.scanned_bytes, situation.is_disk_full, !situation.may_need_snapshot});
+  if (situation_.are_files_lost || !can_cool()) return exceeds(limits_.heap_bytes_max);
+  // The brake may wait for a snapshot, which can begin only between two entries.
+  if (is_braked_) {
+    return !situation_.is_disk_full && !machine_.is_inside_entry() &&
+           exceeds(overfull_bytes_of(limits_));
   }
-  if (!situation.has_keys) return;
-  cool(now);
-  move_misplaced(now);
-  if (!can_cool() || !(cooling_.batches_under_way > 0 || wants_cooling())) return;
-  holds_entries_ = is_at_once() || (maxmemory_ != 0 && heap_bytes_ > maxmemory_ && has_coolable);
+  if (cooling_.batches_under_way == 0 && !wants_cooling()) return false;
+  return is_at_once() || exceeds(limits_.maxmemory);
+}
+
+// While the disk is tight, each step towards free space must follow the last one at once.
+void CoolingPlanner::tidy(Instant now) {
+  const Duration interval = config_.tiering.tidy_interval;
+  if (tidy_at_ == Instant::max()) return;
+  if (brake_.is_tight() && (is_braked_ || cooling_.batches_under_way > 0))
+    tidy_at_ = std::min(tidy_at_, now + interval / kHurriedTidies);
+  if (now < tidy_at_) return;
+  tidy_at_ = Instant::max();
+  const bool scans = now >= scan_at_;
+  if (scans) scan_at_ = now + interval;
+  output_.snapshot_jobs.emplace_back(job::TidyColdFiles{
+      .scanned_bytes = scans ? std::optional(config_.tiering.scanned_bytes) : std::nullopt,
+      .is_disk_full = situation_.is_disk_full,
+      .drops_spare_files = !situation_.may_need_snapshot,
+      .is_disk_tight = brake_.is_tight(),
+      .kept_free_bytes = brake_.kept_free_bytes()});
+}
+
+ColdPressure CoolingPlanner::pressure() const {
+  if (!is_active() || limits_.maxmemory == 0) return ColdPressure::kNone;
+  if (can_cool() && !situation_.is_disk_full)
+    return is_braked_ ? ColdPressure::kBehind : ColdPressure::kNone;
+  const bool is_full =
+      machine_.memory() > limits_.maxmemory || heap_bytes_ > overfull_bytes_of(limits_);
+  return is_full ? ColdPressure::kExhausted : ColdPressure::kFailing;
+}
+
+// A unit of work stands for at most a byte of memory.
+std::uint64_t CoolingPlanner::window_work() const {
+  const std::uint64_t work = config_.tiering.window_work;
+  return limits_.maxmemory == 0 ? work : std::min(work, limits_.maxmemory / 16 + 1);
+}
+
+std::uint64_t CoolingPlanner::claimed_disk_bytes() const {
+  if (tidied_.bytes == 0) return 0;
+  return tidied_.bytes + tidied_.bytes / 8 + brake_.kept_free_bytes() +
+         2 * brake_.work_space_bytes();
 }
 
 // The loaded copies share their room with the values that could be cooled:
@@ -115,9 +182,10 @@ void CoolingPlanner::limit_loaded_values(std::uint64_t coolable) {
   constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
   if (is_eager()) return loaded_->begin_turn({});
   if (!has_cold_values_ && loaded_->bytes() == 0) return;
-  if (maxmemory_ == 0) return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0});
+  if (limits_.maxmemory == 0)
+    return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0});
   const auto less = [](std::uint64_t all, std::uint64_t part) { return all - std::min(all, part); };
-  const std::uint64_t least = maxmemory_ / 32;
+  const std::uint64_t least = limits_.maxmemory / 32;
   const std::uint64_t copies = loaded_->bytes();
   const std::uint64_t room = less(target_bytes() + coolable + copies, heap_bytes_ + least);
   const std::uint64_t unused = less(room, coolable);
@@ -134,7 +202,7 @@ void CoolingPlanner::cool(Instant now) {
   const kv::CoolingChoice eager{
       .weight_min = 0, .spares_used = false, .sparing_seed = sparing_seed_};
   // Other values must go if the heap would be nearly full even without those that have arrived.
-  const std::uint64_t nearly_full = maxmemory_ - maxmemory_ / 32;
+  const std::uint64_t nearly_full = limits_.maxmemory - limits_.maxmemory / 32;
   const kv::CoolingChoice usual{.arrived_bytes_min =
                                     heap_bytes_ - std::min(heap_bytes_, nearly_full)};
   const bool has_ended =
@@ -156,7 +224,7 @@ void CoolingPlanner::move_misplaced(Instant now) {
     moving_.began = now;
     moving_.has_written = false;
   }
-  const bool hurries = tidied_.is_behind && !may_warm();
+  const bool hurries = (tidied_.is_behind || brake_.is_tight()) && !may_warm();
   const std::uint64_t bytes = batch_bytes() * (hurries ? 2 : 1);
   bool has_ended = false;
   for (int steps = hurries ? kHurriedStepsMax : 1; steps > 0 && !has_ended; --steps) {
@@ -183,6 +251,8 @@ void CoolingPlanner::on(Instant now, result::ColdValuesWritten& written) {
   --pass.batches_under_way;
   pass.bytes_under_way -= written.job.batch.bytes;
   tidied_.files = std::max<std::size_t>(tidied_.files, 1);
+  brake_.note_free(written.free_bytes);
+  pass.has_failed = written.failure.has_value();
   if (!written.failure) {
     pass.has_written |= !std::ranges::all_of(
         written.job.batch.items, [](const auto& item) { return item.read_failure.has_value(); });
@@ -193,7 +263,9 @@ void CoolingPlanner::on(Instant now, result::ColdValuesWritten& written) {
     return machine_.cooler().finish(written.job.batch);
   }
   pass.next_step = now + config_.tiering.tidy_interval;
-  if (written.job.empties_files || !std::exchange(failure_, *written.failure).empty()) return;
+  if (written.job.empties_files) return;
+  failed_at_ = now;
+  if (!std::exchange(failure_, *written.failure).empty()) return;
   output_.errors.push_back("values can't be moved to the disk (" + failure_ +
                            "), so writes get OOM when the memory is full. Check the disk");
 }
@@ -206,17 +278,20 @@ void CoolingPlanner::explain_oom(Instant now, kv::Reply& reply) const {
   error->text += " (values can't be moved to the disk of a node; its log says why)";
 }
 
-// A snapshot is worth its cost if it frees more than it writes.
+// A snapshot is worth its cost if it frees more than it writes, or much of what the disk has left.
 void CoolingPlanner::on(Instant now, result::ColdFilesTidied& tidied) {
   std::ranges::move(tidied.warnings, std::back_inserter(output_.warnings));
   tidied_ = std::move(tidied);
   tidy_at_ = std::min(tidy_at_, now + config_.tiering.tidy_interval);
+  const bool is_compacting = tidied_.frees_garbage && !moving_.has_failed;
+  brake_.note_tidied(tidied_,
+                     is_compacting || tidied_.freeing_bytes > 0 || situation_.is_making_snapshot);
   const std::uint64_t kept = tidied_.bytes_kept_by_snapshot;
   const bool is_last = kept > 0 && machine_.cold_totals().keys == 0;
-  const std::uint64_t kept_max =
-      situation_.is_disk_full || is_last
-          ? 0
-          : std::max<std::uint64_t>(machine_.state_bytes(), config_.tiering.file_bytes / 8);
+  const bool is_urgent = situation_.is_disk_full || is_last || (brake_.is_on() && !is_compacting);
+  const std::uint64_t worth =
+      std::max<std::uint64_t>(machine_.state_bytes(), tidied_.bytes_per_file / 8);
+  const std::uint64_t kept_max = is_urgent ? 0 : std::min(worth, brake_.spare_bytes() / 2);
   wishes_snapshot_ = kept > kept_max || tidied_.snapshot_lists_suspect_file;
 }
 
@@ -241,7 +316,9 @@ void CoolingPlanner::describe(TieringStatus& status) const {
   status.lookups = lookups_;
   if (loaded_ != nullptr) status.loads = loaded_->counts();
   status.data_bytes = machine_.footprint_on_disk();
-  status.data_bytes_max = machine_.tiering().disk_bytes_max();
+  status.data_bytes_max = machine_.disk_bytes_max();
+  status.cooling_failure = failure_;
+  status.is_stalled = holds_entries_ && !can_cool();
 }
 
 }  // namespace holdfast::replica

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "replica/cold/disk_brake.hpp"
 #include "replica/core/output.hpp"
 
 namespace holdfast::replica {
@@ -14,6 +15,7 @@ namespace holdfast::replica {
 //
 // Values are cooled while the heap is above 7/8 of maxmemory. If writes come faster than cooling,
 // the node stops applying entries at maxmemory, so that the writes are slowed and not refused.
+// Cooling in turn waits for the DiskBrake.
 class CoolingPlanner {
  public:
   // The facts about the node that a step needs.
@@ -22,14 +24,16 @@ class CoolingPlanner {
     bool is_disk_full = false;
     bool are_files_lost = false;     // the folder may belong to another node, so nothing is written
     bool may_need_snapshot = false;  // this node may have to receive a snapshot
+    bool is_making_snapshot = false;
+    std::uint64_t snapshot_bytes = 0;       // see SnapshotMaker::bytes_to_come()
+    std::uint64_t disk_bytes = UINT64_MAX;  // see DiskBytes::now
   };
 
   // `config`, `machine` and `output` must outlive this object. Without `loaded`, it does nothing.
   CoolingPlanner(const Config& config, std::uint64_t nonce, kv::StateMachine& machine,
                  Output& output, std::shared_ptr<kv::LoadedValues> loaded, std::size_t files);
 
-  // Returns the memory that the keys may take while a snapshot is loaded.
-  static std::uint64_t loading_bytes_max(const TieringConfig& config, std::uint64_t maxmemory);
+  static kv::LoadingMemory loading_memory(const TieringConfig& config, const MemoryLimits& limits);
 
   // `heap_bytes` is called only if there is tiering. To be called in each turn, before step().
   void set_memory(const MemoryLimits& limits, const std::function<std::uint64_t()>& heap_bytes);
@@ -59,13 +63,21 @@ class CoolingPlanner {
   bool has_cold_values() const { return has_cold_values_; }
   std::uint64_t ahead_bytes() const;
   bool can_cool() const { return failure_.empty(); }
+  ColdPressure pressure() const;
+  std::uint64_t window_work() const;  // see ColdWindow
+  bool is_braked() const { return is_braked_; }
+  // Whether cooling waits for files that only backups and transfers of older snapshots keep.
+  bool awaits_older_snapshots() const {
+    return is_braked_ && tidied_.bytes_kept_by_older_snapshots > brake_.work_space_bytes() / 2;
+  }
+  // The part of the disk that the log and the snapshots must leave to the cold files.
+  std::uint64_t claimed_disk_bytes() const;
   // Adds the cause to an OOM error if the memory may be full because cooling has failed.
   void explain_oom(Instant now, kv::Reply& reply) const;
   // Returns true, once, if a new snapshot would allow cold files to be deleted.
   bool take_wish_for_snapshot() { return std::exchange(wishes_snapshot_, false); }
   // The memory of loaded copies and of batches, which can be freed at any time.
   std::uint64_t buffer_bytes() const;
-  std::uint64_t file_bytes() const { return tidied_.bytes; }
   void describe(TieringStatus& status) const;
 
  private:
@@ -76,17 +88,20 @@ class CoolingPlanner {
     std::uint64_t bytes_under_way = 0;
     bool is_running = false;
     bool has_written = false;  // a value of this pass
+    bool has_failed = false;   // the last batch
     Instant began = {};
     Instant next_step = {};
   };
 
   bool is_eager() const;
   bool is_at_once() const { return config_.tiering.eagerness == TieringConfig::Eagerness::kAtOnce; }
-  std::uint64_t target_bytes() const { return maxmemory_ - maxmemory_ / 8; }
+  std::uint64_t target_bytes() const { return limits_.maxmemory - limits_.maxmemory / 8; }
   std::uint64_t batch_bytes() const;
   bool wants_cooling() const;
   bool may_warm() const;
   static bool may_step(const Pass& pass);
+  bool must_hold_entries(bool has_coolable) const;
+  void tidy(Instant now);
   void limit_loaded_values(std::uint64_t coolable);
   void cool(Instant now);
   void move_misplaced(Instant now);
@@ -97,8 +112,7 @@ class CoolingPlanner {
   kv::StateMachine& machine_;
   Output& output_;
   std::shared_ptr<kv::LoadedValues> loaded_;
-  std::uint64_t maxmemory_ = 0;
-  std::uint64_t heap_bytes_max_ = 0;  // see MemoryLimits
+  MemoryLimits limits_;
   std::uint64_t heap_bytes_ = 0;
   kv::LoadedValues::Counts counts_at_step_;
   std::uint64_t frequent_share_ = 0;  // see limit_loaded_values()
@@ -107,10 +121,14 @@ class CoolingPlanner {
   Pass cooling_;
   Pass moving_;  // for Cooler::collect_misplaced()
   result::ColdFilesTidied tidied_;
-  Instant tidy_at_;      // Instant::max() while that job is under way
+  DiskBrake brake_;
+  Instant tidy_at_;  // Instant::max() while that job is under way
+  Instant scan_at_;
   std::string failure_;  // of the last batch that was to free memory
+  Instant failed_at_;
   // Writes that got their memory budget during that failure may be under way until then.
   Instant failure_matters_until_;
+  bool is_braked_ = false;
   bool has_cold_values_ = false;
   bool holds_entries_ = false;
   bool wishes_snapshot_ = false;

@@ -7,6 +7,7 @@
 
 #include "base/bytes.hpp"
 #include "kv/cold/cooler.hpp"
+#include "kv/machine/state_builder.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 #include "raft/effects.hpp"
@@ -100,7 +101,7 @@ struct ReceiveChunk {
 };
 struct CheckReceived {};
 struct FinishReceive {
-  std::uint64_t memory_bytes_max = UINT64_MAX;  // see kv::ColdLoading
+  kv::LoadingMemory memory = {};
 };
 struct AbandonReceive {};
 // Between CheckReceived and FinishReceive, the follower writes the cold files that it lacks.
@@ -123,9 +124,12 @@ struct WriteColdValues {
 };
 // See ColdUpkeep.
 struct TidyColdFiles {
-  std::size_t scanned_bytes = 0;
+  std::optional<std::size_t> scanned_bytes = 0;  // nullopt: no file is examined
   bool is_disk_full = false;
   bool drops_spare_files = false;  // this node needs no snapshot from another one
+  // These two come from the DiskBrake.
+  bool is_disk_tight = false;
+  std::uint64_t kept_free_bytes = 0;
 };
 // Reads a part of a backup for a client.
 struct Fetch {
@@ -201,6 +205,7 @@ struct FetchResult {
   storage::IoResult<std::string> bytes;
   std::uint64_t backup_bytes = 0;  // the size of the whole backup
   bool is_last_part = false;
+  std::uint64_t wanted_number = 0;  // is set only if the snapshot does not exist
 };
 struct ColdBytesReceived {
   std::uint64_t bytes = 0;                  // on disk by now
@@ -216,6 +221,7 @@ struct ColdBytesRead {
 struct ColdValuesWritten {
   job::WriteColdValues job;
   std::optional<std::string> failure;
+  std::uint64_t free_bytes = UINT64_MAX;  // of the disk, afterwards
 };
 struct ColdFilesTidied {
   std::size_t files = 0;
@@ -225,6 +231,13 @@ struct ColdFilesTidied {
   // These two are about the files that only the newest snapshot still needs.
   std::uint64_t bytes_kept_by_snapshot = 0;
   bool snapshot_lists_suspect_file = false;
+  std::uint64_t bytes_kept_by_older_snapshots = 0;  // for backups and transfers
+  // The rest is for the DiskBrake.
+  bool frees_garbage = false;  // sound files are being emptied
+  std::uint64_t free_bytes = UINT64_MAX;
+  std::uint64_t freeing_bytes = 0;  // of deleted files, whose space is not free yet
+  std::uint64_t reserve_bytes = 0;
+  std::uint64_t bytes_per_file = 0;
   std::vector<std::string> warnings = {};
 };
 struct EntriesLoaded {

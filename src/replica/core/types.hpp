@@ -32,8 +32,9 @@ struct TieringConfig {
 
   Eagerness eagerness = Eagerness::kUnderPressure;
   std::uint64_t file_bytes = 64 << 20;
-  std::uint64_t batch_bytes = 1 << 20;   // bytes written and synced at once
-  std::uint64_t ahead_bytes = 16 << 20;  // see LoadLimits; a small node uses less
+  std::uint64_t batch_bytes = 1 << 20;     // bytes written and synced at once
+  std::uint64_t ahead_bytes = 16 << 20;    // see LoadLimits; a small node uses less
+  std::uint64_t window_work = 10'000'000;  // see ColdWindow; a small node uses less
   Duration tidy_interval = std::chrono::seconds(1);
   std::size_t scanned_bytes = 4 << 20;  // the scan for damage reads this much in each interval
   std::uint64_t reserve_bytes_max = UINT64_MAX / 4;  // bounds the reserve for a snapshot
@@ -115,6 +116,30 @@ struct MemoryLimits {
   // `heap_bytes_max`, whichever is higher.
   std::uint64_t kept_indexes_bytes_max = 0;
   bool may_evict = true;  // whether maxmemory-policy applies at `maxmemory`
+};
+
+// The space that the log, the snapshots and the cold files may take together. UINT64_MAX means that
+// it is not known.
+struct DiskBytes {
+  std::uint64_t now = UINT64_MAX;
+  std::uint64_t most = UINT64_MAX;  // if no other program used the disk
+};
+
+// Says how well a node keeps up with moving values to its disk. The numbers are sent to peers.
+enum class ColdPressure : std::uint8_t {
+  kNone,
+  kBehind,     // it needs a pause in the writes to free garbage, or to apply its log
+  kFailing,    // its disk is full or takes no values, but its memory has room
+  kExhausted,  // the same, and its memory is full
+};
+
+// Says how many requests that need cold values this node may have in the log; see
+// frontend::ColdPace.
+struct ColdWindow {
+  std::uint64_t work = 0;         // see kv::ColdDemand; zero if nothing is limited
+  std::uint64_t script_work = 0;  // that scripts have lately hidden, each; see kv::Allowance
+  bool is_closed = false;         // writes must wait, unless they only delete
+  bool counts_hot_values = false;
 };
 
 // Identifies a request by the number of the client's connection, which is never zero, and by that

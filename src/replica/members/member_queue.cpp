@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <expected>
+#include <ranges>
 
 #include "base/patience.hpp"
 #include "kv/core/common_replies.hpp"
+#include "raft/hints.hpp"
 #include "resp/errors.hpp"
 
 namespace holdfast::replica {
@@ -212,6 +214,12 @@ void MemberQueue::step(Instant now, raft::Core& core) {
   });
 }
 
+void MemberQueue::set_unfit(raft::Core& core, std::map<NodeId, std::string> learners) {
+  if (learners == unfit_) return;
+  unfit_ = std::move(learners);
+  raft::Hints(core).keep_learners(unfit_ | std::views::keys | std::ranges::to<std::set>());
+}
+
 // If the membership is already as requested, this node must not confirm that before it has proved
 // that it still leads, because a newer leader may have changed the membership. The proof is an
 // empty entry of this term that is proposed after the request arrived, and committed.
@@ -256,7 +264,12 @@ std::optional<kv::Reply> MemberQueue::try_to_finish(Instant now, raft::Core& cor
   }
   const auto target = target_of(waiting.request, membership);
   if (!target) return error(target.error());
-  if (*target == membership) return std::nullopt;  // the learner is still catching up
+  if (*target == membership) {
+    const auto unfit = unfit_.find(waiting.request.node);
+    if (unfit == unfit_.end() || unfit->second.empty()) return std::nullopt;  // it is catching up
+    return error(name_of(unfit->first) + " stays a learner, because " + unfit->second +
+                 ". It becomes a voter by itself when the data fits");
+  }
   if (member == nullptr && is_folder_unknown(waiting.request, membership)) return std::nullopt;
   // A voter that wants to join again has lost its data, even if it has answered a moment ago. If
   // the remaining voters needed it, they could never commit an entry again.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -45,6 +46,8 @@ class MemberQueue {
   void add(Instant now, RequestKey key, MemberRequest request);
   // Starts and completes what is possible now.
   void step(Instant now, raft::Core& core);
+  // These learners are not promoted for now; see LearnerCheck::find_unfit().
+  void set_unfit(raft::Core& core, std::map<NodeId, std::string> learners);
   // The client's requests are still executed, but their replies are dropped.
   void forget_client(std::uint64_t client);
   // The node has connected, and has this data folder. A request to add the node waits for that.
@@ -71,6 +74,7 @@ class MemberQueue {
   const Config& config_;
   std::vector<Waiting> waiting_;
   std::set<NodeId> rejoining_;  // the nodes of waiting kJoin requests, as of this step
+  std::map<NodeId, std::string> unfit_;
   std::vector<Completion> completions_;
 };
 

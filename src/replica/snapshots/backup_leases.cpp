@@ -19,8 +19,17 @@ void BackupLeases::end(std::uint64_t client) {
   std::erase_if(leases_, [&](const Lease& lease) { return lease.client == client; });
 }
 
-std::vector<storage::SnapshotId> BackupLeases::step(Instant now, bool is_disk_full) {
-  std::erase_if(leases_, [&](const Lease& lease) { return is_disk_full || lease.end <= now; });
+bool BackupLeases::revoke(const storage::SnapshotId& spared) {
+  for (const Lease& lease : leases_) {
+    if (lease.id == spared || was_revoked(lease.id.number)) continue;
+    if (revoked_.size() == kLeasesMax) revoked_.pop_front();
+    revoked_.push_back(lease.id.number);
+  }
+  return std::erase_if(leases_, [&](const Lease& lease) { return lease.id != spared; }) > 0;
+}
+
+std::vector<storage::SnapshotId> BackupLeases::step(Instant now) {
+  std::erase_if(leases_, [&](const Lease& lease) { return lease.end <= now; });
   std::vector<storage::SnapshotId> ids;
   for (Lease& lease : leases_) {
     lease.end = std::min(lease.end, now + kLeaseTime);

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <vector>
 
 #include "base/time.hpp"
@@ -20,8 +22,12 @@ class BackupLeases {
   // Starts or renews the client's lease. Its kLeaseTime begins at the next step().
   void renew(std::uint64_t client, const FetchRequest& request, const storage::SnapshotId& newest);
   void end(std::uint64_t client);
-  // Returns the snapshots that must stay. A full disk ends all leases: the log needs the space.
-  std::vector<storage::SnapshotId> step(Instant now, bool is_disk_full);
+  // Ends all leases but those of `spared`, because the disk needs their space. Returns false if
+  // there were none.
+  bool revoke(const storage::SnapshotId& spared = {});
+  bool was_revoked(std::uint64_t number) const { return std::ranges::contains(revoked_, number); }
+  // Returns the snapshots that must stay.
+  std::vector<storage::SnapshotId> step(Instant now);
   Instant next_deadline() const { return leases_.empty() ? Instant::max() : leases_.front().end; }
 
  private:
@@ -30,7 +36,8 @@ class BackupLeases {
     storage::SnapshotId id;
     Instant end = Instant::max();
   };
-  std::vector<Lease> leases_;  // sorted by `end`
+  std::vector<Lease> leases_;          // sorted by `end`
+  std::deque<std::uint64_t> revoked_;  // the numbers of the last such snapshots
 };
 
 }  // namespace holdfast::replica

@@ -33,9 +33,11 @@ class LogLimits {
   std::size_t bytes_max(std::size_t state_bytes) const {
     return std::max(room_, 2 * unit(state_bytes));
   }
-  // A compaction keeps at most this many bytes of the log for lagging followers and archives.
-  std::size_t bytes_for_peers(std::size_t state_bytes) const {
-    return std::min(config_.snapshot_log_for_peers * unit(state_bytes), bytes_max(state_bytes));
+  // A compaction keeps at most this many bytes of the log for lagging followers and archives. A
+  // snapshot would bring them the cold values too, which take `cold_bytes`.
+  std::size_t bytes_for_peers(std::size_t state_bytes, std::size_t cold_bytes = 0) const {
+    const std::size_t wanted = config_.snapshot_log_for_peers * unit(state_bytes) + 2 * cold_bytes;
+    return std::min(wanted, bytes_max(state_bytes));
   }
 
  private:

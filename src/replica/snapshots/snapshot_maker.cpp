@@ -147,10 +147,11 @@ bool SnapshotMaker::ignores_rate_limit(const kv::StateMachine& machine) const {
   return machine.snapshot_bytes_waiting() >= config_.state_window_bytes || is_far_behind(machine);
 }
 
-// True if the file must also be synced in large steps, which delay the log: the old values keep
-// growing, or the log has half of the bytes or work that make the next snapshot due.
+// True if the file must also be synced in large steps, which delay the log: writers wait for it,
+// the old values keep growing, or the log has half of the bytes or work that make the next snapshot
+// due.
 bool SnapshotMaker::is_far_behind(const kv::StateMachine& machine) const {
-  return machine.snapshot_bytes_waiting() / 2 >= config_.state_window_bytes ||
+  return is_awaited_ || machine.snapshot_bytes_waiting() / 2 >= config_.state_window_bytes ||
          log_bytes_ > log_bytes_max(machine) / 2 || work_ > work_max(machine) / 2;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -83,6 +84,8 @@ class SnapshotMaker {
     replaced_bytes_ = is_full ? snapshot_bytes : 0;
   }
   bool is_disk_full() const { return is_disk_full_; }
+  // While writers wait for the space that a snapshot frees, it is made at full speed.
+  void set_awaited(bool is_awaited) { is_awaited_ = is_awaited; }
   // While files of the data folder are lost, the newest snapshot may be one of them.
   void set_files_lost(bool are_lost) { are_files_lost_ = are_lost; }
   bool are_files_lost() const { return are_files_lost_; }
@@ -91,6 +94,12 @@ class SnapshotMaker {
   // state has grown.
   std::size_t log_bytes_max(const kv::StateMachine& machine) const;
   bool is_making() const { return making_.has_value(); }
+  // The bytes that this snapshot, or else the next one, has yet to write, before compression.
+  std::size_t bytes_to_come(const kv::StateMachine& machine) const {
+    if (!making_) return machine.state_bytes();
+    const std::size_t written = copied_bytes_ - unwritten_bytes_;
+    return state_bytes_at_begin_ - std::min(state_bytes_at_begin_, written);
+  }
   // The value of StateMachine::change_count() at the last snapshot.
   std::uint64_t saved_changes() const { return saved_changes_; }
   // When step() must be called to continue the copy; Instant::max() if that is not necessary.
@@ -123,6 +132,7 @@ class SnapshotMaker {
   std::size_t saved_state_bytes_;  // in the newest snapshot
   bool is_disk_full_ = false;
   bool are_files_lost_ = false;
+  bool is_awaited_ = false;
   std::uint64_t replaced_bytes_ = 0;
   std::size_t log_bytes_ = 0;  // applied since the last snapshot began
   std::uint64_t work_ = 0;     // of the same entries

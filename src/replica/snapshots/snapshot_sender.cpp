@@ -199,10 +199,14 @@ void SnapshotSender::on(Instant now, result::ChunkRead chunk, const storage::Sna
   }
 }
 
-void SnapshotSender::drop_older(const storage::SnapshotId& newest) {
+bool SnapshotSender::drop_older(const storage::SnapshotId& newest) {
+  bool has_dropped = false;
   for (auto& [peer, transfer] : transfers_) {
-    if (transfer.id != newest) transfer.id = {};
+    if (transfer.id == newest) continue;
+    has_dropped |= transfer.id.last.index && needs_file(transfer);
+    transfer.id = {};
   }
+  return has_dropped;
 }
 
 void SnapshotSender::link_reset(NodeId peer) {

@@ -47,7 +47,8 @@ class SnapshotSender {
   void set_halted_peers(std::map<NodeId, Index> peers) { halted_peers_ = std::move(peers); }
   void set_tiered(bool is_tiered) { is_tiered_ = is_tiered; }
   // Transfers of an older snapshot begin again with `newest`, so that the older one's files can go.
-  void drop_older(const storage::SnapshotId& newest);
+  // Returns false if there are none.
+  bool drop_older(const storage::SnapshotId& newest);
   // Returns true if the peer received the whole file but could not use it: the file may be damaged.
   bool on(Instant now, NodeId from, const wire::SnapshotAck& ack);
   // A part of a file was read, or could not be. A failed read of the newest snapshot counts as a

@@ -85,7 +85,8 @@ void Snapshots::step(Instant now, bool is_disk_full) {
   cold_files_.step(now, core_.leader());
   const bool is_tiered = machine_.tiering().is_on || machine_.cold_totals().keys > 0;
   sender_.set_tiered(is_tiered);
-  if (is_tiered && is_disk_full) sender_.drop_older(newest_);
+  if (is_tiered && is_disk_full) drop_older();
+  if (is_disk_full) leases_.revoke();
   if (has_keys() && !is_ahead_of_core_) {
     maybe_trim_log(now);
     const bool was_waiting = maker_.turns().is_waiting();
@@ -97,7 +98,29 @@ void Snapshots::step(Instant now, bool is_disk_full) {
   // A node that receives a snapshot can't help to commit, so the others should keep their disks
   // free.
   if (is_receiving() || is_ahead_of_core_) maker_.turns().leave(is_receiving());
-  sender_.step(now, newest_, leases_.step(now, is_disk_full));
+  sender_.step(now, newest_, leases_.step(now));
+}
+
+void Snapshots::drop_older() {
+  constexpr std::string_view kCause =
+      " has taken so long that the disk can't keep its old cold files beside the new ones. ";
+  if (leases_.revoke(newest_)) {
+    output_.warnings.push_back("a backup" + std::string(kCause) +
+                               "This node has ended it, so that writes go on");
+  }
+  if (sender_.drop_older(newest_)) {
+    output_.warnings.push_back("the transfer of a snapshot" + std::string(kCause) +
+                               "It goes on with the newest snapshot");
+  }
+}
+
+// Returns the first entry that archives need, or with cold values also peers; zero if there is
+// none.
+Index Snapshots::first_needed(Instant now) {
+  const Index by_archives = archive_feed_.first_needed(now);
+  const Index by_peers = machine_.cold_totals().keys == 0 ? Index() : peers_.first_needed();
+  return by_archives && by_peers ? std::min(by_archives, by_peers)
+                                 : std::max(by_archives, by_peers);
 }
 
 // Drops the entries that only followers and archives need, if the disk has no room for them.
@@ -114,7 +137,7 @@ void Snapshots::maybe_trim_log(Instant now) {
   const Index last = core_.snapshot().index;
   const raft::Log& log = core_.log();
   if (log.bytes() <= log_bytes_max || log.first_index() > last) return;
-  core_.compact(last, log_bytes_max, archive_feed_.first_needed(now), 0);
+  core_.compact(last, log_bytes_max, first_needed(now), 0);
 }
 
 // A higher rate does not help a peer whose disk is slow. So after the log has overtaken a snapshot,
@@ -123,7 +146,8 @@ void Snapshots::maybe_trim_log(Instant now) {
 std::size_t Snapshots::log_bytes_for_peers() {
   constexpr std::uint32_t kDoublingsMin = 2, kDoublingsMax = 10;
   const std::size_t state_bytes = machine_.state_bytes();
-  const std::size_t usual = maker_.limits().bytes_for_peers(state_bytes);
+  const std::size_t usual =
+      maker_.limits().bytes_for_peers(state_bytes, machine_.cold_totals().saved_memory);
   if (const std::uint32_t times = sender_.times_overtaken(); times > 0) {
     log_doublings_ = std::clamp(std::max(times, log_doublings_), kDoublingsMin, kDoublingsMax);
   } else if (core_.log().bytes() <= usual) {
@@ -166,7 +190,10 @@ void Snapshots::receive(NodeId from, const wire::ColdFileRequest& request) {
 
 // A file that can't be read is emptied, and a later snapshot does not list it.
 void Snapshots::read(result::ColdBytesRead& read) {
-  if (!read.bytes) return sender_.drop_older(newest_);
+  if (!read.bytes) {
+    sender_.drop_older(newest_);
+    return;
+  }
   output_.messages.push_back(
       {read.peer, wire::ColdFileChunk{read.file, read.offset, std::move(*read.bytes)}});
 }
@@ -232,7 +259,7 @@ void Snapshots::made(Instant now, const result::SnapshotMade& made) {
     const std::size_t log_bytes = maker_.log_bytes_max(machine_);
     core_.compact(last, config_.snapshot_log_for_peers * log_bytes, Index(), log_bytes / 2);
   } else {
-    core_.compact(last, log_bytes_for_peers(), archive_feed_.first_needed(now));
+    core_.compact(last, log_bytes_for_peers(), first_needed(now));
   }
   output_.trace.push_back("made a snapshot of entry " + std::to_string(last.value()) + ", " +
                           std::to_string(made.id.bytes) + " bytes");
@@ -299,7 +326,7 @@ void Snapshots::make_room(Instant now, const result::ReceivedIsWhole& whole) {
   machine_.drop_keys();
   keys_ = Keys::kBeingBuilt;
   if (free_dropped()) output_.snapshot_jobs.emplace_back(job::ReturnMemory{});
-  output_.snapshot_jobs.emplace_back(job::FinishReceive{loading_bytes_max_});
+  output_.snapshot_jobs.emplace_back(job::FinishReceive{loading_memory_});
 }
 
 void Snapshots::receive_failed(const result::ReceiveFailed& failed) {
@@ -349,6 +376,12 @@ void Snapshots::answer_fetch(result::FetchResult& fetched) {
   };
   const storage::SnapshotId& id = fetched.id;
   if (fetched.is_last_part) leases_.end(fetched.key.client);
+  if (!id.last.index && leases_.was_revoked(fetched.wanted_number)) {
+    return answer(Reply::error(
+        resp::ErrorCode::kSnapshotGone,
+        {"this snapshot was deleted, because writes needed its space on the disk. Back up when "
+         "clients write less, or enlarge the disk"}));
+  }
   if (!id.last.index) {
     return answer(Reply::error(resp::ErrorCode::kSnapshotGone,
                                {"this snapshot was deleted, or none was made yet"}));

@@ -9,6 +9,7 @@
 #include "replica/snapshots/archive_feed.hpp"
 #include "replica/snapshots/backup_leases.hpp"
 #include "replica/snapshots/cold_file_receiver.hpp"
+#include "replica/snapshots/peer_progress.hpp"
 #include "replica/snapshots/snapshot_maker.hpp"
 #include "replica/snapshots/snapshot_receiver.hpp"
 #include "replica/snapshots/snapshot_sender.hpp"
@@ -42,8 +43,11 @@ class Snapshots {
   SnapshotTurns& turns() { return maker_.turns(); }
   // The log and the snapshots may take this many bytes together.
   void set_disk_bytes(std::uint64_t bytes) { disk_bytes_ = bytes; }
-  // See CoolingPlanner::loading_bytes_max().
-  void set_loading_bytes_max(std::uint64_t bytes) { loading_bytes_max_ = bytes; }
+  void set_loading_memory(kv::LoadingMemory memory) { loading_memory_ = memory; }
+  SnapshotMaker& maker() { return maker_; }
+  PeerProgress& peers() { return peers_; }
+  // Ends the backups and the transfers of older snapshots, because their files would stop writes.
+  void drop_older();
   // Makes a snapshot even if nothing has changed, unless one is being made.
   void renew() {
     if (!maker_.is_making() && machine_.applied_index()) maker_.replace();
@@ -95,6 +99,7 @@ class Snapshots {
   void maybe_save_later_entries(Instant now);
   void maybe_trim_log(Instant now);
   std::size_t log_bytes_for_peers();
+  Index first_needed(Instant now);
   void made(Instant now, const result::SnapshotMade& made);
   void read(Instant now, result::ChunkRead& chunk);
   void loaded(result::EntriesLoaded& loaded);
@@ -117,7 +122,8 @@ class Snapshots {
   SnapshotReceiver receiver_{core_, output_};
   ColdFileReceiver cold_files_{config_, output_};
   ArchiveFeed archive_feed_;
-  std::uint64_t loading_bytes_max_ = UINT64_MAX;
+  PeerProgress peers_{core_};
+  kv::LoadingMemory loading_memory_;
   std::uint64_t disk_bytes_ = UINT64_MAX;
   Keys keys_ = Keys::kPresent;
   bool is_ahead_of_core_ = false;  // the state has entries that the core has yet to hand out

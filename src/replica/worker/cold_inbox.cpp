@@ -1,5 +1,7 @@
 #include "replica/worker/cold_inbox.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <ranges>
 
@@ -15,8 +17,10 @@ constexpr std::uint64_t kReceivedStepBytes = 4 << 20;  // bytes synced or verifi
 std::vector<MissingColdFile> ColdInbox::expect(ColdFolder& folder,
                                                std::span<const kv::ListedFile> listed) {
   present_.clear();
+  expected_bytes_ = 0;
   std::vector<MissingColdFile> missing;
   for (const kv::ListedFile& file : listed) {
+    expected_bytes_ += file.bytes;
     const auto own = folder.files().find(file.id);
     // A file that has arrived damaged twice is damaged at the sender.
     const bool is_usable = own != folder.files().end() && own->second->handle() != nullptr &&
@@ -57,6 +61,7 @@ result::ColdBytesReceived ColdInbox::receive(ColdFolder& folder, const job::Rece
 storage::IoResult<void> ColdInbox::begin_file(ColdFolder& folder, const kv::ListedFile& file,
                                               std::vector<std::string>& warnings) {
   partial_.reset();
+  if (auto room = check_room(folder); !room) return room;
   make_room(folder, file.bytes, warnings);
   if (auto made = folder.make_dir(); !made) return made;
   auto draft = storage::SnapshotDraft::create(
@@ -84,12 +89,23 @@ storage::IoResult<void> ColdInbox::finish_file(ColdFolder& folder) {
   return {};
 }
 
+// If the files can't all fit, this node keeps its old ones, and the space that its log needs.
+storage::IoResult<void> ColdInbox::check_room(const ColdFolder& folder) const {
+  const std::uint64_t free = std::min(folder.free_bytes(), UINT64_MAX / 2);
+  const std::uint64_t room = free + folder.freeing_bytes() + folder.bytes();
+  if (room >= expected_bytes_) return {};
+  return std::unexpected(storage::IoError{
+      storage::IoError::Kind::kNoSpace, "the cold files", "receive",
+      fmt::format("they take {} MiB, and the disk has no room for them", expected_bytes_ >> 20)});
+}
+
 // Deletes old cold files until the new one fits, so that the disk need not hold the data twice.
 // That is safe, because they belong to a state that the snapshot replaces, and votes need only the
 // log. If the transfer fails, their values count as damaged.
 void ColdInbox::make_room(ColdFolder& folder, std::uint64_t bytes,
                           std::vector<std::string>& warnings) {
-  const std::uint64_t needed = bytes + 2 * folder.options().file_bytes;  // the log needs room, too
+  // The log needs room too, and the disk must not count as full.
+  const std::uint64_t needed = bytes + 2 * folder.options().file_bytes + folder.reserve_bytes();
   for (const auto& [id, file] : folder.files()) {
     if (folder.free_bytes() >= needed) return;
     if (present_.contains(id) || file->handle() == nullptr) continue;

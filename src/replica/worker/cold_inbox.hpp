@@ -35,10 +35,12 @@ class ColdInbox {
   storage::IoResult<void> begin_file(ColdFolder& folder, const kv::ListedFile& file,
                                      std::vector<std::string>& warnings);
   storage::IoResult<void> finish_file(ColdFolder& folder);
+  storage::IoResult<void> check_room(const ColdFolder& folder) const;
   void make_room(ColdFolder& folder, std::uint64_t bytes, std::vector<std::string>& warnings);
 
   storage::Disk* disk_;
-  kv::ColdFiles present_;  // the expected files that are complete
+  kv::ColdFiles present_;             // the expected files that are complete
+  std::uint64_t expected_bytes_ = 0;  // of all files of the snapshot
   std::optional<Partial> partial_;
   std::set<std::uint64_t> arrived_damaged_;
   bool has_sacrificed_ = false;

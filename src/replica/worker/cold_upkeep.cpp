@@ -20,13 +20,16 @@ double garbage_share(const OpenColdFile* file) {
   return static_cast<double>(garbage_in(*file)) / static_cast<double>(file->bytes + 1);
 }
 
-// Returns how much of the reserve a compaction may use. The log and the next snapshot need half of
-// it. They get all of it while the newest snapshot lists a file without live values, because only
-// the next snapshot can free that file.
-std::uint64_t usable_reserve(const ColdFolder& folder, const kv::ColdFiles& listed) {
+// Returns the space for the live values of the first file that a round empties. On a full disk, it
+// may take half of the reserve. But while the newest snapshot lists a file without live values, the
+// next snapshot needs the space, because only that can free the file.
+std::uint64_t room_for_one_file(const ColdFolder& folder, const job::TidyColdFiles& job,
+                                const kv::ColdFiles& listed) {
   const bool awaits_snapshot = std::ranges::any_of(
       listed | std::views::values, [](const auto& file) { return file->live_bytes() == 0; });
-  return awaits_snapshot ? 0 : folder.reserve_bytes() / 2;
+  const std::uint64_t free = folder.free_bytes();
+  if (job.is_disk_full) return free + (awaits_snapshot ? 0 : folder.reserve_bytes() / 2);
+  return free - (awaits_snapshot ? std::min(free, job.kept_free_bytes) : 0);
 }
 
 }  // namespace
@@ -36,19 +39,20 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
   result::ColdFilesTidied tidied;
   for (const auto& file : folder.files() | std::views::values) {
     if (job.drops_spare_files) file->is_spare = false;
-    if (file->is_suspect() || file->handle()->is_at(file->path())) continue;
+    if (!job.scanned_bytes || file->is_suspect() || file->handle()->is_at(file->path())) continue;
     file->suspect();
     tidied.warnings.push_back(
         file->path() + " was deleted while it was open: this node copies its values to a new file");
   }
   folder.remove_unused();
-  scan(folder, job.scanned_bytes, tidied.warnings);
-  choose_files_to_empty(folder, listed, job.is_disk_full);
+  if (job.scanned_bytes) scan(folder, *job.scanned_bytes, tidied.warnings);
+  choose_files_to_empty(folder, job, listed);
   std::uint64_t live_bytes = 0;
   for (const auto& [id, file] : folder.files()) {
     live_bytes += file->live_bytes();
     const bool is_empty = file->live_bytes() == 0;
     tidied.has_files_to_empty |= file->is_being_emptied() && !is_empty;
+    tidied.frees_garbage |= file->is_being_emptied() && !is_empty && !file->is_suspect();
     if (!is_empty || !listed.contains(id)) continue;
     tidied.bytes_kept_by_snapshot += file->bytes;
     tidied.snapshot_lists_suspect_file |= file->is_suspect();
@@ -56,12 +60,16 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
   tidied.files = folder.files().size();
   tidied.bytes = folder.bytes();
   tidied.is_behind = tidied.bytes > live_bytes / 5 * 7 + folder.options().file_bytes;
+  tidied.free_bytes = folder.free_bytes();
+  tidied.freeing_bytes = folder.freeing_bytes();
+  tidied.reserve_bytes = folder.reserve_bytes();
+  tidied.bytes_per_file = folder.options().file_bytes;
   return tidied;
 }
 
 // The emptiest files go first, because they free the most space for each byte that is copied.
-void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const kv::ColdFiles& listed,
-                                       bool is_disk_full) {
+void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const job::TidyColdFiles& job,
+                                       const kv::ColdFiles& listed) {
   const std::uint64_t small_bytes = folder.options().file_bytes / 8;
   std::vector<OpenColdFile*> files;
   std::uint64_t bytes = 0, garbage = 0, to_copy = 0;
@@ -74,16 +82,18 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const kv::ColdFiles& 
     garbage += garbage_in(*file);
     if (file->bytes < small_bytes) ++small_files;
   }
-  const std::uint64_t garbage_max = is_disk_full ? bytes / 32 : bytes / 4 + small_bytes;
+  const bool hurries = job.is_disk_full || job.is_disk_tight;
+  const std::uint64_t garbage_max = hurries ? bytes / 32 : bytes / 4 + small_bytes;
   // Emptying files needs a walk through all keys, so each round frees more than the minimum.
   const std::uint64_t goal = garbage > garbage_max ? garbage_max - garbage_max / 16 : garbage;
   const std::uint64_t free = folder.free_bytes();
-  const std::uint64_t room_for_one = free + (is_disk_full ? usable_reserve(folder, listed) : 0);
+  const std::uint64_t spare = free - std::min(free, job.kept_free_bytes);
+  const std::uint64_t room_for_one = room_for_one_file(folder, job, listed);
   std::ranges::stable_sort(files, std::greater(), garbage_share);
   for (OpenColdFile* file : files) {
     const bool is_merged = small_files > kSmallFilesMax && file->bytes < small_bytes;
     if ((garbage <= goal || garbage_in(*file) == 0) && !is_merged) continue;
-    if (to_copy > 0 && to_copy + file->live_bytes() > free / 2) return;
+    if (to_copy > 0 && to_copy + file->live_bytes() > spare / 2) return;
     // A copy that can't be finished would only take space.
     if (file->live_bytes() > room_for_one) continue;
     file->begin_emptying();

@@ -18,8 +18,8 @@ class ColdUpkeep {
                               const kv::ColdFiles& listed);
 
  private:
-  static void choose_files_to_empty(ColdFolder& folder, const kv::ColdFiles& listed,
-                                    bool is_disk_full);
+  static void choose_files_to_empty(ColdFolder& folder, const job::TidyColdFiles& job,
+                                    const kv::ColdFiles& listed);
   void scan(const ColdFolder& folder, std::size_t bytes, std::vector<std::string>& warnings);
 
   // The scan goes on at this offset of the first file whose id is not lower.

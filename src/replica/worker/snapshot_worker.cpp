@@ -196,7 +196,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::AbandonReceive&) {
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::FinishReceive& finish) {
   if (!store_.is_receiving()) return std::nullopt;
-  StateLoader loader(limits_, cold_loading(finish.memory_bytes_max));
+  StateLoader loader(limits_, cold_loading(finish.memory));
   auto received =
       store_.finish_receive([&](std::string_view chunk) { return loader.add(chunk); },
                             [&](const raft::SnapshotMeta& meta) { return loader.finish(meta); });
@@ -219,7 +219,9 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::Fetch& fetch) {
                       : std::ranges::find_if(all, [&](const storage::Snapshot& snapshot) {
                           return snapshot.id.number == wanted.number;
                         });
-  if (at == all.end()) return result::FetchResult{fetch.key, {}, {}};
+  if (at == all.end())
+    return result::FetchResult{
+        .key = fetch.key, .id = {}, .bytes = {}, .wanted_number = wanted.number};
   result::FetchResult fetched{fetch.key, at->id, {}, at->id.bytes};
   if (const auto tiered = tiered_.find(at->id.number); tiered == tiered_.end()) {
     fetched.bytes = store_.read(at->id, wanted.offset, wanted.size);
@@ -262,14 +264,22 @@ SnapshotWorker::Outcome SnapshotWorker::on(job::WriteColdValues& write) {
   const auto written = write.batch.write(cold_);
   cold_.allow_reserve(false);
   return result::ColdValuesWritten{std::move(write),
-                                   written ? std::nullopt : std::optional(written.error())};
+                                   written ? std::nullopt : std::optional(written.error()),
+                                   cold_.free_bytes()};
 }
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::TidyColdFiles& tidy) {
   if (tidy.drops_spare_files) inbox_.end();
   const auto newest = tiered_.find(store_.newest().value_or(storage::Snapshot()).id.number);
-  if (newest == tiered_.end()) return upkeep_.run(cold_, tidy, {});
-  return upkeep_.run(cold_, tidy, newest->second.files);
+  const kv::ColdFiles none;
+  const kv::ColdFiles& listed = newest == tiered_.end() ? none : newest->second.files;
+  result::ColdFilesTidied tidied = upkeep_.run(cold_, tidy, listed);
+  for (const auto& [id, file] : cold_.files()) {
+    const auto lists_it = [&](const auto& tiered) { return tiered.second.files.contains(id); };
+    if (file->live_bytes() == 0 && !listed.contains(id) && std::ranges::any_of(tiered_, lists_it))
+      tidied.bytes_kept_by_older_snapshots += file->bytes;
+  }
+  return tidied;
 }
 
 SnapshotWorker::Outcome SnapshotWorker::on(const job::LoadEntries& load) {
@@ -281,9 +291,9 @@ SnapshotWorker::Outcome SnapshotWorker::give_up_receiving(const std::string& rea
   return result::ReceiveFailed{receiving_, reason};
 }
 
-kv::ColdLoading SnapshotWorker::cold_loading(std::uint64_t memory_bytes_max) {
+kv::ColdLoading SnapshotWorker::cold_loading(kv::LoadingMemory memory) {
   return {.storage = &cold_,
-          .memory_bytes_max = memory_bytes_max,
+          .memory = memory,
           .cools_without_tiering = cold_options_.cools_without_tiering};
 }
 
@@ -296,7 +306,7 @@ SnapshotWorker::load_newest() {
     return std::nullopt;
   }
   const bool had_files = !cold_.files().empty();
-  StateLoader loader(limits_, cold_loading(cold_options_.memory_bytes_max));
+  StateLoader loader(limits_, cold_loading(cold_options_.memory));
   auto header = storage::read_snapshot(*disk_, newest->path,
                                        [&](std::string_view chunk) { return loader.add(chunk); });
   if (loader.is_newer) return std::unexpected(needs_newer_version(newest->path));

@@ -21,7 +21,7 @@ struct ColdOptions {
   std::uint64_t file_bytes = ColdFolder::Options().file_bytes;
   std::uint64_t seed = 0;  // must be new at each start
   // These two are as in kv::ColdLoading.
-  std::uint64_t memory_bytes_max = UINT64_MAX;
+  kv::LoadingMemory memory = {};
   bool cools_without_tiering = false;
 };
 
@@ -81,7 +81,7 @@ class SnapshotWorker {
   Outcome on(const job::Free&) { return std::nullopt; }
   Outcome on(const job::ReturnMemory&) { return std::nullopt; }  // see server::Machine
 
-  kv::ColdLoading cold_loading(std::uint64_t memory_bytes_max);
+  kv::ColdLoading cold_loading(kv::LoadingMemory memory);
   storage::IoResult<void> add_with_values(const job::AddChunk& add);
   std::expected<std::string, std::string> read_backup(const storage::Snapshot& snapshot,
                                                       Tiered& tiered, const FetchRequest& wanted);

@@ -33,6 +33,11 @@ std::uint64_t DataLimit::pinned_part_of(std::uint64_t bytes) const {
   return bytes - std::min(bytes, can_cool_ ? cold.coolable_memory : 0) + cold.misplaced_memory;
 }
 
+std::uint64_t DataLimit::lasting_pinned_bytes() const {
+  const std::uint64_t bytes = pinned_bytes();
+  return can_cool_ ? bytes : bytes - std::min(bytes, machine_.cold_totals().coolable_memory);
+}
+
 // With an eviction policy, less is kept free, so that eviction holds writes back before they are
 // refused.
 std::uint64_t DataLimit::kept_free_bytes() const {
@@ -54,16 +59,18 @@ kv::MemoryBudget DataLimit::tiered_budget(std::uint64_t heap_bytes) const {
 
 // The log and two snapshots take up to four times the memory. A third of the rest is for garbage in
 // the cold files, and for the copies that remove it.
-kv::MemberRoom DataLimit::room(std::uint64_t disk_bytes, std::uint64_t snapshot_log_bytes) const {
+kv::MemberRoom DataLimit::room(const DiskBytes& disk, std::uint64_t snapshot_log_bytes) const {
   if (limits_.maxmemory == 0) return {};
   const std::uint64_t unit = std::max(limits_.maxmemory, snapshot_log_bytes);
-  const std::uint64_t for_cold = disk_bytes - 4 * std::min(unit, disk_bytes / 8);
+  const auto room_in = [&](std::uint64_t bytes) -> std::uint64_t {
+    return bytes == UINT64_MAX ? 0 : (bytes - 4 * std::min(unit, bytes / 8)) / 3 * 2 + 1;
+  };
   const kv::ColdTotals cold = machine_.cold_totals();
   const auto memory = static_cast<double>(machine_.memory() + cold.saved_memory);
   const auto footprint = static_cast<double>(machine_.footprint() + cold.covered_weight);
   const double share = std::min((footprint + 1) / (memory + 1), 1.0) * 7 / 8;
   return {static_cast<std::uint64_t>(static_cast<double>(limits_.maxmemory) * share) + 1,
-          disk_bytes == UINT64_MAX ? 0 : for_cold / 3 * 2 + 1};
+          room_in(disk.most), room_in(disk.now)};
 }
 
 // Producers fill the memory while the heap is at its lowest. Buffers or a snapshot then take it
@@ -124,6 +131,14 @@ std::uint64_t DataLimit::smallest_bytes() const {
     if (smallest == 0 || told.bytes < smallest) smallest = told.bytes;
   }
   return smallest;
+}
+
+bool DataLimit::would_evict_for(NodeId peer) const {
+  const auto told = peers_.find(peer);
+  if (told == peers_.end() || told->second.bytes == 0) return false;
+  const std::uint64_t smallest = smallest_bytes();
+  return told->second.bytes <
+         std::min(lasting_pinned_bytes(), smallest == 0 ? UINT64_MAX : smallest);
 }
 
 }  // namespace holdfast::replica

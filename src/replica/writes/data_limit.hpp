@@ -36,16 +36,20 @@ class DataLimit {
   void set_can_cool(bool can_cool) { can_cool_ = can_cool; }
   // The estimate of the data's memory that own_bytes() limits.
   std::uint64_t pinned_bytes() const { return pinned_part_of(machine_.memory()); }
+  // The same without the values that only a failing disk keeps in memory. Eviction can't be undone,
+  // so it follows this.
+  std::uint64_t lasting_pinned_bytes() const;
   // With data tiering, writes are refused if pinned_bytes() would exceed this.
   std::uint64_t pinned_bytes_max() const { return limits_.maxmemory - kept_free_bytes(); }
-  // `disk_bytes` is the space for the log, the snapshots and the cold files.
-  kv::MemberRoom room(std::uint64_t disk_bytes, std::uint64_t snapshot_log_bytes) const;
+  kv::MemberRoom room(const DiskBytes& disk, std::uint64_t snapshot_log_bytes) const;
   void set_peer(Instant now, NodeId peer, std::uint64_t bytes) { peers_[peer] = {bytes, now}; }
 
   // own_bytes() is this node's limit on the size of the data. smallest_bytes() is the lowest such
   // limit among this node and the voters. Zero means that there is no limit.
   std::uint64_t own_bytes() const;
   std::uint64_t smallest_bytes() const;
+  // Whether keys would be evicted if this peer became a voter.
+  bool would_evict_for(NodeId peer) const;
 
  private:
   struct MemberLimit {

@@ -64,11 +64,13 @@ Evictor::Fill Evictor::fill_of(const kv::Cache& cache) const {
   const std::uint64_t budget = cache.rule.budget_bytes;
   if (!cache.rule.is_whole_store()) return {cache.bytes, cache.rule.evicts_above(), budget};
   const std::uint64_t limit = limit_.smallest_bytes();
-  const Fill memory{limit_.pinned_bytes(), limit, limit + std::min(limit / 16, UINT64_MAX - limit)};
+  const Fill memory{limit_.lasting_pinned_bytes(), limit,
+                    limit + std::min(limit / 16, UINT64_MAX - limit)};
   // With data tiering, the disks may be full before the memory is.
-  const std::uint64_t disk_max = machine_.tiering().disk_bytes_max();
+  const std::uint64_t disk_max = machine_.disk_bytes_max();
   if (limit == 0 || disk_max == 0) return memory;
-  const Fill disk{machine_.footprint_on_disk(), disk_max - disk_max / 8, disk_max - disk_max / 16};
+  const Fill disk{machine_.footprint_on_disk(), kv::Tiering::eviction_begins_at(disk_max),
+                  disk_max - disk_max / 16};
   return disk.bytes + memory.target > memory.bytes + disk.target ? disk : memory;
 }
 

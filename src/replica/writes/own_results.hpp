@@ -59,6 +59,12 @@ class OwnResults final : public kv::ApplyEvents {
   void gap(NodeId source, Index epoch, std::uint64_t expected) override {
     if (source == self_) writes_.gap(epoch, expected);
   }
+  void cut_short(NodeId source, Index epoch, std::uint64_t next_seq) override {
+    if (source != self_) return;
+    writes_.cut_short(epoch, next_seq);
+    was_cut_short_ = true;
+  }
+  bool was_cut_short() const { return was_cut_short_; }
   void opened(NodeId source, std::uint64_t nonce, Index epoch) override {
     if (source == self_) writes_.opened(nonce, epoch);
   }
@@ -122,6 +128,7 @@ class OwnResults final : public kv::ApplyEvents {
   Output& output_;
   std::size_t examined_ = output_.notices.size();  // so many notices wake no reader
   bool has_failed_call_ = false;                   // in the current request
+  bool was_cut_short_ = false;                     // a batch of this node
   kv::KeyNames keys_read_;                         // see kv::ApplyEvents::keys_read
 };
 

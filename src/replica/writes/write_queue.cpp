@@ -169,7 +169,7 @@ std::string WriteQueue::next_batch(Instant now, std::size_t room) {
 
 bool WriteQueue::is_next_shareable() const {
   const bool is_new = sent_ == numbered_.size() && !waiting_.empty();
-  return is_new && !renumbering_ && sent_bytes_ < config_.window_bytes &&
+  return is_new && !renumbering_ && sent_ < sent_max_ && sent_bytes_ < config_.window_bytes &&
          waiting_.front().command.has_room() && waiting_.front().arrival < held_from_;
 }
 
@@ -196,7 +196,8 @@ void WriteQueue::begin_batch(Instant now, Commands commands, Writer& out) {
 WriteQueue::Commands WriteQueue::next_commands() const {
   Commands next;
   std::size_t sent_bytes = sent_bytes_;
-  for (std::size_t i = sent_; i < size() && sent_bytes < config_.window_bytes; ++i) {
+  for (std::size_t i = sent_; i < std::min(size(), sent_max_) && sent_bytes < config_.window_bytes;
+       ++i) {
     const bool is_new = i >= numbered_.size();
     const Write& write = is_new ? waiting_[i - numbered_.size()] : numbered_[i];
     if (write.arrival >= held_from_) break;
@@ -277,6 +278,7 @@ void WriteQueue::applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply&
     if (!keys_read.empty()) done->keys_read = std::move(keys_read);
   }
   pop_front(bytes);
+  ++sent_max_;
   applied_at_ = now;
   resend_after_ = config_.resend_interval;
   waiting_since_ = sent_ > 0 ? std::optional(now) : std::nullopt;
@@ -299,6 +301,14 @@ void WriteQueue::gap(Index epoch, std::uint64_t expected) {
   if (epoch != epoch_ || renumbering_ || expected == gap_seen_at_) return;
   gap_seen_at_ = expected;
   send_again();
+}
+
+// The later batches are skipped as after a gap. If all were sent again after each cut, the log
+// would grow with the square of their number.
+void WriteQueue::cut_short(Index epoch, std::uint64_t next_seq) {
+  if (epoch != epoch_) return;
+  sent_max_ = std::min(sent_max_, sent_) / 4 + 1;
+  gap(epoch, next_seq);
 }
 
 void WriteQueue::opened(std::uint64_t nonce, Index epoch) {

@@ -91,6 +91,8 @@ class WriteQueue {
   void applied(Instant now, Index epoch, std::uint64_t seq, kv::Reply&& reply, Instant durable = {},
                kv::KeyNames&& keys_read = {});
   void gap(Index epoch, std::uint64_t expected);
+  // Sends the writes from `next_seq` on again, and only a few at a time; see kv::Allowance.
+  void cut_short(Index epoch, std::uint64_t next_seq);
   void opened(std::uint64_t nonce, Index epoch);
   // The state was replaced by a snapshot, in which `epoch` is this node's epoch and `next_seq` its
   // next number. Writes that the snapshot includes end with the reply UNKNOWN, because their real
@@ -171,6 +173,8 @@ class WriteQueue {
   std::size_t sent_ = 0;           // this many at the front of numbered_ are probably not lost
   std::size_t sent_bytes_ = 0;     // cost() of these
   std::uint64_t gap_seen_at_ = 0;  // the last gap after which the writes were sent again
+  // At most this many writes are sent and not applied. Each applied one raises the limit.
+  std::size_t sent_max_ = SIZE_MAX / 2;
 
   std::uint64_t arrivals_ = 0;
   std::uint64_t held_from_ = kNoWrite;

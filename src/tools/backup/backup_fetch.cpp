@@ -101,7 +101,8 @@ class SnapshotDownload {
     requested_ends_.pop_front();
     if (is_error(reply, resp::ErrorCode::kSnapshotGone)) {
       for (; !requested_ends_.empty(); requested_ends_.pop_front()) link_.receive(kPartSilenceMax);
-      throw SnapshotReplaced(link_.name() + ": it has replaced its snapshot with a newer one");
+      throw SnapshotReplaced(link_.name() + ": it has replaced its snapshot with a newer one (" +
+                             *error_in(reply) + ")");
     }
     if (const std::string* error = error_in(reply)) throw LinkLost(link_.name() + ": " + *error);
     const auto& items = items_in(reply);

@@ -51,7 +51,7 @@ kv::ColdFileRef ReplayStorage::file(std::uint64_t id) {
 
 kv::ColdLoading ReplayStorage::prepare_loading(std::uint64_t snapshot_bytes) {
   expected_bytes_ = snapshot_bytes;
-  return {this, scratch_.environment == nullptr ? UINT64_MAX : kHotValueBytesMax};
+  return {this, {scratch_.environment == nullptr ? UINT64_MAX : kHotValueBytesMax}};
 }
 
 void ReplayStorage::begin_file() {

@@ -1,8 +1,11 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
+#include "frontend/replies/reply_queue.hpp"
 #include "frontend/requests/gate_chain.hpp"
+#include "frontend/shared/cold_pace.hpp"
 #include "frontend/shared/index_pace.hpp"
 #include "kv/store/index_definitions.hpp"
 
@@ -35,6 +38,35 @@ class IndexedWrites final : public HoldReason {
   IndexPace& pace_;
   const ClientState& client_;
   std::unique_ptr<kv::IndexDemand> demand_;  // valid from admit() to note_outcome()
+};
+
+// Does the same for the cold values that a request needs in the log; see ColdPace.
+class ColdWrites final : public HoldReason {
+ public:
+  static constexpr CallKinds kGuards = calls::kData | calls::kExec;
+
+  ColdWrites(const kv::StateMachine& machine, ColdPace& pace, const ClientState& client,
+             const ReplyQueue& replies)
+      : machine_(machine), pace_(pace), client_(client), replies_(replies) {}
+
+  Verdict admit(const ClientCall& call) {
+    return pace_.is_on() && client_.authenticated ? ask_pace(call) : Verdict::pass();
+  }
+  void note_outcome(const ClientCall& /*call*/, Verdict outcome) {
+    if (!demand_) return;
+    if (outcome.is_done()) pace_.charge(*demand_);
+    demand_.reset();
+  }
+  bool is_released() const override { return !pace_.is_waiting(client_.id); }
+
+ private:
+  Verdict ask_pace(const ClientCall& call);
+
+  const kv::StateMachine& machine_;
+  ColdPace& pace_;
+  const ClientState& client_;
+  const ReplyQueue& replies_;
+  std::optional<kv::ColdDemand> demand_;  // valid from admit() to note_outcome()
 };
 
 }  // namespace holdfast::frontend
