@@ -42,6 +42,23 @@ TEST_F(WriteQueueTest, WriteAboveTheLimit_IsAcceptedOnlyAlone) {
   EXPECT_TRUE(queue.add(now, {1, ++request}, kv::parse_logged_call(set)));
 }
 
+TEST_F(WriteQueueTest, EachBatchIsCutShort_TheWritesAreSentOnlyAFewTimes) {
+  constexpr std::uint64_t kWrites = 1000;
+  add(kWrites);
+  std::uint64_t sent = 0;
+  for (std::uint64_t seq = 1; seq <= kWrites; ++seq) {
+    const std::string bytes = queue.next_batch(now);
+    Reader in(bytes);
+    const auto batch = std::get<kv::CommandBatch>(kv::get_batch(in).value());
+    ASSERT_EQ(batch.first_seq, seq);
+    sent += batch.count;
+    queue.applied(now, Index(1), seq, kv::Reply::ok());
+    if (batch.count > 1) queue.cut_short(Index(1), seq + 1);
+  }
+  EXPECT_EQ(queue.take_completions().size(), kWrites);
+  EXPECT_LT(sent, 3 * kWrites);
+}
+
 TEST_F(WriteQueueTest, ClientIsWithdrawn_OnlyTheWritesOfOthersAreSentAgain) {
   const std::vector<std::string_view> wanted{"SET", "k", "wanted"};
   const std::vector<std::string_view> old{"SET", "k", "old"};

@@ -165,8 +165,12 @@ class TestTransfers:
         load(cluster[3], MANY)
         cluster[3].connect().must("RAFT", "SNAPSHOT")
         cluster[3].stop()
-        for version in (1, 2):
-            load(cluster.leader(), MANY, version)
+        cluster.leader().connect().must("FLUSHALL")
+        load(cluster.leader(), MANY, 1)
+        for node in cluster.running():  # without cold values, a node keeps no log for the absent one
+            node.connect().must("FLUSHALL")
+            node.connect().must("RAFT", "SNAPSHOT")
+        load(cluster.leader(), MANY, 2)
         cluster.start()
         cluster[3].await_answer("EXISTS", "k0")
         assert wrong_among(cluster[3], MANY, 2) == {}
