@@ -35,6 +35,7 @@ struct VirtualDisk::Inode {
   std::string bytes;
   std::string durable;
   std::vector<Write> unsynced;
+  std::size_t handles = 0;
 
   void write(std::uint64_t offset, std::string_view data) {
     write_into(bytes, offset, data);
@@ -71,7 +72,10 @@ struct VirtualDisk::DirChange {
 class VirtualDisk::OpenFile final : public File {
  public:
   OpenFile(VirtualDisk& disk, std::shared_ptr<Inode> inode, std::string path)
-      : disk_(disk), inode_(std::move(inode)), path_(std::move(path)) {}
+      : disk_(disk), inode_(std::move(inode)), path_(std::move(path)) {
+    ++inode_->handles;
+  }
+  ~OpenFile() override { --inode_->handles; }
 
   IoResult<std::string> read(std::uint64_t offset, std::size_t size) override {
     if (auto ok = disk_.step("read", path_); !ok) return std::unexpected(ok.error());
@@ -87,17 +91,15 @@ class VirtualDisk::OpenFile final : public File {
     return bytes;
   }
   IoResult<void> write_at(std::uint64_t offset, std::string_view bytes) override {
-    if (auto ok = disk_.step("write", path_); !ok) {
-      inode_->write(offset, bytes.substr(0, bytes.size() / 2));  // any part may have been written
-      return ok;
-    }
-    // Snapshots are the only large files that grow without allocate().
-    if (path_.contains("/snapshot/") && offset == inode_->bytes.size() &&
-        bytes.size() > disk_.space_left()) {
-      return disk_.error(IoError::Kind::kNoSpace, "write", path_);
-    }
-    inode_->write(offset, bytes);
-    return {};
+    auto ok = disk_.step("write", path_);
+    if (ok && disk_.are_cold_files_unwritable_ && path_.contains(".cold"))
+      ok = disk_.error(IoError::Kind::kIo, "write", path_);
+    // If a write fails, any part of it may have been written.
+    const std::string_view written =
+        part_that_fits(offset, ok ? bytes : bytes.substr(0, bytes.size() / 2));
+    if (!written.empty()) inode_->write(offset, written);
+    if (!ok || written.size() == bytes.size()) return ok;
+    return disk_.error(IoError::Kind::kNoSpace, "write", path_);
   }
   IoResult<std::uint64_t> size() override {
     if (auto ok = disk_.step("fstat", path_); !ok) return std::unexpected(ok.error());
@@ -134,6 +136,13 @@ class VirtualDisk::OpenFile final : public File {
   }
 
  private:
+  std::string_view part_that_fits(std::uint64_t offset, std::string_view bytes) const {
+    const std::uint64_t size = inode_->bytes.size(), end = offset + bytes.size();
+    if (end <= size) return bytes;
+    const std::uint64_t end_max = size + std::min(end - size, disk_.space_left());
+    return bytes.substr(0, end_max - std::min(offset, end_max));
+  }
+
   VirtualDisk& disk_;
   std::shared_ptr<Inode> inode_;
   std::string path_;
@@ -177,6 +186,7 @@ void VirtualDisk::power_on(Unsynced unsynced, Prng& prng) {
     }
   }
   unsynced_.clear();
+  unlinked_.clear();
   // Files and directories are lost if their directory does not exist.
   std::erase_if(durable_dirs_,
                 [&](const auto& dir) { return !durable_dirs_.contains(parent_dir(dir)); });
@@ -185,6 +195,8 @@ void VirtualDisk::power_on(Unsynced unsynced, Prng& prng) {
   for (auto& [path, inode] : durable_files_) inode->lose_power(unsynced, prng);
   files_ = durable_files_;
   dirs_ = durable_dirs_;
+  // Files may have their earlier size again. Other programs can't have got that space then.
+  foreign_bytes_ = std::min(foreign_bytes_, space_ - std::min(space_, reserved()));
   kill_process();
 }
 
@@ -198,6 +210,24 @@ void VirtualDisk::clear_faults() {
   fail_at_.reset();
   fail_next_.clear();
   are_snapshots_unreadable_ = are_cold_files_unreadable_ = false;
+}
+
+void VirtualDisk::set_space(std::uint64_t bytes) {
+  space_ = bytes;
+  foreign_bytes_ = 0;
+}
+
+std::uint64_t VirtualDisk::space_left() const {
+  const std::uint64_t own = space_ - foreign_bytes_;
+  return own - std::min(own, reserved());
+}
+
+void VirtualDisk::fill(std::uint64_t spared) {
+  foreign_bytes_ += space_left() - std::min(spared, space_left());
+}
+
+std::uint64_t VirtualDisk::size_of(const std::string& path) const {
+  return files_.at(path)->bytes.size();
 }
 
 std::string VirtualDisk::contents(const std::string& path) const {
@@ -278,6 +308,7 @@ IoResult<void> VirtualDisk::rename(const std::string& from, const std::string& t
   if (found == files_.end()) return error(IoError::Kind::kNotFound, "rename", from);
   const auto inode = found->second;
   files_.erase(found);
+  note_unlinked(to);
   files_[to] = inode;
   change(parent_dir(to), {from, to, inode});
   return {};
@@ -317,6 +348,7 @@ void VirtualDisk::move_tree(Files& files, Dirs& dirs, const std::string& from,
 
 IoResult<void> VirtualDisk::remove(const std::string& path) {
   if (auto ok = step("remove", path); !ok) return ok;
+  note_unlinked(path);
   if (files_.erase(path) == 0) return error(IoError::Kind::kNotFound, "remove", path);
   change(parent_dir(path), {path, "", nullptr});
   return {};
@@ -404,9 +436,19 @@ void VirtualDisk::make_durable(const DirChange& entry) {
   }
 }
 
+// REQUIRES: the file at `path`, if there is one, is about to lose its name.
+void VirtualDisk::note_unlinked(const std::string& path) {
+  std::erase_if(unlinked_, [](const auto& inode) { return inode.expired(); });
+  const auto found = files_.find(path);
+  if (found != files_.end() && found->second->handles > 0) unlinked_.push_back(found->second);
+}
+
 std::uint64_t VirtualDisk::reserved() const {
   std::uint64_t sum = 0;
   for (const auto& [path, inode] : files_) sum += inode->bytes.size();
+  for (const auto& unlinked : unlinked_) {
+    if (const auto inode = unlinked.lock(); inode && inode->handles > 0) sum += inode->bytes.size();
+  }
   return sum;
 }
 

@@ -42,13 +42,20 @@ class VirtualDisk final : public storage::Disk {
   void set_cold_files_unreadable(bool are_unreadable) {
     are_cold_files_unreadable_ = are_unreadable;
   }
+  // From now on, each write to a cold file fails. This lasts through a restart.
+  void set_cold_files_unwritable(bool are_unwritable) {
+    are_cold_files_unwritable_ = are_unwritable;
+  }
   // Cancels all faults that are still to happen.
   void clear_faults();
-  // The size of the disk in bytes. allocate() fails if all files together would need more.
-  void set_space(std::uint64_t bytes) { space_ = bytes; }
-  std::uint64_t reserved() const;  // the bytes of all files
-  // From now on, the disk has only room for what it has now.
-  void fill() { space_ = reserved(); }
+  // Sets the size of the disk in bytes, and deletes the files of other programs. A file can grow
+  // only into free space.
+  void set_space(std::uint64_t bytes);
+  // The bytes of all files but those of other programs. A deleted file counts while it is open.
+  std::uint64_t reserved() const;
+  std::uint64_t space_left() const;
+  // Other programs take the free space, except for `spared` bytes.
+  void fill(std::uint64_t spared = 0);
 
   // Restarts the disk after a power loss. The data that was not synced is lost, kept, or kept in
   // random parts.
@@ -65,6 +72,7 @@ class VirtualDisk final : public storage::Disk {
   void erase(const std::string& path);
   void erase_dir(const std::string& path);
   bool exists(const std::string& path) const { return files_.contains(path); }
+  std::uint64_t size_of(const std::string& path) const;
   std::vector<std::string> paths() const;
   // Returns a copy of the disk on which everything is durable.
   std::unique_ptr<VirtualDisk> clone() const;
@@ -95,7 +103,7 @@ class VirtualDisk final : public storage::Disk {
   storage::IoResult<void> rename_dir(const std::string& from, const std::string& to);
   void change(const std::string& dir, DirChange entry);
   void make_durable(const DirChange& entry);
-  std::uint64_t space_left() const { return space_ - std::min(space_, reserved()); }
+  void note_unlinked(const std::string& path);
 
   using Files = std::map<std::string, std::shared_ptr<Inode>>;
   using Dirs = std::set<std::string>;
@@ -103,6 +111,7 @@ class VirtualDisk final : public storage::Disk {
 
   Files files_;
   Files durable_files_;
+  std::vector<std::weak_ptr<Inode>> unlinked_;  // the files that were deleted while open
   Dirs dirs_;
   Dirs durable_dirs_;
   std::map<std::string, std::vector<DirChange>> unsynced_;  // by directory
@@ -113,8 +122,10 @@ class VirtualDisk final : public storage::Disk {
   std::optional<std::pair<std::uint64_t, ErrorKind>> fail_at_;
   std::uint64_t off_at_ = UINT64_MAX;
   std::uint64_t space_ = UINT64_MAX;
+  std::uint64_t foreign_bytes_ = 0;  // the files of other programs
   bool are_snapshots_unreadable_ = false;
   bool are_cold_files_unreadable_ = false;
+  bool are_cold_files_unwritable_ = false;
 };
 
 }  // namespace holdfast::sim

@@ -170,6 +170,7 @@ void Faults::begin(const Fault& fault) {
     case FaultKind::kWriteError:
       return cluster_.process(node).disk().fail_next("write", storage::IoError::Kind::kIo);
     case FaultKind::kFullDisk:
+      filled_.insert(node);
       return cluster_.process(node).disk().fill();
     case FaultKind::kWrongDisk:
       return start_on_wrong_disk(node, rng);
@@ -563,7 +564,7 @@ void Faults::end_all() {
     if (program != nullptr && program->node()->is_stopping()) cluster_.crash(node, false);
     cluster_.set_wall_clock_ahead(node, Duration());
     cluster_.process(node).disk().clear_faults();
-    cluster_.process(node).free_disk();
+    if (filled_.contains(node)) cluster_.process(node).free_disk();
     cluster_.process(node).set_disk_speed({});
     // No slot moves between shards with different rules, so a store must finish its upgrade.
     if (plan_.shards > 1 && cluster_.process(node).known_rules() != kv::kRules)

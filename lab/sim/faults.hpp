@@ -56,6 +56,7 @@ class Faults {
   Counters& counters_;
   MemberFaults members_;
   Upgrades upgrades_;
+  std::set<NodeId> filled_;  // a workload may fill further disks, which then stay full
   bool over_ = false;
 };
 

@@ -102,6 +102,7 @@ struct Workload {
   void (*run)(World&) = nullptr;
   void (*prepare)(Plan&, Rng&) = nullptr;  // adjusts the plan; may be null
   std::size_t shards_min = 1;
+  std::size_t shards_max = SIZE_MAX;
 };
 
 // Everything that determines a run, drawn from one seed. Two runs of the same plan are identical.
@@ -121,6 +122,7 @@ struct Plan {
   NetworkConditions conditions;
   StreamConditions stream_conditions;
   DiskSpeed disk_speed;
+  std::vector<std::uint64_t> disk_sizes;  // of the first nodes; other disks have no limit
   Duration turn_time = std::chrono::microseconds(50);
   std::int64_t skew_ppm_max = 0;
 

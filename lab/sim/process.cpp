@@ -75,6 +75,7 @@ void Process::start(const StartProgram& start_program, std::uint64_t seed, bool 
   }
   health_ = Health::kUp;
   folder_ = std::move(started->folder);
+  reserve_bytes_ = started->reserve_bytes;
   LogPipe::Events& log_events = *this;
   log_ = std::make_unique<LogPipe>(events_, rng_, disk_speed_, std::move(started->wal), log_events,
                                    kDiskDone | id_.value());
@@ -349,12 +350,21 @@ std::size_t Process::allocated_bytes() const {
   return allocated_bytes_ + (has_data ? program_->node()->replica().machine().memory() : 0);
 }
 
+// Measures the disk as the server does, so temporary files count as free space.
 health::Host Process::host() const {
   health::Host host;
   if (disk_size_ == UINT64_MAX) return host;
-  host.folder_bytes = disk_.reserved();
   host.disk.size_bytes = disk_size_;
-  host.disk.free_bytes = disk_size_ - std::min(disk_size_, host.folder_bytes);
+  // The size of the disk may have been lowered since the start.
+  host.folder_bytes_max = disk_size_ - std::min(reserve_bytes_, disk_size_ / 16);
+  host.disk.free_bytes = disk_.space_left();
+  for (const std::string& path : disk_.paths()) {
+    if (path.ends_with(storage::kTemporarySuffix)) {
+      host.disk.free_bytes += disk_.size_of(path);
+    } else if (path.starts_with(kFolder + "/") && path != kFolder + "/reserve") {
+      host.folder_bytes += disk_.size_of(path);
+    }
+  }
   return host;
 }
 

@@ -195,6 +195,7 @@ class Process final : private node::Environment,
   Duration turn_time_{50};
   std::size_t allocated_bytes_ = 1;
   std::uint64_t disk_size_ = UINT64_MAX;
+  std::uint64_t reserve_bytes_ = 0;  // of the whole reserve
   bool counts_memory_ = false;
   bool is_fragmented_ = false;
   std::uint64_t blocks_seen_ = 0;

@@ -100,12 +100,14 @@ std::expected<StartedProgram, node::StartError> start(node::Options options, con
     stored.notes.emplace_back(stored.restored.has_cluster() ? "cooled the values of a snapshot"
                                                             : "cooled the values of a backup");
   }
+  const std::uint64_t reserve_bytes = node::largest_reserve_bytes(boot.disk, options);
   auto program = std::make_unique<NodeProgram>(std::move(options), boot, *recovered);
   return StartedProgram{.folder = std::move(recovered->folder),
                         .wal = std::move(stored.wal),
                         .snapshots = std::move(stored.snapshots),
                         .notes = std::move(stored.notes),
-                        .program = std::move(program)};
+                        .program = std::move(program),
+                        .reserve_bytes = reserve_bytes};
 }
 
 }  // namespace

@@ -44,6 +44,7 @@ struct StartedProgram {
   replica::SnapshotWorker snapshots;
   std::vector<std::string> notes;  // repairs that recovery made, for the log
   std::unique_ptr<Program> program;
+  std::uint64_t reserve_bytes = 0;  // see node::largest_reserve_bytes()
 };
 
 // The arguments for starting a program.

@@ -125,6 +125,8 @@ Cluster& World::add_site(ShardId shard, Plan plan, Observer* observer) {
   backbone_.add(made);
   for (const NodeId node : made.nodes()) {
     if (plan_.has_fragments) made.process(node).fragment_heap();
+    if (node.value() <= plan_.disk_sizes.size())
+      made.process(node).set_disk_size(plan_.disk_sizes[node.value() - 1]);
   }
   return made;
 }

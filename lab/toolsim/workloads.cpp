@@ -17,7 +17,7 @@ constexpr std::array kWorkloads{
     &kRoomWorkload,     &kBusyKeysWorkload, &kScopeWorkload,         &kRestoreWorkload,
     &kGrowthWorkload,   &kDisasterWorkload, &kSearchWorkload,        &kTimeoutsWorkload,
     &kFilesWorkload,    &kReadsWorkload,    &kSurvivorWorkload,      &kBucketWorkload,
-    &kRetriesWorkload,  &kQueuesWorkload,
+    &kRetriesWorkload,  &kQueuesWorkload,   &kDisksWorkload,
 };
 
 std::size_t shards_of_seed(std::uint64_t seed) {
@@ -38,6 +38,7 @@ const Workload* workload_of_seed(std::uint64_t seed, std::size_t shards) {
   std::erase(fitting, &kBucketWorkload);
   std::erase(fitting, &kRetriesWorkload);
   std::erase(fitting, &kQueuesWorkload);
+  std::erase(fitting, &kDisksWorkload);
   std::erase(fitting, &kFilesWorkload);  // ordinary runs already delete files (kFilesDeleted)
   std::erase_if(fitting, [&](const Workload* each) { return each->shards_min > shards; });
   return fitting[seed / 5 % fitting.size()];
@@ -79,7 +80,8 @@ Plan plan_of_seed(std::uint64_t seed, std::string_view workload, std::optional<s
   const std::size_t count = shards.value_or(shards_of_seed(seed));
   const Workload* chosen =
       workload.empty() ? workload_of_seed(seed, count) : find_workload(workload);
-  Plan plan = Plan::draw(seed, chosen == nullptr ? count : std::max(count, chosen->shards_min));
+  Plan plan = Plan::draw(
+      seed, chosen == nullptr ? count : std::clamp(count, chosen->shards_min, chosen->shards_max));
   plan.has_tiering = has_tiering.value_or(Rng(seed ^ 0x54696572).chance(0.3));
   if (chosen != nullptr) add_workload(plan, *chosen);
   if (plan.has_tiering) plan.use_tiering();

@@ -18,7 +18,7 @@ extern const Workload kUnknownWorkload, kJobsWorkload, kHistoryWorkload, kEvents
     kTrackingWorkload, kEvalshaWorkload, kSplitWorkload, kWaitingWorkload, kTimeoutsWorkload;
 extern const Workload kRoomWorkload, kBusyKeysWorkload, kScopeWorkload, kRestoreWorkload,
     kGrowthWorkload, kDisasterWorkload, kSearchWorkload, kFilesWorkload, kReadsWorkload,
-    kSurvivorWorkload, kRetriesWorkload, kQueuesWorkload;
+    kSurvivorWorkload, kRetriesWorkload, kQueuesWorkload, kDisksWorkload;
 
 std::span<const Workload* const> all_workloads();
 const Workload* find_workload(std::string_view name);  // may return null
@@ -30,7 +30,8 @@ inline constexpr std::string_view kNoWorkload = "none";
 // - Even seeds have shards.
 // - Seeds that end in 2, 3, 8 or 9 rotate through the ordinary workloads.
 // - Some other seeds run `search` (a tenth of all seeds), `reads` or `bucket`.
-// The plan gets at least Workload::shards_min shards. Three tenths of the seeds have data tiering.
+// The plan gets a number of shards that its workload allows. Three tenths of the seeds have data
+// tiering.
 Plan plan_of_seed(std::uint64_t seed, std::string_view workload = {},
                   std::optional<std::size_t> shards = {}, std::optional<bool> has_tiering = {});
 

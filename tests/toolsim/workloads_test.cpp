@@ -120,7 +120,8 @@ TEST(SeedsWithTools, WithoutShards_BreakNothing) {
 }
 
 TEST(PlanOfSeed, WithShards_HundredHaveEachWorkloadAndThousandEachFault) {
-  std::set<std::string_view> workloads{kFilesWorkload.name};  // no seed picks this workload
+  // No seed with shards picks these workloads.
+  std::set<std::string_view> workloads{kFilesWorkload.name, kDisksWorkload.name};
   std::set<FaultKind> faults;
   for (std::uint64_t seed = 2; seed <= 2000; seed += 2) {
     const Plan plan = plan_of_seed(seed);

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "sim/world.hpp"
+#include "toolsim/large_values.hpp"
+
+namespace holdfast::sim {
+
+// Clients that create, change and read LargeValues in pipelines, and check each reply. Some of
+// their commands are in transactions, or in scripts that don't declare their keys.
+class LargeValueClients {
+ public:
+  // An OOM or a MISCONF.
+  struct Refusal {
+    NodeId node;
+    Instant sent_at;
+    const std::string& error;
+  };
+  using Judge = std::function<void(const Refusal&)>;
+
+  // The clients use the nodes in `nodes`, which may change. REQUIRES: `nodes` outlives them.
+  LargeValueClients(World& world, const std::vector<NodeId>& nodes, Judge judge);
+
+  // Creates a few values, and returns false if one was refused.
+  bool add_values();
+  // Sends random requests until `is_over` is true.
+  void run_until(const World::Condition& is_over);
+  // Sends a trim for each value, in one pipeline for each client.
+  void trim_all();
+  // These two repeat their requests until they succeed.
+  void read(double share, NodeId node);
+  void delete_newest(std::size_t count);
+  void allow_eviction();  // of the values that exist now
+  std::size_t size() const { return values_.size(); }
+
+ private:
+  using Request = LargeValue::Request;
+  using Requests = std::vector<Request>;
+  struct Answers {
+    bool are_complete = true;  // all requests were executed
+    bool has_refusal = false;
+    std::string last_error = {};
+  };
+  static constexpr std::size_t kClients = 2;
+
+  std::vector<LargeValue*> values_of(std::size_t client) const;
+  Requests draw_pipeline(std::size_t client);
+  Answers send(NodeId node, std::span<const Request> requests, bool wraps_commands = false);
+  LargeValue::Outcome outcome_of(std::optional<resp::Value> reply, NodeId node, Instant sent_at,
+                                 Answers& answers);
+  void insist(const Requests& requests, const std::string& complaint, NodeId node = {});
+
+  World& world_;
+  const std::vector<NodeId>& nodes_;
+  Judge judge_;
+  Rng rng_;
+  std::vector<std::unique_ptr<LargeValue>> values_;
+  std::uint64_t last_key_ = 0;
+};
+
+}  // namespace holdfast::sim
