@@ -197,6 +197,11 @@ std::uint64_t Bloom::put_piece(std::uint64_t next, std::size_t bytes, std::strin
   return next == bit_bytes_ ? 0 : next;
 }
 
+std::uint64_t Bloom::piece_bytes() const {
+  constexpr std::uint64_t kOffsetBytes = 8, kHeadBytes = 9, kLayerHeadBytes = 48;  // see put_head()
+  return kOffsetBytes + kHeadBytes + kLayerHeadBytes * count() + bit_bytes_;
+}
+
 bool Bloom::add_piece(std::string_view piece) {
   Reader in(piece);
   std::uint64_t offset = in.u64();

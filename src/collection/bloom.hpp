@@ -93,6 +93,7 @@ class Bloom {
   void discard(Garbage& garbage);
   void compact(Compaction& compaction);
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  std::uint64_t piece_bytes() const;
   [[nodiscard]] bool add_piece(std::string_view piece);
 
  private:

@@ -96,6 +96,14 @@ std::uint64_t ConsumerGroup::bytes() const {
   return sizeof(*this) + consumers_.bytes() + pending_.bytes() + owned_.bytes();
 }
 
+std::uint64_t ConsumerGroup::piece_bytes() const {
+  constexpr std::uint64_t kHeadBytes = kIdBytes + 1 + kNumberBytes;
+  constexpr std::uint64_t kPartBytes = 1 + sizeof(std::uint32_t);  // its kind, and a name's length
+  const std::uint64_t names_and_times = consumers_.text_bytes() - kNumberBytes * consumers();
+  return kHeadBytes + kPartBytes * consumers() + names_and_times +
+         (kPartBytes + kIdBytes + kPairBytes) * pending() + pending_.text_bytes();
+}
+
 std::uint64_t ConsumerGroup::digest() const {
   const std::array<std::uint64_t, 5> numbers = {last_delivered.ms, last_delivered.seq,
                                                 entries_read ? *entries_read + 1 : 0,

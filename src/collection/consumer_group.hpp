@@ -48,6 +48,9 @@ class ConsumerGroup {
     return consumers_.weight() + 2 * pending_.weight();
   }                             // see Tree::weight()
   std::uint64_t bytes() const;  // of memory
+  // The bytes of the head, and of the parts that the consumers and the pending entries have in a
+  // piece of the stream.
+  std::uint64_t piece_bytes() const;
   std::uint64_t digest() const;
   ConsumerGroup clone() const;
   void discard(Garbage& garbage);

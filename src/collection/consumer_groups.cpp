@@ -48,7 +48,8 @@ ConsumerGroups::Sums ConsumerGroups::sums() const {
   if (edited_ == nullptr) return others_;
   const auto& [name, group] = *edited_;
   return {others_.bytes + name.size() + group.bytes(),
-          others_.weight + name.size() + group.weight()};
+          others_.weight + name.size() + group.weight(),
+          others_.piece_bytes + name.size() + group.piece_bytes()};
 }
 
 std::pair<std::size_t, std::size_t> ConsumerGroups::place_of(std::string_view name) const {
@@ -83,6 +84,7 @@ ConsumerGroup& ConsumerGroups::operator[](std::string_view name) {
     const auto& [old_name, old] = run[index]->value;
     others_.bytes -= name.size() + old.bytes();
     others_.weight -= name.size() + old.weight();
+    others_.piece_bytes -= name.size() + old.piece_bytes();
     if (run[index]->is_shared()) run[index] = boxed<Box<Named>>(Named(old_name, old.clone()));
   }
   Named& edited = run[index]->value;

@@ -58,9 +58,10 @@ class ConsumerGroups {
   // REQUIRES: !empty().
   const Named& last() const { return runs_->value.back()->value.back()->value; }
   const ConsumerGroup* find(std::string_view name) const;  // null if there is none
-  // Both functions return the total over all groups, including the lengths of their names.
+  // These functions return the total over all groups, including the lengths of their names.
   std::uint64_t bytes() const { return sums().bytes; }
   std::uint64_t weight() const { return sums().weight; }
+  std::uint64_t piece_bytes() const { return sums().piece_bytes; }
 
   // Returns the group, and adds it if it is missing. The reference may be used for changes until
   // this object is copied or another group is changed.
@@ -77,6 +78,7 @@ class ConsumerGroups {
   struct Sums {
     std::uint64_t bytes = 0;
     std::uint64_t weight = 0;
+    std::uint64_t piece_bytes = 0;
   };
 
   Sums sums() const;

@@ -117,6 +117,15 @@ NewCell cell_of(bool is_sorted, bool is_packed, std::string_view key, std::strin
 
 }  // namespace
 
+std::size_t FieldCell::text_bytes(const Cell& cell, bool is_sorted) {
+  const std::string_view bytes = after_position(cell, is_sorted);
+  const Header header = header_of(bytes);
+  if (cell.blob != nullptr && !has_key_in_blob(cell)) return header.key_bytes + cell.text().size();
+  const std::string_view both = cell.blob != nullptr ? cell.text() : bytes.substr(header.bytes);
+  return header.key_bytes +
+         PackedText::unpacked_bytes(both.substr(header.key_bytes), header.is_number);
+}
+
 [[gnu::flatten]] std::string_view Dictionary::key_in(const Cell& cell) const {
   count_work(Effort::kVisit, 1);
   return key_of(cell, is_sorted());

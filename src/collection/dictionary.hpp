@@ -46,6 +46,7 @@ class Dictionary {
   std::uint64_t count() const { return cells_.count(); }
   std::uint64_t weight() const { return cells_.weight(); }  // see Tree::weight()
   std::uint64_t bytes() const { return cells_.bytes(); }
+  std::uint64_t text_bytes() const { return cells_.text_bytes(); }  // of the keys and values
   std::uint64_t digest() const;
 
   Place find(std::string_view key) const;

@@ -122,6 +122,10 @@ std::uint64_t Hash::put_piece(std::uint64_t next, std::size_t bytes, std::string
   return next == count() ? 0 : next;
 }
 
+std::uint64_t Hash::piece_bytes() const {
+  return 1 + (2 * sizeof(std::uint32_t) + kExpiryBytes) * count() + fields_.text_bytes();
+}
+
 std::string Hash::shifted_piece(std::string_view piece, TimeShift shift) {
   std::string shifted;
   Writer out(shifted);

@@ -87,6 +87,7 @@ class Hash {
 
   // As for List.
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  std::uint64_t piece_bytes() const;
   [[nodiscard]] bool add_piece(std::string_view piece);
   // Returns the piece with other expiries. A malformed piece is returned as it is.
   static std::string shifted_piece(std::string_view piece, TimeShift shift);

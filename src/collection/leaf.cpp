@@ -102,6 +102,7 @@ Leaf::BlobBytes Leaf::sum_blobs(std::size_t begin, std::size_t end) const {
   for (std::size_t i = begin; i < end; ++i) {
     if (const Blob* blob = (*this)[i].blob) {
       sum.weight += blob->memory_bytes();
+      sum.text += blob->view().size();
       if (!blob->is_common()) sum.memory += allocated_for(blob->memory_bytes());
     }
   }

@@ -145,8 +145,8 @@ class Leaf : public Node {
  public:
   // The cells of a leaf have at most this many bytes.
   static constexpr std::size_t kBytesMax = (1 << 14) - 1;
-  // The cells begin right after the last member, in the padding of this class.
-  static constexpr std::size_t kHeaderBytes = sizeof(Node) + 3 * sizeof(std::uint16_t);
+  // The cells begin right after the last member.
+  static constexpr std::size_t kHeaderBytes = sizeof(Node) + 4 * sizeof(std::uint16_t);
   // The block of a leaf with this tag ends with the digest of its cells.
   static constexpr std::uint8_t kKeepsDigest = 1;
   static constexpr std::size_t fixed_bytes(std::uint8_t leaf_tag) {
@@ -188,6 +188,7 @@ class Leaf : public Node {
   struct BlobBytes {
     std::size_t weight = 0;
     std::size_t memory = 0;  // with the allocator's rounding
+    std::size_t text = 0;    // without their headers
   };
   BlobBytes blob_bytes(std::size_t begin, std::size_t end) const {
     return blobs_ == 0 ? BlobBytes() : sum_blobs(begin, end);
@@ -196,15 +197,19 @@ class Leaf : public Node {
   struct Notes {
     // The cells weigh this much less than their plain forms. It wraps around if they weigh more.
     std::size_t saved_bytes = 0;
+    // Their Tree::text_bytes(), less the bytes of their blobs. It may wrap around, too.
+    std::size_t text_bytes = 0;
     std::uint64_t digest = 0;  // zero without kKeepsDigest
   };
   Notes notes() const {
-    Notes kept{.saved_bytes = static_cast<std::size_t>(saved_)};
+    Notes kept{.saved_bytes = static_cast<std::size_t>(saved_),
+               .text_bytes = static_cast<std::size_t>(text_)};
     if (tag == kKeepsDigest) std::memcpy(&kept.digest, data() + capacity_, sizeof(kept.digest));
     return kept;
   }
   void set_notes(const Notes& sums) {
     saved_ = static_cast<std::int16_t>(sums.saved_bytes);
+    text_ = static_cast<std::int16_t>(sums.text_bytes);
     if (tag == kKeepsDigest) std::memcpy(data() + capacity_, &sums.digest, sizeof(sums.digest));
   }
 
@@ -270,6 +275,7 @@ class Leaf : public Node {
   std::uint16_t capacity_;   // bytes for the cells and their numbers
   std::uint16_t blobs_ = 0;  // cells that have one
   std::int16_t saved_ = 0;
+  std::int16_t text_ = 0;
 };
 
 inline const Leaf& as_leaf(const Node& node) {

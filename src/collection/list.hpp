@@ -62,6 +62,10 @@ class List {
   // Writes the list in pieces. Appends elements to `piece`, about `bytes` and at least one, and
   // returns `next` for the next piece, or zero after the last one. `next` is zero for the first.
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  // The length of a single piece with the whole list. It takes constant time.
+  std::uint64_t piece_bytes() const {
+    return sizeof(std::uint32_t) * count() + elements_.text_bytes();
+  }
   // Builds a list from its pieces, beginning with an empty one. Returns false if a piece is
   // malformed. Whatever the bytes are, the list stays valid.
   [[nodiscard]] bool add_piece(std::string_view piece);

@@ -19,6 +19,7 @@
 //
 // In the classes below, plain_digest() returns the digest of a cell's plain form. saved_bytes()
 // returns how much smaller the cell is than that form. Both require that Cell::mark is set.
+// text_bytes() takes either form; see Tree::text_bytes().
 
 namespace holdfast::collection {
 
@@ -46,6 +47,8 @@ class FieldCell {
   static std::size_t saved_bytes(const Cell& cell) {
     return is_packed(cell) ? HashPosition::kBytes : 0;
   }
+  // Counts the key and the value. The cells of an unsorted Dictionary have no HashPosition.
+  static std::size_t text_bytes(const Cell& cell, bool is_sorted);
   // Returns the cell's sort key in the tree, which is the HashPosition of the entry's key.
   static std::uint64_t key(const Cell& cell) {
     if (is_packed(cell)) return position_of_packed(cell).number();
@@ -75,6 +78,11 @@ class MemberCell {
   static std::uint64_t plain_digest(const Cell& cell);
   static std::size_t saved_bytes(const Cell& cell) {
     return kScoreBytes + saved_in_name(cell) - name_begin(cell);
+  }
+  // Counts the name.
+  static std::size_t text_bytes(const Cell& cell) {
+    if (!cell.mark) return cell.text(kScoreBytes).size();
+    return cell.bytes.size() - name_begin(cell) + saved_in_name(cell);
   }
 
   // Returns ordered_score() of the score.
@@ -143,6 +151,7 @@ class EntryCell {
   }
   static std::uint64_t plain_digest(const Cell& cell);
   static std::size_t saved_bytes(const Cell& cell);
+  static std::size_t text_bytes(const Cell& cell) { return fields_bytes(cell); }
 
   static std::uint64_t key(const Cell& cell) { return parts(cell).id.ms; }
   static std::size_t fields_bytes(const Cell& cell);
@@ -189,6 +198,7 @@ struct PendingCell {
   static std::uint64_t key(const Cell& cell) { return id_of(cell).ms; }
   static std::uint64_t plain_digest(const Cell& cell);
   static std::size_t saved_bytes(const Cell& cell);
+  static std::size_t text_bytes(const Cell& cell) { return read(cell).consumer.size(); }
 };
 
 }  // namespace holdfast::collection

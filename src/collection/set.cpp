@@ -27,16 +27,24 @@ class IntegerArray {
   // The index of the first integer that is not less.
   std::size_t find(std::int64_t number) const {
     count_work(Effort::kIntegerSearch, depth_of(size()));
-    std::size_t begin = 0;
-    for (std::size_t end = size(); begin < end;) {
-      const std::size_t middle = (begin + end) / 2;
-      if ((*this)[middle] < number) {
-        begin = middle + 1;
-      } else {
-        end = middle;
-      }
+    return end_of_run(0, [&](std::int64_t other) { return other < number; });
+  }
+  // The length of the texts of all integers. Those with the same sign and length are neighbours, so
+  // each such run needs only one search.
+  std::size_t text_bytes() const {
+    std::size_t sum = 0;
+    for (std::size_t begin = 0; begin < size();) {
+      const std::int64_t first = (*this)[begin];
+      const std::size_t length = text_bytes_of(first);
+      const auto is_like_first = [&](std::int64_t other) {
+        return (other < 0) == (first < 0) && text_bytes_of(other) == length;
+      };
+      const std::size_t end =
+          is_like_first((*this)[size() - 1]) ? size() : end_of_run(begin, is_like_first);
+      sum += length * (end - begin);
+      begin = end;
     }
-    return begin;
+    return sum;
   }
   bool contains(std::int64_t number) const {
     const std::size_t index = find(number);
@@ -47,6 +55,19 @@ class IntegerArray {
   }
 
  private:
+  // The index of the first integer from `begin` on that does not belong to the run.
+  template <class Belongs>
+  std::size_t end_of_run(std::size_t begin, const Belongs& belongs) const {
+    for (std::size_t end = size(); begin < end;) {
+      const std::size_t middle = (begin + end) / 2;
+      if (belongs((*this)[middle])) {
+        begin = middle + 1;
+      } else {
+        end = middle;
+      }
+    }
+    return begin;
+  }
   template <class T>
   static std::int64_t read(const char* at) {
     T number;
@@ -205,6 +226,12 @@ std::uint64_t Set::put_piece(std::uint64_t next, std::size_t bytes, std::string&
     return piece.size() - begin < bytes;
   });
   return next == count() ? 0 : next;
+}
+
+std::uint64_t Set::piece_bytes() const {
+  const std::uint64_t text_bytes =
+      has_integers() ? IntegerArray((*integers_.at(0)).bytes).text_bytes() : members_.text_bytes();
+  return 1 + sizeof(std::uint32_t) * count() + text_bytes;
 }
 
 bool Set::add_piece(std::string_view piece) {

@@ -255,6 +255,10 @@ std::uint64_t SortedSet::put_piece(std::uint64_t next, std::size_t bytes,
   return next == count() ? 0 : next;
 }
 
+std::uint64_t SortedSet::piece_bytes() const {
+  return (sizeof(double) + sizeof(std::uint32_t)) * count() + members_.text_bytes();
+}
+
 bool SortedSet::add_piece(std::string_view piece) {
   Reader in(piece);
   while (!in.at_end()) {

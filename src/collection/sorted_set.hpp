@@ -94,6 +94,7 @@ class SortedSet {
 
   // As for List.
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  std::uint64_t piece_bytes() const;
   [[nodiscard]] bool add_piece(std::string_view piece);
 
  private:

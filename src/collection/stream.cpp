@@ -275,6 +275,15 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
   return next == first ? 0 : next;
 }
 
+std::uint64_t Stream::piece_bytes() const {
+  constexpr std::uint64_t kLengthBytes = sizeof(std::uint32_t);
+  constexpr std::uint64_t kStreamPartBytes = 1 + 2 * kIdBytes + sizeof(entries_added) + 1;
+  constexpr std::uint64_t kEntryPartBytes = 1 + kIdBytes + kLengthBytes;
+  std::uint64_t bytes = kStreamPartBytes + kEntryPartBytes * count() + entries_.text_bytes();
+  for (const std::string& names : name_lists_) bytes += kLengthBytes + names.size();
+  return bytes + (1 + kLengthBytes) * groups.size() + groups.piece_bytes();
+}
+
 std::string Stream::shifted_piece(std::string_view piece, TimeShift shift) {
   std::string shifted;
   Writer out(shifted);

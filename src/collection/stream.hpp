@@ -102,6 +102,7 @@ class Stream {
 
   // As for List, but `next` also counts the groups with their consumers and pending entries.
   std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  std::uint64_t piece_bytes() const;
   [[nodiscard]] bool add_piece(std::string_view piece);
   // Returns the piece with other times in its groups. A malformed piece is returned as it is.
   static std::string shifted_piece(std::string_view piece, TimeShift shift);

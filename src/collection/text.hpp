@@ -26,6 +26,16 @@ class Text {
   std::variant<std::string_view, IntegerText> text_;
 };
 
+// The length of an integer's text, without the cost of making that text.
+inline std::size_t text_bytes_of(std::int64_t number) {
+  const auto bits = static_cast<std::uint64_t>(number);
+  std::uint64_t rest = number < 0 ? -bits : bits;
+  std::size_t bytes = number < 0 ? 2 : 1;
+  for (; rest >= 10'000; rest /= 10'000) bytes += 4;
+  for (; rest >= 10; rest /= 10) ++bytes;
+  return bytes;
+}
+
 // An integer in as few bytes as possible, the lowest first.
 class PackedInteger {
  public:
@@ -65,6 +75,9 @@ class PackedText {
 
   static Text unpack(std::string_view bytes, bool is_number) {
     return is_number ? Text(PackedInteger::read(bytes)) : Text(bytes);
+  }
+  static std::size_t unpacked_bytes(std::string_view bytes, bool is_number) {
+    return is_number ? text_bytes_of(PackedInteger::read(bytes)) : bytes.size();
   }
 
  private:

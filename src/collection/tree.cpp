@@ -45,6 +45,12 @@ bool needs_parent(const Node& node) {
          node.size > kCellsMax && as_leaf(node).has_blobs();
 }
 
+void add_notes(const Leaf& leaf, Summary& sum) {
+  const Leaf::Notes notes = leaf.notes();
+  sum.digest += notes.digest;
+  sum.text += notes.text_bytes;
+}
+
 // The number of cells in the first half of a leaf, by their bytes. REQUIRES: leaf.size > 1.
 std::size_t middle_of(const Leaf& leaf) {
   std::size_t middle = 1;
@@ -58,7 +64,7 @@ template <Order kOrder>
 Summary Tree<kOrder>::join(const Summary& left, const Summary& right) {
   const std::uint64_t factor = kOrder == Order::kSequence ? power(left.count) : 1;
   return {left.count + right.count, left.bytes + right.bytes, left.digest + factor * right.digest,
-          left.weight + right.weight};
+          left.weight + right.weight, left.text + right.text};
 }
 
 template <Order kOrder>
@@ -81,24 +87,42 @@ std::uint64_t Tree<kOrder>::plain_digest(const Cell& cell) {
 }
 
 template <Order kOrder>
+std::size_t Tree<kOrder>::text_bytes_of(const Cell& cell, std::uint8_t tag) {
+  if constexpr (kOrder == Order::kSequence) {
+    return PackedText::unpacked_bytes(cell.text(), cell.mark);
+  } else if constexpr (kOrder == Order::kHashed) {
+    return FieldCell::text_bytes(cell, tag == Leaf::kKeepsDigest);
+  } else if constexpr (kPacks) {
+    return Packed::text_bytes(cell);
+  } else {
+    return cell.text().size();
+  }
+}
+
+template <Order kOrder>
 Leaf::Notes Tree<kOrder>::notes_of(const Leaf& leaf, std::size_t begin, std::size_t end) {
   Leaf::Notes notes{.saved_bytes = saved_in(leaf, begin, end)};
-  if (leaf.tag != Leaf::kKeepsDigest) return notes;
-  for (std::size_t i = begin; i < end; ++i) notes.digest += plain_digest(leaf[i]);
+  for (std::size_t i = begin; i < end && !kIsIndex; ++i) {
+    const Cell cell = leaf[i];
+    notes.text_bytes += text_bytes_of(cell, leaf.tag);
+    if (cell.blob != nullptr) notes.text_bytes -= cell.blob->view().size();
+    if (leaf.tag == Leaf::kKeepsDigest) notes.digest += plain_digest(cell);
+  }
   return notes;
 }
 
 template <Order kOrder>
 void Tree<kOrder>::replace_cells(Ref<Node>& leaf, std::size_t index, std::size_t removed,
                                  const NewCell* added) {
-  if (!kPacks) return Leaf::replace(leaf, index, removed, added);
+  if (kIsIndex) return Leaf::replace(leaf, index, removed, added);
   const Leaf::Notes all = as_leaf(*leaf).notes();
   const Leaf::Notes old = notes_of(as_leaf(*leaf), index, index + removed);
   Leaf::replace(leaf, index, removed, added);
   auto& changed = static_cast<Leaf&>(*leaf);
   const Leaf::Notes now = notes_of(changed, index, index + (added != nullptr ? 1 : 0));
-  changed.set_notes(
-      {all.saved_bytes - old.saved_bytes + now.saved_bytes, all.digest - old.digest + now.digest});
+  changed.set_notes({all.saved_bytes - old.saved_bytes + now.saved_bytes,
+                     all.text_bytes - old.text_bytes + now.text_bytes,
+                     all.digest - old.digest + now.digest});
 }
 
 template <Order kOrder>
@@ -108,14 +132,15 @@ Ref<Node> Tree<kOrder>::copy_cells(std::initializer_list<Leaf::Run> runs) {
   return copy;
 }
 
-// Includes neither the memory of the leaf itself nor a digest that the leaf keeps.
+// Leaves out the memory of the leaf itself, and the text and the digest in its notes.
 template <Order kOrder>
 Summary Tree<kOrder>::sum_of(const Leaf& leaf, std::size_t begin, std::size_t end) {
   const auto blobs = kIsIndex ? Leaf::BlobBytes() : leaf.blob_bytes(begin, end);
   Summary sum{.count = end - begin,
               .bytes = blobs.memory,
               .weight = leaf.bytes_of(end) - leaf.bytes_of(begin) + saved_in(leaf, begin, end) +
-                        blobs.weight};
+                        blobs.weight,
+              .text = blobs.text};
   if (kIsIndex || leaf.tag == Leaf::kKeepsDigest) return sum;
   std::uint64_t factor = 1;
   for (std::size_t i = begin; i < end; ++i) {
@@ -138,7 +163,7 @@ Summary Tree<kOrder>::sum_of(const Node& node) {
   if (node.level > 0) return sum_of(as_inner(node));
   Summary sum = sum_of(as_leaf(node), 0, node.size);
   sum.bytes += as_leaf(node).memory_bytes();
-  sum.digest += as_leaf(node).notes().digest;
+  add_notes(as_leaf(node), sum);
   return sum;
 }
 
@@ -197,6 +222,14 @@ std::uint64_t Tree<kOrder>::weight() const {
 }
 
 template <Order kOrder>
+std::uint64_t Tree<kOrder>::text_bytes() const {
+  if (!root_) return 0;
+  if (root_->level > 0) return as_inner(*root_).total.text;
+  const Leaf& leaf = as_leaf(*root_);
+  return leaf.notes().text_bytes + leaf.blob_bytes(0, leaf.size).text;
+}
+
+template <Order kOrder>
 Summary Tree<kOrder>::sum() const {
   return root_ ? sum_of(*root_) : Summary();
 }
@@ -246,11 +279,11 @@ void Tree<kOrder>::edit(const Cursor& at, std::size_t removed, const NewCell* ad
   change.moves_none = is_replaced || slot + removed == leaf().size;
   if (kOrder == Order::kSequence && !change.moves_none) change.before = sum_of(leaf(), 0, slot);
   const std::size_t old_memory = leaf().memory_bytes();
-  change.old.digest += leaf().notes().digest;
+  add_notes(leaf(), change.old);
   replace_cells(node, slot, removed, added);
   change.now = sum_of(leaf(), slot, slot + (added != nullptr ? 1 : 0));
   change.now.bytes += leaf().memory_bytes() - old_memory;
-  change.now.digest += leaf().notes().digest;
+  add_notes(leaf(), change.now);
 
   bool is_first = slot == 0;
   for (std::size_t i = at.height_; i-- > 0;) {
@@ -290,6 +323,7 @@ void Tree<kOrder>::update(Inner& inner, std::size_t child, Change& change) {
   sum.count += now.count - old.count;
   sum.bytes += now.bytes - old.bytes;
   sum.weight += now.weight - old.weight;
+  sum.text += now.text - old.text;
   inner.set_sum(child, sum);
 }
 

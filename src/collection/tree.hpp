@@ -60,10 +60,11 @@ struct Summary {
   std::uint64_t bytes = 0;   // of memory
   std::uint64_t digest = 0;  // of the contents, whatever the shape of the tree
   std::uint64_t weight = 0;  // see Tree::weight()
+  std::uint64_t text = 0;    // see Tree::text_bytes()
 };
 
 struct Inner : Node {
-  static constexpr std::size_t kSizeMax = 31;  // so that a node fits into a block of 1,536 bytes
+  static constexpr std::size_t kSizeMax = 31;  // so that a node fits into a block of 1,792 bytes
 
   struct Child {
     Ref<Node> node;
@@ -78,7 +79,7 @@ struct Inner : Node {
   void set_sum(std::size_t child, const Summary& sum) {
     Summary& old = children[child].sum;
     total = {total.count + sum.count - old.count, total.bytes + sum.bytes - old.bytes,
-             total.weight + sum.weight - old.weight};
+             total.weight + sum.weight - old.weight, total.text + sum.text - old.text};
     old = sum;
   }
 
@@ -91,6 +92,7 @@ struct Inner : Node {
     std::uint64_t count = 0;
     std::uint64_t bytes = 0;
     std::uint64_t weight = 0;
+    std::uint64_t text = 0;
   };
   Total total;
   std::array<std::uint64_t, kSizeMax> keys{};  // the first bytes of the first cell below each child
@@ -218,6 +220,9 @@ class Tree {
   // The bytes of the cells in their plain forms, and of their blobs. Unlike bytes(), it does not
   // depend on the tree's shape.
   std::uint64_t weight() const;
+  // The length of the strings in the cells, with each number as its text. Like weight(), it depends
+  // only on the contents. REQUIRES: the tree is not an index.
+  std::uint64_t text_bytes() const;
   Summary sum() const;  // takes longer: a single leaf may not keep its digest
   // The memory for the cells, without blobs. REQUIRES: the tree is a single leaf or empty.
   std::size_t leaf_bytes() const { return root_ ? as_leaf(*root_).bytes_of(root_->size) : 0; }
@@ -279,7 +284,7 @@ class Tree {
 
  private:
   using Packed = PackedCell<kOrder>;
-  // The digest and the weight of an index are never used.
+  // The digest, the weight and the text of an index are never used.
   static constexpr bool kIsIndex = kOrder == Order::kIndex || kOrder == Order::kOwners;
   static constexpr bool kPacks = !std::is_void_v<Packed> && !kIsIndex;
 
@@ -290,6 +295,7 @@ class Tree {
                             const NewCell* added);
   static Ref<Node> copy_cells(std::initializer_list<Leaf::Run> runs);
   static std::uint64_t plain_digest(const Cell& cell);
+  static std::size_t text_bytes_of(const Cell& cell, std::uint8_t tag);
   static Leaf::Notes notes_of(const Leaf& leaf, std::size_t begin, std::size_t end);
   static std::size_t saved_in(const Leaf& leaf, std::size_t begin, std::size_t end);
 

@@ -66,9 +66,8 @@ void Document::compact(collection::Compaction& compaction) {
   if (blocks_) compact_block(blocks_, compaction);
 }
 
-std::uint64_t Document::put_piece(std::uint64_t next, std::size_t piece_bytes,
-                                  std::string& piece) const {
-  const std::uint64_t end = next + std::min(std::max<std::uint64_t>(piece_bytes, 1), size() - next);
+std::uint64_t Document::put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const {
+  const std::uint64_t end = next + std::min(std::max<std::uint64_t>(bytes, 1), size() - next);
   append_range(blocks(), {static_cast<std::uint32_t>(next), static_cast<std::uint32_t>(end)},
                piece);
   return end == size() ? 0 : end;

@@ -46,7 +46,8 @@ class Document {
   void discard(collection::Garbage& garbage);
   void compact(collection::Compaction& compaction);
   // Serializes the document in pieces, each a substring of the text. `next` is a byte offset.
-  std::uint64_t put_piece(std::uint64_t next, std::size_t piece_bytes, std::string& piece) const;
+  std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  std::uint64_t piece_bytes() const { return size(); }
   [[nodiscard]] bool add_piece(std::string_view piece) { return splice(size(), 0, piece); }
 
   // Replaces bytes of the text, which need not be JSON before or afterwards. Returns false if the

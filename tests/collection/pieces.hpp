@@ -1,5 +1,7 @@
 #pragma once
 
+#include <gtest/gtest.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,9 +11,12 @@
 
 namespace holdfast::collection {
 
-// Serializes a collection into pieces of about `bytes`.
+// Serializes a collection into pieces of about `bytes`. It also checks piece_bytes().
 template <class Collection>
 std::vector<std::string> pieces_of(const Collection& collection, std::size_t bytes) {
+  std::string whole;
+  collection.put_piece(0, SIZE_MAX, whole);
+  EXPECT_EQ(collection.piece_bytes(), whole.size());
   std::vector<std::string> pieces;
   std::uint64_t next = 0;
   do {
