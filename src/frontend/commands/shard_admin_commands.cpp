@@ -114,19 +114,26 @@ Reply do_shard_moves(LocalCall& call) {
 }
 
 // SHARD SIZES. Its field "slot_bytes" is a flat list of (slot, bytes) pairs for non-empty slots.
-// With data tiering, the fields that begin with "pinned_" have the parts that must stay in memory.
+// With data tiering, the fields that begin with "pinned_" have the parts that must stay in memory,
+// and those that begin with "disk_" have the bytes on disk.
 Reply do_shard_sizes(LocalCall& call) {
   const kv::StateMachine& machine = call.services.machine;
   const kv::Keyspace& keyspace = machine.keyspace(0);
-  Reply::Array slots, pinned_slots;
-  std::uint64_t pinned_hidden = 0;
+  Reply::Array slots, pinned_slots, disk_slots;
+  std::uint64_t pinned_hidden = 0, disk_hidden = 0;
   for (std::uint16_t slot = 0; slot < kSlotCount && keyspace.size() > 0; ++slot) {
     const std::uint64_t bytes = kv::memory_of_slot(keyspace, slot);
     const std::uint64_t pinned = kv::pinned_memory_of_slot(keyspace, slot);
-    if (keyspace.is_hidden(slot)) pinned_hidden += pinned;
+    const std::uint64_t disk = keyspace.tables().disk_bytes_of_slot(slot);
+    if (keyspace.is_hidden(slot)) {
+      pinned_hidden += pinned;
+      disk_hidden += disk;
+    }
     if (bytes == 0 || keyspace.is_hidden(slot)) continue;
     pinned_slots.push_back(Reply::integer(slot));
     pinned_slots.push_back(Reply::integer(static_cast<std::int64_t>(pinned)));
+    disk_slots.push_back(Reply::integer(slot));
+    disk_slots.push_back(Reply::integer(static_cast<std::int64_t>(disk)));
     slots.push_back(Reply::integer(slot));
     slots.push_back(Reply::integer(static_cast<std::int64_t>(bytes)));
   }
@@ -142,6 +149,8 @@ Reply do_shard_sizes(LocalCall& call) {
   if (machine.tiering().is_on) {
     fields.add("pinned_slot_bytes", Reply::array(std::move(pinned_slots)));
     fields.add("pinned_hidden_bytes", pinned_hidden);
+    fields.add("disk_slot_bytes", Reply::array(std::move(disk_slots)));
+    fields.add("disk_hidden_bytes", disk_hidden);
   }
   add_rooms(call.services.cluster.shard_status(own_shard(call.services, call.settings)).moves,
             fields);

@@ -24,6 +24,7 @@ bool may_go_to_feed(const Command& command, const Entry& entry, const Feeds* fee
 template <class Visit>
 void for_each_needed(const Command& command, const Keyspace& keyspace, const Feeds* feeds,
                      Args args, const Visit& visit) {
+  if (command.has(flag::kNeedsOnlySize)) return;
   const bool ignores_values = command.has(flag::kIgnoresValues);
   if (ignores_values && (feeds == nullptr || feeds->empty())) return;
   const auto visit_key = [&](std::size_t at) {
@@ -44,6 +45,13 @@ template <class Loaded>
 void load_each_needed(const Command& command, const Databases& databases, const Keyspace& keyspace,
                       const Feeds* feeds, Args args, const Loaded& loaded) {
   if (command.has(flag::kRunsScript)) return;  // its commands are treated one by one
+  if (command.has(flag::kNeedsOnlySize) && !has(databases.rules(), feature::kSizesFromStubs)) {
+    for_each_key(command.keys, args, [&](std::size_t at) {
+      const Entry* entry = keyspace.tables().find(args[at]);
+      if (entry != nullptr && !has_expired(*entry, keyspace.expired_until_ms()))
+        LoadLimit::count(keyspace, *entry);
+    });
+  }
   bool has_trimmed = false;
   for_each_needed(command, keyspace, feeds, args, [&](const Entry& entry, Use use) {
     LoadLimit::count(keyspace, entry, command.is_write());

@@ -55,8 +55,12 @@ Reply do_hexists(const Keyspace& keyspace, Args args) {
 }
 
 Reply do_hlen(const Keyspace& keyspace, Args args) {
-  const auto hash = LiveHash::find(keyspace, args[1]);
-  return hash ? size_reply(hash->count()) : hash.error();
+  const Entry* entry = keyspace.find(args[1]);
+  if (entry == nullptr) return size_reply(0);
+  if (entry->type() != Type::kHash) return wrong_type();
+  const auto* hash = entry->resident<collection::Hash>();  // a cold hash has no expiring field
+  return size_reply(entry->count() -
+                    (hash == nullptr ? 0 : hash->expired(keyspace.expired_until_ms())));
 }
 
 Reply do_hstrlen(const Keyspace& keyspace, Args args) {
@@ -226,7 +230,8 @@ constexpr Command kHashCommands[] = {
      .summary = "Adds a decimal number to a field, which starts at 0."},
     {.name = "hkeys", .arity = 2, .keys = one_key(Use::kRead), .run = do_hkeys, .work = kOnValues,
      .since = "2.0.0", .syntax = "key", .summary = "Names the fields of a hash."},
-    {.name = "hlen", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_hlen,
+    {.name = "hlen", .arity = 2, .flags = kFast | kOnlySize, .keys = one_key(Use::kLook),
+     .run = do_hlen,
      .since = "2.0.0", .syntax = "key", .summary = "Counts the fields of a hash."},
     {.name = "hmget", .arity = -3, .flags = kFast, .keys = one_key(Use::kRead), .run = do_hmget,
      .since = "2.0.0", .syntax = "key field [field ...]", .summary = "Reads several fields."},

@@ -48,9 +48,7 @@ std::uint64_t index_of(End end, const List& list) {
 }
 
 Reply do_llen(const Keyspace& keyspace, Args args) {
-  const auto list = find_typed<List>(keyspace, args[1]);
-  if (!list) return list.error();
-  return size_reply(*list == nullptr ? 0 : (*list)->count());
+  return count_reply(keyspace, args[1], Type::kList);
 }
 
 Reply do_lindex(const Keyspace& keyspace, Args args) {
@@ -440,7 +438,8 @@ constexpr Command kListCommands[] = {
      .run = do_linsert, .work = kOnOneSearch, .since = "2.2.0",
      .syntax = "key <BEFORE | AFTER> pivot element",
      .summary = "Puts an element next to the first one that equals the pivot."},
-    {.name = "llen", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_llen,
+    {.name = "llen", .arity = 2, .flags = kFast | kOnlySize, .keys = one_key(Use::kLook),
+     .run = do_llen,
      .since = "1.0.0", .syntax = "key", .summary = "Counts the elements of a list."},
     {.name = "lmove", .arity = 5, .flags = kGrows, .keys = two_keys(Use::kTake, Use::kInsert),
      .run = do_lmove, .since = "6.2.0",

@@ -135,6 +135,33 @@ Reply do_object_refcount(const Keyspace& keyspace, Args args) {
   return reply_for(keyspace, args[2], [](const Entry&) { return Reply::integer(1); });
 }
 
+// Estimates the memory of a collection from the facts that its stub has, or would have.
+std::uint64_t memory_by_summary(const Entry& entry) {
+  constexpr std::uint64_t kIndexCellBytes = 14, kInlineNameMax = 48, kSavedInStreamId = 8;
+  const std::uint64_t count = entry.count();
+  const std::uint64_t in_record = entry.record_bytes() / std::max<std::uint64_t>(count, 1);
+  std::uint64_t bytes = entry.value_weight();
+  if (entry.type() == Type::kSet && bytes == sizeof(std::int64_t) * count &&
+      count <= collection::Set::kIntegersMax) {
+    const std::uint64_t digits = in_record - sizeof(std::uint32_t);
+    bytes = count * (digits < 5 ? 2 : digits < 10 ? 4 : 8);
+  } else if (entry.type() == Type::kSortedSet && count > collection::SortedSet::kFewMax) {
+    const std::uint64_t name = in_record - sizeof(double) - sizeof(std::uint32_t);
+    bytes += count * (kIndexCellBytes + (name <= kInlineNameMax ? name : sizeof(void*)));
+  } else if (entry.type() == Type::kStream) {
+    bytes += sizeof(collection::Stream);
+    bytes -= kSavedInStreamId * count;
+  }
+  return sizeof(Content) + bytes + bytes / 16;  // the allocator rounds sizes up
+}
+
+// A value that may be cold gets the same answer while it is in memory.
+std::uint64_t memory_of_value(const Keyspace& keyspace, const Entry& entry) {
+  if (entry.type() == Type::kString) return entry.value_weight();
+  const bool may_be_cold = entry.is_cold() || keyspace.tables().cold_rule().covers(entry);
+  return may_be_cold ? memory_by_summary(entry) : entry.value_bytes();
+}
+
 // MEMORY USAGE key [SAMPLES count]. In a log entry, all replicas must reply the same. So the reply
 // must not depend on a compiler's sizeof, and not on the nodes of a collection's tree either.
 Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args args) {
@@ -144,11 +171,9 @@ Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args
   while (in.take("samples", 1)) in.integer(kSyntaxError, 0);
   if (auto error = in.finish()) return std::move(*error);
   return reply_for(keyspace, args[2], [&](const Entry& entry) {
-    std::size_t bytes =
-        entry.type() == Type::kString ? entry.value_weight() : bytes_of(entry.content());
+    std::size_t bytes = memory_of_value(keyspace, entry);
     if (context.is_replicated && entry.type() != Type::kString) {
-      bytes = is_structure(entry.type()) ? weight_of(entry.content())
-                                         : kElementBytes * count_in(entry.content());
+      bytes = is_structure(entry.type()) ? entry.value_weight() : kElementBytes * entry.count();
     }
     return size_reply(kOverheadBytes + entry.key().size() + bytes);
   });
@@ -158,7 +183,7 @@ Reply do_memory_usage(const Keyspace& keyspace, const ReadContext& context, Args
 
 // clang-format off
 constexpr Command kObjectCommands[] = {
-    {.name = "memory|usage", .arity = -3, .flags = flag::kNoTouch,
+    {.name = "memory|usage", .arity = -3, .flags = flag::kNoTouch | kOnlySize,
      .keys = second_key(Use::kLook), .run = do_memory_usage,
      .group = &group::kServer, .since = "4.0.0", .syntax = "key [SAMPLES count]",
      .summary = "Tells about how many bytes a key takes."},

@@ -22,6 +22,7 @@ inline constexpr Flags kFast = flag::kFast;
 inline constexpr Flags kGrows = flag::kDenyOom;
 inline constexpr Flags kFrees = flag::kFreesSpace;
 inline constexpr Flags kNoValues = flag::kIgnoresValues;
+inline constexpr Flags kOnlySize = flag::kNeedsOnlySize;
 inline constexpr Flags kNoScript = flag::kNoScript;
 
 constexpr Keys one_key(Use use) {

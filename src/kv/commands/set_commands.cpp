@@ -21,9 +21,7 @@ std::string draw_member(const Set& set, std::uint64_t seed) {
 }
 
 Reply do_scard(const Keyspace& keyspace, Args args) {
-  const auto set = find_typed<Set>(keyspace, args[1]);
-  if (!set) return set.error();
-  return size_reply(*set == nullptr ? 0 : (*set)->count());
+  return count_reply(keyspace, args[1], Type::kSet);
 }
 
 Reply do_sismember(const Keyspace& keyspace, Args args) {
@@ -173,7 +171,8 @@ constexpr Command kSetCommands[] = {
     {.name = "sadd", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
      .run = do_sadd, .since = "1.0.0", .syntax = "key member [member ...]",
      .summary = "Puts members into a set, and tells how many are new."},
-    {.name = "scard", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_scard,
+    {.name = "scard", .arity = 2, .flags = kFast | kOnlySize, .keys = one_key(Use::kLook),
+     .run = do_scard,
      .since = "1.0.0", .syntax = "key", .summary = "Counts the members of a set."},
     {.name = "sismember", .arity = 3, .flags = kFast, .keys = one_key(Use::kLook),
      .run = do_sismember, .since = "1.0.0", .syntax = "key member",

@@ -23,7 +23,7 @@
 namespace holdfast::kv {
 
 // The flags of a command. COMMAND reports those that Redis has, too.
-using Flags = std::uint32_t;
+using Flags = std::uint64_t;
 namespace flag {
 inline constexpr Flags kWrite = 1 << 0;  // goes through the log
 inline constexpr Flags kReadonly = 1 << 1;
@@ -64,6 +64,8 @@ inline constexpr Flags kAllDatabases = 1 << 30;  // its Reach::kAllKeys ignores 
 // The command may bring any number of keys under a search index, so that their values can't be
 // cold.
 inline constexpr Flags kPinsValues = 1U << 31;
+// Like kIgnoresValues, but before feature::kSizesFromStubs the value counts for the LoadLimit.
+inline constexpr Flags kNeedsOnlySize = Flags{1} << 32;
 }  // namespace flag
 
 // A part of the documentation, and what its commands have in common.

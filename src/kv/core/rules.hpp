@@ -141,6 +141,7 @@ inline constexpr Feature kQuorumRoom{10};
 inline constexpr Feature kEntryAllowance{10};     // with tiering, a batch ends early if its entry rewrites too much
 inline constexpr Feature kRecordBytes{10};        // the room on disk counts the bytes of the values' records
 inline constexpr Feature kIndexedTypes{10};       // an index keeps only its own type of keys in memory
+inline constexpr Feature kSizesFromStubs{10};     // LLEN, MEMORY USAGE and the like don't count as uses of a value
 }  // namespace feature
 // clang-format on
 

@@ -43,6 +43,7 @@ bool StateBuilder::load(StateHeader header) {
   state_->sessions.restore_last_id(header.last_session_id);
   state_->sources = std::move(header.sources);
   state_->rules = header.rules;
+  state_->databases.set_rules(header.rules);
   state_->scripts.set_rules(header.rules);
   state_->libraries.set_rules(header.rules);
   state_->history = header.history;

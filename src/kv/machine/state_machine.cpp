@@ -305,6 +305,7 @@ void State::apply(const RaiseRules& batch, ApplyEvents&) {
   if (!has(rules, feature::kQuorumRoom) && has(batch.version, feature::kQuorumRoom))
     keep_room_of_old_rules(databases, rules, batch.version);
   rules = std::max(rules, batch.version);
+  databases.set_rules(rules);
   scripts.set_rules(rules);
   libraries.set_rules(rules);
   if (has(rules, feature::kMeasuredThrottle)) script_guard.begin_measuring();

@@ -76,6 +76,10 @@ std::uint64_t put_piece(const Content& content, std::uint64_t next, std::size_t 
                          [&](const auto& value) { return value.put_piece(next, bytes, piece); });
 }
 
+std::uint64_t piece_bytes_of(const Content& content) {
+  return with_collection(content, [](const auto& value) { return value.piece_bytes(); });
+}
+
 bool add_piece(Content& content, std::string_view piece) {
   return with_collection(content, [&](auto& value) { return value.add_piece(piece); });
 }

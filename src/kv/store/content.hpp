@@ -114,6 +114,7 @@ void compact(Content& content, collection::Compaction& compaction);
 // Writes a collection in pieces, and rebuilds it; see List::put_piece().
 std::uint64_t put_piece(const Content& content, std::uint64_t next, std::size_t bytes,
                         std::string& piece);
+std::uint64_t piece_bytes_of(const Content& content);
 [[nodiscard]] bool add_piece(Content& content, std::string_view piece);
 
 }  // namespace holdfast::kv

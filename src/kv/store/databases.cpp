@@ -8,7 +8,6 @@
 #include "base/check.hpp"
 #include "base/checksum.hpp"
 #include "base/work_meter.hpp"
-#include "search/definition.hpp"
 
 namespace holdfast::kv {
 
@@ -24,6 +23,7 @@ void Databases::Sums::add(const Keyspace& keyspace, int sign) {
   weight += factor * keyspace.weight();
   footprint += factor * keyspace.footprint();
   memory += factor * keyspace.memory();
+  disk_bytes += factor * keyspace.disk_bytes();
   unswept += factor * keyspace.unswept();
   indexing += keyspace.is_indexing_caches() ? factor : 0;
   snapshots += factor * snapshots_of(keyspace);
@@ -165,19 +165,20 @@ void Databases::set_tiering(Tiering tiering) {
   if (was_on != tiering_.is_on) follow_cold_rules();
 }
 
+void Databases::set_rules(std::uint32_t rules) {
+  rules_ = rules;
+  follow_cold_rules();
+}
+
 void Databases::set_feed_streams(ColdRule::Names names) {
   feed_streams_ = std::make_shared<ColdRule::Names>(std::move(names));
   if (tiering_.is_on) follow_cold_rules();
 }
 
 ColdRule Databases::cold_rule_of(std::uint32_t number) const {
-  ColdRule rule{.is_on = tiering_.is_on};
-  if (!rule.is_on) return rule;
+  if (!tiering_.is_on) return {};
+  ColdRule rule = ColdRule::with_indexes(indexes_, number, rules_);
   rule.feed_streams = feed_streams_;
-  for (const auto& [name, defined] : indexes_.all()) {
-    if (name.first != number) continue;
-    for (const std::string& prefix : defined.definition->prefixes) rule.indexed_prefixes[prefix];
-  }
   return rule;
 }
 

@@ -76,6 +76,8 @@ class Databases {
   // Visits all keys if that turns tiering on or off. With tiering, set_indexes() and swap() also
   // visit those of a database whose indexed prefixes change.
   void set_tiering(Tiering tiering);
+  void set_rules(std::uint32_t rules);  // those in force
+  std::uint32_t rules() const { return rules_; }
   void set_feed_streams(ColdRule::Names names);
   // Exchanges the contents of two databases, in constant time except as noted at set_tiering().
   // This counts as a change of each of their keys.
@@ -102,7 +104,10 @@ class Databases {
   std::uint64_t footprint() const { return sum_of(&Sums::footprint, &Keyspace::footprint); }
   std::uint64_t memory() const { return sum_of(&Sums::memory, &Keyspace::memory); }
   // The bytes that all keys and values take in cold files and snapshots, equal on all replicas.
-  std::uint64_t disk_bytes(std::uint32_t /*rules*/) const { return footprint(); }
+  std::uint64_t disk_bytes(std::uint32_t rules) const {
+    if (!has(rules, feature::kRecordBytes)) return footprint();
+    return sum_of(&Sums::disk_bytes, &Keyspace::disk_bytes);
+  }
   // The part of the footprint that must stay in memory.
   std::uint64_t pinned_footprint() const {
     return footprint() - (tiering_.is_on ? cold().covered_weight : 0);
@@ -139,7 +144,7 @@ class Databases {
   struct Sums {
     std::uint64_t size = 0, lasting = 0, expiries = 0, expired = 0, expired_fields = 0;
     std::uint64_t revision = 0, bytes = 0, weight = 0, footprint = 0, memory = 0;
-    std::uint64_t indexing = 0, snapshots = 0, unswept = 0, changes = 0;
+    std::uint64_t indexing = 0, snapshots = 0, unswept = 0, changes = 0, disk_bytes = 0;
     ColdTotals cold = {};
 
     // `sign` is 1, or -1 to take the keyspace out again.
@@ -182,6 +187,7 @@ class Databases {
   IndexDefinitions indexes_;
   std::optional<IndexDefinitions> indexes_before_;  // their first change in the current step
   Tiering tiering_;
+  std::uint32_t rules_ = kFirstRules;
   std::uint64_t disk_bytes_max_ = 0;
   std::shared_ptr<const ColdRule::Names> feed_streams_ = std::make_shared<ColdRule::Names>();
   mutable std::uint64_t lookups_ = 0;

@@ -111,6 +111,11 @@ class [[gnu::packed]] Entry {
       return ValueSize{value.bytes(), value.weight(), value.count()};
     });
   }
+  // The length of record_of() the value, which is equal on all replicas.
+  std::uint64_t record_bytes() const {
+    if (is_cold_) return cold().place.length();
+    return type() == Type::kString ? view().size() : piece_bytes_of(stored_content());
+  }
 
   bool is_cold() const { return is_cold_; }
   const ColdValue& cold() const { return stored_stub(); }  // REQUIRES: is_cold()

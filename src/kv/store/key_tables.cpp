@@ -83,6 +83,16 @@ std::size_t snapshot_bytes_of(const Entry& entry) {
   return kPairBytes + entry.key().size() + (entry.is_cold() ? kStubBytes : entry.value_bytes());
 }
 
+std::uint64_t disk_bytes_of(const Entry& entry) {
+  return disk_bytes_of(entry.key().size(), entry.value_weight(), entry.record_bytes());
+}
+
+std::uint64_t disk_bytes_of(std::uint64_t key_bytes, std::uint64_t value_weight,
+                            std::uint64_t record_bytes) {
+  constexpr std::uint64_t kColdBytes = kStubBytes + ColdFile::kRecordHeadBytes;
+  return kPairBytes + key_bytes + record_bytes + (value_weight >= kColdBytesMin ? kColdBytes : 0);
+}
+
 ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule) {
   return cold_totals_of(entry, rule, entry.value_size(), memory_of(entry));
 }
@@ -90,7 +100,7 @@ ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule) {
 KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
   KeyTables tables;
   tables.slots_ = std::vector<Slot>(1);
-  tables.slot_memory_.resize(1);
+  tables.slot_totals_.resize(1);
   for (const Entry* entry : entries) {
     if (tables.find(0, entry->key()) != nullptr) continue;
     tables.add(0, position_of(entry->key()), resident_copy(*entry));
@@ -180,7 +190,11 @@ void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_exp
   totals_.weight += factor * (key_bytes + size.weight);
   totals_.overhead += factor * overhead_of(entry, has_expiring_field);
   totals_.memory += factor * memory;
-  slot_memory_[slot] += factor * memory;
+  slot_totals_[slot].memory += factor * memory;
+  const std::uint64_t record = entry.type() == Type::kString ? size.weight : entry.record_bytes();
+  const std::uint64_t disk_bytes = disk_bytes_of(entry.key().size(), size.weight, record);
+  totals_.disk_bytes += factor * disk_bytes;
+  slot_totals_[slot].disk_bytes += factor * disk_bytes;
   totals_.expiring_fields += factor * expiring_fields(entry);
   if (size.weight >= kColdBytesMin && ColdRule::fits_into_record(entry, size))
     totals_.tierable_memory += factor * memory_beyond_stub(entry, memory);
@@ -240,7 +254,7 @@ KeyTables::Location KeyTables::locate(std::string_view key) {
 SlotTable& KeyTables::for_insertion(std::uint16_t slot) {
   if (slots_.empty()) {
     slots_ = std::vector<Slot>(kSlotCount);
-    slot_memory_.assign(kSlotCount, 0);
+    slot_totals_.assign(kSlotCount, {});
   }
   return slots_[slot].entries;
 }

@@ -20,6 +20,11 @@ namespace holdfast::kv {
 std::uint64_t weight_of(const Entry& entry);
 // The approximate bytes of a key in a snapshot, which has only the stub of a cold value.
 std::size_t snapshot_bytes_of(const Entry& entry);
+// The bytes of a key in a snapshot and a cold file together. A value that is large enough to be
+// cold counts with a stub and the head of a record, so the result is equal on all replicas.
+std::uint64_t disk_bytes_of(const Entry& entry);
+std::uint64_t disk_bytes_of(std::uint64_t key_bytes, std::uint64_t value_weight,
+                            std::uint64_t record_bytes);
 
 // Sums over the entries that are cold, or may be. Only `covered_weight` is equal on all replicas.
 struct ColdTotals {
@@ -65,6 +70,7 @@ class KeyTables {
     std::uint64_t weight = 0;
     std::uint64_t overhead = 0;
     std::uint64_t memory = 0;
+    std::uint64_t disk_bytes = 0;
     std::uint64_t expiring_fields = 0;
     // The memory that tiering could save if no index or feed kept values in memory. It is counted
     // also while tiering is off.
@@ -95,11 +101,14 @@ class KeyTables {
   const Deadlines& unswept() const { return unswept_; }
   std::size_t size_of(SlotSpan span) const;
   std::uint64_t memory_of_slot(std::uint16_t number) const {
-    return number < slot_memory_.size() ? slot_memory_[number] : 0;
+    return number < slot_totals_.size() ? slot_totals_[number].memory : 0;
   }
   // The part of that memory which is free when all values that the ColdRule covers are cold.
   std::uint64_t tiered_memory_of_slot(std::uint16_t number) const {
     return number < slot_tiered_memory_.size() ? slot_tiered_memory_[number] : 0;
+  }
+  std::uint64_t disk_bytes_of_slot(std::uint16_t number) const {
+    return number < slot_totals_.size() ? slot_totals_[number].disk_bytes : 0;
   }
   std::uint64_t digest(std::uint32_t rules = kRules) { return digests_.sum(slots_, rules); }
 
@@ -137,6 +146,11 @@ class KeyTables {
   static constexpr std::size_t kBlockSlots = 128;  // slots in a block, see block_sizes_
   static inline const SlotTable kNoEntries{};
 
+  struct SlotTotals {
+    std::uint64_t memory = 0;
+    std::uint64_t disk_bytes = 0;
+  };
+
   SlotTable& for_insertion(std::uint16_t slot);
   // REQUIRES: the key is not there.
   const EntryHandle& add(std::uint16_t slot, std::uint64_t position, EntryHandle entry);
@@ -154,7 +168,7 @@ class KeyTables {
   }
 
   std::vector<Slot> slots_;  // empty until there is a key, so an unused database is small
-  std::vector<std::uint64_t> slot_memory_;         // Totals::memory for each of these
+  std::vector<SlotTotals> slot_totals_;            // for each of these
   std::vector<std::uint64_t> slot_tiered_memory_;  // empty without tiering
   Totals totals_;
   Deadlines deadlines_;

@@ -231,6 +231,7 @@ class Keyspace {
   std::uint64_t memory() const {
     return tables().totals().memory + kCacheIndexBytes * cache_index().size();
   }
+  std::uint64_t disk_bytes() const { return tables().totals().disk_bytes; }  // see disk_bytes_of()
   const ColdTotals& cold() const { return tables().totals().cold; }
   // False if no value is cold, and none may become cold.
   bool is_tiered() const { return tables().cold_rule().is_on || cold().keys > 0; }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "kv/store/entry.hpp"
+#include "kv/store/index_definitions.hpp"
 
 namespace holdfast::kv {
 
@@ -21,6 +22,16 @@ inline constexpr std::uint64_t kLargeCollectionBytes = kColdCollectionBytesMax /
 // on how much data must stay in memory, whatever each of them has really cooled.
 struct ColdRule {
   using Names = std::set<std::string, std::less<>>;
+  struct IndexedTypes {
+    bool hashes = false;
+    bool documents = false;
+
+    bool operator==(const IndexedTypes&) const = default;
+  };
+
+  // Returns the rule that a database has while tiering is on, but without the streams of feeds.
+  static ColdRule with_indexes(const IndexDefinitions& indexes, std::uint32_t database,
+                               std::uint32_t rules);
 
   // Whether the value may be cold, however small it is. Hashes with expiring fields and keys that a
   // search index covers must stay in memory. So must the stream of a feed, because it is written
@@ -28,7 +39,7 @@ struct ColdRule {
   bool allows(const Entry& entry) const { return is_on && allows(entry, entry.value_size()); }
   bool allows(const Entry& entry, const ValueSize& size) const {
     return is_on && fits_into_record(entry, size) &&
-           (indexed_prefixes.empty() || !is_indexed(entry)) &&
+           (indexed_prefixes.empty() || !is_indexed(entry.key(), entry.type())) &&
            (entry.type() != Type::kStream || !feed_streams || !feed_streams->contains(entry.key()));
   }
   // Whether the value may be cold and is large enough to be worth it. The replicated memory limit
@@ -43,15 +54,12 @@ struct ColdRule {
     return size.weight <= kColdCollectionBytesMax && size.count <= ValueSummary::kCountMax &&
            (hash == nullptr || hash->expiring() == 0);
   }
+  bool is_indexed(std::string_view key, Type type) const;
   bool operator==(const ColdRule&) const = default;
 
   bool is_on = false;
-  // The mapped values mean nothing; for_each_prefix_of() needs a map.
-  std::map<std::string, bool, std::less<>> indexed_prefixes = {};
+  std::map<std::string, IndexedTypes, std::less<>> indexed_prefixes = {};
   std::shared_ptr<const Names> feed_streams = {};  // of all databases; may be null
-
- private:
-  bool is_indexed(const Entry& entry) const;
 };
 
 }  // namespace holdfast::kv

@@ -29,6 +29,13 @@ inline std::expected<const Entry*, Reply> find_string(const Keyspace& keyspace,
   return entry;
 }
 
+// Replies with the number of elements in a collection. It does not read a cold value.
+inline Reply count_reply(const Keyspace& keyspace, std::string_view key, Type type) {
+  const Entry* entry = keyspace.find(key);
+  if (entry != nullptr && entry->type() != type) return wrong_type();
+  return size_reply(entry == nullptr ? 0 : entry->count());
+}
+
 // Changes a collection in place. `change(T&)` returns whether it has changed anything; it gets an
 // empty collection if there is no such key. A changed key gets a new revision. If the collection is
 // empty then, the key is deleted and "del" is reported, but a Stream may stay empty.

@@ -62,7 +62,7 @@ std::expected<SlotSpan, StepChooser::Obstacle> StepChooser::choose(Instant now, 
   const Size size = size_at(status, wanted.first);
   const bool fits_memory = size.memory <= status.room_for(plan).bytes;
   const kv::Room room = fits_memory ? status.disk_room_for(plan) : status.room_for(plan);
-  const std::uint64_t bytes = fits_memory ? size.whole : size.memory;
+  const std::uint64_t bytes = fits_memory ? size.disk : size.memory;
   if (bytes <= room.bytes) {
     if (target.refusals > 1 && now < target.refused_at + kRefusedStepPause &&
         target.tried_catalog == report->standing.catalog_version)
@@ -92,21 +92,23 @@ std::uint64_t StepChooser::step_bytes_max() const {
 StepChooser::Size StepChooser::size_at(const kv::MoveStatus& target, std::uint16_t slot) const {
   const kv::Keyspace& keyspace = node_.replica.machine().keyspace(0);
   const std::uint64_t whole = kv::memory_of_slot(keyspace, slot);
-  return {target.tiered ? kv::pinned_memory_of_slot(keyspace, slot) : whole, whole};
+  return {target.tiered ? kv::pinned_memory_of_slot(keyspace, slot) : whole, whole,
+          keyspace.tables().disk_bytes_of_slot(slot)};
 }
 
 SlotSpan StepChooser::first_part(SlotSpan wanted, const kv::MoveStatus& target) const {
   const auto most_of = [](const kv::Room& room) { return room.bytes - room.bytes / 4; };
   const kv::MovePlan& plan = shards().moves.plan;
-  const Size size_max{most_of(target.room_for(plan)),
-                      std::min(most_of(target.disk_room_for(plan)), step_bytes_max())};
+  const Size size_max{most_of(target.room_for(plan)), step_bytes_max(),
+                      most_of(target.disk_room_for(plan))};
   SlotSpan span{wanted.first, wanted.first};
   Size size = size_at(target, span.first);
   for (std::size_t filled = 1; span.last < wanted.last && filled < slots_max_; ++span.last) {
     const Size more = size_at(target, static_cast<std::uint16_t>(span.last + 1));
     if (more.whole == 0) continue;
-    size = {size.memory + more.memory, size.whole + more.whole};
-    if (size.memory > size_max.memory || size.whole > size_max.whole) break;
+    size = {size.memory + more.memory, size.whole + more.whole, size.disk + more.disk};
+    if (size.memory > size_max.memory || size.whole > size_max.whole || size.disk > size_max.disk)
+      break;
     ++filled;
   }
   return span;

@@ -43,6 +43,7 @@ class StepChooser {
   struct Size {
     std::uint64_t memory = 0;  // the part that must stay in the target's memory
     std::uint64_t whole = 0;
+    std::uint64_t disk = 0;  // see kv::disk_bytes_of()
   };
   struct Target {
     std::optional<Instant> full_since = {};

@@ -64,10 +64,14 @@ void ShardSizes::take_slots(const client::ShardMap::Shard& shard, const Fields& 
     take_slot_bytes(told, "slot_bytes", bytes_);
     const bool tells_pinned = told.fields.contains("pinned_slot_bytes");
     take_slot_bytes(told, tells_pinned ? "pinned_slot_bytes" : "slot_bytes", pinned_);
+    const bool tells_disk = told.fields.contains("disk_slot_bytes");
+    take_slot_bytes(told, tells_disk ? "disk_slot_bytes" : "slot_bytes", on_disk_);
   } else if (shard.fields.number("keys") > 0) {
     for (const SlotSpan span : shard.slots.spans()) {
       std::fill_n(bytes_.of_slot.begin() + span.first, span.size(),
                   shard.fields.number("data_bytes") / shard.slots.size());
+      std::copy_n(bytes_.of_slot.begin() + span.first, span.size(),
+                  on_disk_.of_slot.begin() + span.first);
     }
   }
 }
@@ -88,15 +92,20 @@ SlotSet ShardSizes::slots_after(ShardId shard, const Shares& shares) const {
 // don't count, because the shard can evict earlier slots' keys to make space for later slots. Even
 // then, the largest slot must fit as a whole.
 std::uint64_t ShardSizes::room_needed(ShardId to, const Shares& shares, bool may_evict,
-                                      bool only_pinned) const {
-  const StoreBytes& bytes = only_pinned ? pinned_ : bytes_;
+                                      Measure measure) const {
+  const bool is_disk = measure == Measure::kDisk;
+  const StoreBytes& bytes = is_disk ? on_disk_ : measure == Measure::kPinned ? pinned_ : bytes_;
   std::uint64_t lasting = 0, largest = 0;
   for (const auto& [from, told] : told_) {
     if (from == to) continue;
     const SlotSet slots = common_slots(slots_before(from), shares.at(to));
     const std::uint64_t all = bytes_.of(slots);
     const std::uint64_t evictable = told.maybe_number("evictable_bytes").value_or(all);
-    lasting += std::min(bytes.of(slots), all - (may_evict ? std::min(all, evictable) : 0));
+    const std::uint64_t kept = all - (may_evict ? std::min(all, evictable) : 0);
+    const double kept_share = all == 0 ? 0 : static_cast<double>(kept) / static_cast<double>(all);
+    lasting += is_disk
+                   ? static_cast<std::uint64_t>(kept_share * static_cast<double>(bytes.of(slots)))
+                   : std::min(bytes.of(slots), kept);
     for (const SlotSpan span : slots.spans()) {
       largest = std::max(
           largest, std::ranges::max(std::span(bytes.of_slot).subspan(span.first, span.size())));
@@ -104,8 +113,11 @@ std::uint64_t ShardSizes::room_needed(ShardId to, const Shares& shares, bool may
   }
   SlotSet leaving = slots_before(to);
   leaving.remove(slots_after(to, shares));
-  const std::uint64_t freed =
-      bytes.of(leaving) + told_.at(to).number(only_pinned ? "pinned_hidden_bytes" : "hidden_bytes");
+  const Fields& target = told_.at(to);
+  std::uint64_t hidden =
+      target.number(measure == Measure::kPinned ? "pinned_hidden_bytes" : "hidden_bytes");
+  if (is_disk) hidden = target.maybe_number("disk_hidden_bytes").value_or(hidden);
+  const std::uint64_t freed = bytes.of(leaving) + hidden;
   return std::max({lasting, largest, freed}) - freed;
 }
 
@@ -117,15 +129,16 @@ std::string ShardSizes::lack_of_room(const Shares& shares, bool may_evict) const
     // its disks.
     const bool is_tiered = map_.find(to) == nullptr ? home_has_tiering : has_tiering(told);
     for (const std::string kind : {"room", "disk_room"}) {
-      const bool only_pinned = is_tiered && kind == "room";
+      const Measure in_memory = is_tiered ? Measure::kPinned : Measure::kMemory;
+      const Measure measure = kind == "room" ? in_memory : Measure::kDisk;
       const std::string evicting = "evicting_" + kind;
       const std::string room = may_evict ? evicting : kind;
-      const std::uint64_t needed = room_needed(to, shares, may_evict, only_pinned);
+      const std::uint64_t needed = room_needed(to, shares, may_evict, measure);
       if (needed <= told.maybe_number(room + "_bytes").value_or(UINT64_MAX)) continue;
       const std::string limit = told.text(room + "_limit");
       const bool eviction_helps =
           (is_tiered || told.text(evicting + "_limit").contains("memory")) &&
-          room_needed(to, shares, true, only_pinned) <= told.number(evicting + "_bytes");
+          room_needed(to, shares, true, measure) <= told.number(evicting + "_bytes");
       return fmt::format("shard {} has no room for {} more: {} leaves {}. Give it more room{}",
                          to.value(), bytes_text(needed), limit.empty() ? "its maxmemory" : limit,
                          bytes_text(told.number(room + "_bytes")),

@@ -27,15 +27,18 @@ class ShardSizes {
   std::string describe(const Shares& shares) const;
 
  private:
+  enum class Measure : std::uint8_t { kMemory, kPinned, kDisk };
+
   void take_slots(const client::ShardMap::Shard& shard, const Fields& told);
   SlotSet slots_before(ShardId shard) const;
   SlotSet slots_after(ShardId shard, const Shares& shares) const;
   std::uint64_t room_needed(ShardId to, const Shares& shares, bool may_evict,
-                            bool only_pinned) const;
+                            Measure measure) const;
 
   client::ShardMap map_;
   StoreBytes bytes_;
   StoreBytes pinned_;               // the part of bytes_ that data tiering can't move to the disk
+  StoreBytes on_disk_;              // with data tiering
   std::map<ShardId, Fields> told_;  // the sizes reported by each shard that is up
   std::string doubt_;
 };

@@ -3,12 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <map>
+#include <set>
 
 #include "base/integer.hpp"
-#include "kv/store/snapshot_chunk.hpp"
-#include "kv/store/tiering.hpp"
+#include "kv/store/key_tables.hpp"
 #include "tools/import/servers.hpp"
 #include "tools/import/source.hpp"
 
@@ -23,7 +22,8 @@ NeededRoom room_for_key(std::uint64_t key_bytes, bool expires, const ValueSize& 
   const std::uint64_t whole = key + kv::row_of(value.type).overhead_bytes + value.bytes;
   // The allocator rounds sizes up, and the leaves of collections are not full.
   const std::uint64_t memory = whole + value.bytes / 8;
-  return {memory, may_be_cold ? key + kColdEntryBytes : memory, whole + kv::kPairBytes};
+  const std::uint64_t disk = kv::disk_bytes_of(key_bytes, value.bytes, value.record_bytes);
+  return {memory, may_be_cold ? key + kColdEntryBytes : memory, disk};
 }
 
 // One of the target's limits, and the bytes that the source needs of it.
@@ -94,8 +94,10 @@ void NeededRoom::add(const NeededRoom& more) {
 SourceSizes::SourceSizes(const Options& options)
     : databases_(options.databases), of_slot_(kSlotCount) {
   if (!options.indexes) return;
-  for (const auto& [name, defined] : options.indexes->all())
-    std::ranges::copy(defined.definition->prefixes, std::back_inserter(indexed_prefixes_));
+  std::set<std::uint32_t> databases;
+  for (const auto& [name, defined] : options.indexes->all()) databases.insert(name.first);
+  for (const std::uint32_t database : databases)
+    cold_rules_.push_back(kv::ColdRule::with_indexes(*options.indexes, database, kv::kRules));
 }
 
 // This follows kv::ColdRule, which needs the decoded value.
@@ -103,9 +105,8 @@ bool SourceSizes::may_be_cold(std::string_view key, const ValueSize& value) cons
   if (value.bytes < kv::kColdBytesMin) return false;
   if (value.type == kv::Type::kString) return true;
   if (value.bytes > kv::kColdCollectionBytesMax || value.has_field_expiries) return false;
-  const auto covers = [key](const std::string& prefix) { return key.starts_with(prefix); };
-  return (value.type != kv::Type::kHash && value.type != kv::Type::kJson) ||
-         std::ranges::none_of(indexed_prefixes_, covers);
+  return std::ranges::none_of(
+      cold_rules_, [&](const kv::ColdRule& rule) { return rule.is_indexed(key, value.type); });
 }
 
 void SourceSizes::add_key(std::uint64_t database, std::string_view key, bool expires,

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/store/types.hpp"
+#include "kv/store/tiering.hpp"
 #include "tools/import/import.hpp"
 #include "tools/import/target_shards.hpp"
 
@@ -33,8 +33,8 @@ class SourceSizes {
   bool may_be_cold(std::string_view key, const ValueSize& value) const;
 
   DatabaseChoice databases_;
-  Words indexed_prefixes_;
-  std::vector<NeededRoom> of_slot_;  // for the target's database 0
+  std::vector<kv::ColdRule> cold_rules_;  // of the databases that have indexes
+  std::vector<NeededRoom> of_slot_;       // for the target's database 0
   NeededRoom of_other_databases_;
 };
 

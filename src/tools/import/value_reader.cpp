@@ -28,6 +28,15 @@ std::uint64_t estimated_item_bytes(kv::Type type, const kv::SkippedSizes& sizes)
   return type == kv::Type::kSortedSet && is_element ? 2 * (bytes + sizeof(double)) : bytes;
 }
 
+// A record has each number as text, and a head for each element. The number of packed elements is
+// unknown, so their factors are typical ones.
+std::uint64_t estimated_record_bytes(unsigned rdb_type, kv::Type type,
+                                     const kv::SkippedSizes& sizes) {
+  if (rdb_type == rdb::kIntegerSet) return 3 * sizes.all;
+  if (sizes.longest_element == 0) return sizes.all + sizes.all / (type == kv::Type::kList ? 8 : 2);
+  return sizes.all + (type == kv::Type::kHash ? 16 : type == kv::Type::kSortedSet ? 12 : 4);
+}
+
 }  // namespace
 
 std::string_view RdbInput::fetch(std::uint64_t size) {
@@ -83,7 +92,7 @@ ValueReader::Outcome ValueReader::read(unsigned type, unsigned version) {
 
 void ValueReader::read_string() {
   const RdbInput::StringHead head = in_.string_head();
-  outcome_.longest = outcome_.size.bytes = head.size;
+  outcome_.longest = outcome_.size.bytes = outcome_.size.record_bytes = head.size;
   if (!take_ || head.stored <= part_bytes_) {
     in_.pass(head.stored);
     unpacked_ = head.size;
@@ -127,6 +136,7 @@ void ValueReader::read_collection(kv::RdbHead head) {
     const kv::SkippedSizes sizes = kv::read_rdb_item(head, in_, nullptr);
     unpacked_ += sizes.all;
     outcome_.size.bytes += estimated_item_bytes(outcome_.size.type, sizes);
+    outcome_.size.record_bytes += estimated_record_bytes(head.type, outcome_.size.type, sizes);
     outcome_.longest = std::max(outcome_.longest, sizes.longest_element);
   }
   if (kv::holdfast_type_of(head.type) != kv::Type::kStream) return give_items(head, is_whole);

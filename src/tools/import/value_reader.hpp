@@ -43,7 +43,8 @@ struct ValuePart {
 // This describes a value's size, as far as that is known without decoding the value.
 struct ValueSize {
   kv::Type type = kv::Type::kString;
-  std::uint64_t bytes = 0;  // an estimate of its contents in Holdfast
+  std::uint64_t bytes = 0;             // an estimate of its contents in Holdfast
+  std::uint64_t record_bytes = bytes;  // an estimate of its record in a cold file
   bool has_field_expiries = false;
 };
 

@@ -13,18 +13,14 @@
 namespace holdfast::tools {
 
 RestoreNeeds::RestoreNeeds(const kv::StateHeader& backup) {
-  kv::IndexDefinitions indexes;
-  if (!indexes.restore(backup.indexes)) return;
-  for (const auto& [name, defined] : indexes.all()) {
-    for (const std::string& prefix : defined.definition->prefixes)
-      cold_rules_[name.first].indexed_prefixes[prefix];
-  }
+  if (!indexes_.restore(backup.indexes)) indexes_ = {};
 }
 
 void RestoreNeeds::count(std::uint32_t database, const kv::Entry& entry) {
   memory_bytes += kv::memory_of(entry);
+  tiered_bytes += kv::disk_bytes_of(entry);
   kv::ColdRule& rule = cold_rules_[database];
-  rule.is_on = true;
+  if (!rule.is_on) rule = kv::ColdRule::with_indexes(indexes_, database, kv::kRules);
   if (rule.covers(entry)) coolable_bytes += kv::memory_beyond_stub(entry);
 }
 
@@ -113,11 +109,11 @@ void RestoreTarget::check_room(const RestoreNeeds& needs) {
 void RestoreTarget::check_tiered_room(const RestoreNeeds& needs) {
   const Fields memory = Fields::of_info(cluster_.call({"INFO", "memory"}));
   const std::uint64_t limit = memory.maybe_number("tiered_data_bytes_max").value_or(0);
-  if (limit == 0 || needs.log_bytes <= limit) return;
+  if (limit == 0 || needs.tiered_bytes <= limit) return;
   throw Failure(
       fmt::format("{} needs about {} of disk space, but its smallest disk has room for {} of data. "
                   "Enlarge that disk, add shards, or try it with --no-room-check",
-                  name(), bytes_text(needs.log_bytes), bytes_text(limit)));
+                  name(), bytes_text(needs.tiered_bytes), bytes_text(limit)));
 }
 
 void RestoreTarget::prepare(std::uint64_t attempt, std::uint64_t backup) {

@@ -21,6 +21,7 @@ class RestoreNeeds {
   std::uint64_t memory_bytes = 0;
   std::uint64_t coolable_bytes = 0;  // the part of `memory_bytes` that data tiering saves
   std::uint64_t log_bytes = 0;
+  std::uint64_t tiered_bytes = 0;  // as INFO counts tiered_data_bytes
   std::uint64_t longest_string = 0;
   std::uint32_t highest_database = 0;
 
@@ -28,6 +29,7 @@ class RestoreNeeds {
   void count(std::uint32_t database, const kv::Entry& entry);
 
   kv::Content unfinished_;
+  kv::IndexDefinitions indexes_;
   std::map<std::uint32_t, kv::ColdRule> cold_rules_;  // by database
 };
 

@@ -12,6 +12,7 @@
 #include "kv/steps.hpp"
 #include "kv/store/moving_keys.hpp"
 #include "kv/store/snapshot_chunk.hpp"
+#include "kv/tiered_machine.hpp"
 #include "sim/state_checks.hpp"
 
 // Compares a state machine whose values are cold with one that has them in memory.
@@ -21,60 +22,6 @@ namespace {
 
 using testing::HasSubstr;
 using testing::StartsWith;
-
-// One cold file in memory, whose reads can be made to fail.
-class MemoryStorage final : public ColdStorage {
- public:
-  struct File final : ColdFile {
-    File() : ColdFile(1, std::make_shared<LoadedValues>()) {}
-    std::expected<std::string, std::string> read(std::uint32_t offset, std::uint32_t) override {
-      if (++reads == failing_read) return std::unexpected("the read has failed");
-      return records.at(offset);
-    }
-
-    std::vector<std::string> records;
-    std::uint64_t reads = 0;
-    std::uint64_t failing_read = 0;
-  };
-
-  ColdFileRef file(std::uint64_t) override { return only; }
-  std::expected<std::vector<ColdPlace>, std::string> append(
-      std::span<const std::string_view> records) override {
-    std::vector<ColdPlace> places;
-    for (const std::string_view record : records) {
-      places.emplace_back(only, static_cast<std::uint32_t>(only->records.size()),
-                          static_cast<std::uint32_t>(record.size()));
-      only->records.emplace_back(record);
-    }
-    return places;
-  }
-
-  boost::intrusive_ptr<File> only{new File};
-};
-
-class TieredMachine : public Machine {
- public:
-  TieredMachine() {
-    raise_rules();
-    EXPECT_EQ(run({std::string(kConfigure), std::string(kTieringSetting), "yes"}), kOk);
-  }
-
-  // Returns all values that may be cold, in a batch that is written.
-  CoolingBatch write_all() {
-    const CoolingChoice all{.weight_min = 0, .spares_used = false};
-    CoolingBatch batch;
-    while (!state().cooler().collect_unused(all, UINT64_MAX, batch)) continue;
-    EXPECT_TRUE(batch.write(storage));
-    return batch;
-  }
-  void cool() {
-    state().cooler().finish(write_all());
-    file().loaded_values().trim();
-  }
-  MemoryStorage::File& file() const { return *storage.only; }
-
-  MemoryStorage storage;
-};
 
 TEST(Cooling, ValuesHaveArrived_OnlyTheirUnusedOnesAreTakenUnlessTheyAreFew) {
   TieredMachine machine;
@@ -153,6 +100,7 @@ TEST(Tiering, RandomChanges_HaveTheSameResultsOnColdValuesAlsoIfReadsFail) {
       ASSERT_EQ(cold.state().work_of_last_entry(), hot.state().work_of_last_entry());
       ASSERT_EQ(cold.state().footprint(), hot.state().footprint());
       ASSERT_EQ(cold.state().footprint_on_disk(), hot.state().footprint_on_disk());
+      ASSERT_TRUE(sim::has_right_account(cold.state()));
       expect_equal_keys(cold, hot);
       cold.file().loaded_values().trim();
     }

@@ -40,9 +40,7 @@ Reply score_or_null(const std::optional<double>& score) {
 }
 
 Reply do_zcard(const Keyspace& keyspace, Args args) {
-  const auto set = find_typed<SortedSet>(keyspace, args[1]);
-  if (!set) return set.error();
-  return size_reply(*set == nullptr ? 0 : (*set)->count());
+  return count_reply(keyspace, args[1], Type::kSortedSet);
 }
 
 Reply do_zscore(const Keyspace& keyspace, Args args) {
@@ -308,7 +306,8 @@ constexpr Command kSortedSetCommands[] = {
      .run = do_zadd, .since = "1.2.0",
      .syntax = "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
      .summary = "Gives members their scores, perhaps on a condition."},
-    {.name = "zcard", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_zcard,
+    {.name = "zcard", .arity = 2, .flags = kFast | kOnlySize, .keys = one_key(Use::kLook),
+     .run = do_zcard,
      .since = "1.2.0", .syntax = "key", .summary = "Counts the members of a sorted set."},
     {.name = "zincrby", .arity = 4, .flags = kGrows | kFast, .keys = one_key(Use::kReadUpdate),
      .run = do_zincrby, .since = "1.2.0", .syntax = "key increment member",

@@ -96,9 +96,7 @@ Reply do_xadd(Execution& execution, Args args) {
 }
 
 Reply do_xlen(const Keyspace& keyspace, Args args) {
-  const auto stream = find_typed<Stream>(keyspace, args[1]);
-  if (!stream) return stream.error();
-  return size_reply(*stream == nullptr ? 0 : (*stream)->count());
+  return count_reply(keyspace, args[1], Type::kStream);
 }
 
 // XRANGE and XREVRANGE, which have the ends in a different order.
@@ -228,7 +226,8 @@ constexpr Command kStreamCommands[] = {
      .syntax = "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold "
          "[LIMIT count]] <* | id> field value [field value ...]",
      .summary = "Puts an entry at the end of a stream, and replies with its id."},
-    {.name = "xlen", .arity = 2, .flags = kFast, .keys = one_key(Use::kLook), .run = do_xlen,
+    {.name = "xlen", .arity = 2, .flags = kFast | kOnlySize, .keys = one_key(Use::kLook),
+     .run = do_xlen,
      .since = "5.0.0", .syntax = "key", .summary = "Counts the entries of a stream."},
     {.name = "xrange", .arity = -4, .keys = one_key(Use::kRead), .run = do_xrange,
      .work = {.replied = count_in_ids}, .since = "5.0.0", .syntax = "key start end [COUNT count]",
